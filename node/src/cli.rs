@@ -267,7 +267,10 @@ async fn until_ready(socket: &Path) {
 /// Sends a request to this host's node. Prints the result on standard output, and everything else on standard error.
 async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<ExitCode> {
     let config = NodeConfig::load(&args.config)?;
-    match serve::control::request(&config.control_socket(), &request).await? {
+    // Scripts run `init` right after they start the node.
+    let patience = if matches!(request, ControlRequest::Init { .. }) { READY } else { Duration::ZERO };
+    let on_wait = |why: &str| print::progress(format!("waiting: {why}"));
+    match serve::control::request_once_started(&config.control_socket(), &request, patience, on_wait).await? {
         ControlAnswer::AdministratorKey { key, cluster_id, node } => {
             print::progress(format!(
                 "cluster {cluster_id}, node {node}. The administrator key is shown only once:"

@@ -48,7 +48,7 @@ pub enum AdminError {
     /// No permission would help: a rule or an offer names who may.
     #[error("{detail}; decision {decision}")]
     NotEntitled { code: &'static str, detail: String, decision: DecisionId },
-    #[error(transparent)]
+    #[error("{}", crate::wording::rejection(.0))]
     Rejected(#[from] Rejection),
     #[error("there is no {kind} {id:?} in tenant {tenant}")]
     NotFound { kind: String, id: String, tenant: TenantId },
@@ -140,7 +140,7 @@ pub enum AdminError {
 
 impl AdminError {
     pub fn invalid(field: impl Into<String>, problem: impl ToString) -> Self {
-        Self::Invalid { field: field.into(), problem: problem.to_string() }
+        Self::Invalid { field: field.into(), problem: crate::wording::problem(&problem.to_string()) }
     }
 
     pub fn not_found(kind: &str, id: impl ToString) -> Self {

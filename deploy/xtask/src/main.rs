@@ -57,7 +57,11 @@ enum Task {
     /// Runs the simulation's fuzzer with new seeds each time, or another long test.
     Soak(soak::SoakArgs),
     /// Finds or installs the executables that tests use as peers, and lists them.
-    Peers,
+    Peers {
+        /// Also those of the extended tests.
+        #[arg(long)]
+        all: bool,
+    },
     /// Builds a release: tarball, Debian package, container image, SBOM and checksums.
     Dist(dist::DistArgs),
 }
@@ -70,7 +74,7 @@ fn main() -> ExitCode {
         Task::Test(args) => suite::test(&args),
         Task::Bench(args) => bench::bench(&args),
         Task::Soak(args) => soak::soak(&args),
-        Task::Peers => peers::show(),
+        Task::Peers { all } => peers::show(all),
         Task::Dist(args) => dist::dist(&args),
     };
     match result {

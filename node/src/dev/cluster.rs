@@ -180,14 +180,11 @@ impl Cluster {
         let mut request = ControlRequest::Init { administrator: administrator.clone() };
         loop {
             self.check_alive(0)?;
-            match control::request(&socket, &request).await? {
+            // The node first opens its directory, and waits for a quorum if the cluster has other members.
+            match control::request_once_started(&socket, &request, READY, |_| ()).await? {
                 ControlAnswer::AdministratorKey { key, .. } => return Ok(key),
                 ControlAnswer::Failed { code, .. } if code == "CLUSTER_ALREADY_FORMED" => {
                     request = ControlRequest::RecoverAdmin { administrator: administrator.clone() };
-                }
-                // The node first opens its directory, and waits for a quorum if the cluster has other members.
-                ControlAnswer::Failed { code, .. } if code == "NOT_READY" && Instant::now() < until => {
-                    sleep(POLL).await;
                 }
                 ControlAnswer::Failed { code, message } => anyhow::bail!("init: {message} ({code})"),
                 other => anyhow::bail!("init: unexpected answer {other:?}"),

@@ -18,7 +18,7 @@ use subtle::ConstantTimeEq as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 use zeroize::Zeroizing;
 
 use crate::config::control_secret_path;
@@ -238,9 +238,52 @@ pub async fn request(path: &Path, request: &ControlRequest) -> anyhow::Result<Co
     serde_json::from_str(&line).context("the node's answer is not readable")
 }
 
+/// Like [`request`], but repeats the request for up to `patience` while the node is starting. `on_wait` gets the first reason.
+pub async fn request_once_started(
+    path: &Path,
+    sent: &ControlRequest,
+    patience: Duration,
+    on_wait: impl FnOnce(&str),
+) -> anyhow::Result<ControlAnswer> {
+    let (deadline, mut on_wait) = (Instant::now() + patience, Some(on_wait));
+    loop {
+        match request(path, sent).await? {
+            ControlAnswer::Failed { code, message } if code == "NOT_READY" && Instant::now() < deadline => {
+                if let Some(report) = on_wait.take() {
+                    report(&message);
+                }
+                sleep(Duration::from_millis(50)).await;
+            }
+            answer => return Ok(answer),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_request_waits_for_a_starting_node() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("control.sock");
+        let (sender, mut asked) = mpsc::channel::<PendingRequest>(1);
+        tokio::spawn(async move {
+            let starting =
+                || ControlAnswer::Failed { code: "NOT_READY".to_owned(), message: "starting".to_owned() };
+            for answer in [starting(), starting(), starting(), ControlAnswer::Left] {
+                asked.recv().await.unwrap().1.send(answer).unwrap();
+            }
+        });
+        let _socket = ControlSocket::open(&path, sender, &Supervisor::default()).unwrap();
+        let answer = request_once_started(&path, &ControlRequest::Leave, Duration::ZERO, |_| ()).await;
+        assert!(matches!(answer, Ok(ControlAnswer::Failed { .. })));
+        let mut reason = String::new();
+        let answer =
+            request_once_started(&path, &ControlRequest::Leave, ANSWER_TIMEOUT, |why| reason.push_str(why))
+                .await;
+        assert!(matches!(answer, Ok(ControlAnswer::Left)) && reason == "starting");
+    }
 
     #[tokio::test]
     async fn only_requests_with_the_secret_reach_the_node() {

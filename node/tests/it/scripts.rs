@@ -38,7 +38,12 @@ async fn run_script(cluster: &Cluster, script: &str) {
 
 pub async fn start(number: u16) -> Cluster {
     let cluster = Cluster::start(number).await;
-    lift_quotas(&cluster).await;
+    lift_all_quotas(&cluster).await;
+    cluster
+}
+
+pub async fn lift_all_quotas(cluster: &Cluster) {
+    lift_quotas(cluster).await;
     cluster
         .ctl(
             1,
@@ -53,7 +58,6 @@ pub async fn start(number: u16) -> Cluster {
             ],
         )
         .await;
-    cluster
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -115,6 +119,7 @@ async fn extended_parquet_export_has_our_totals_in_duckdb_and_clickhouse() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn extended_admin_api_guide_works_with_grpcurl_and_python() {
-    run(&start(54).await, "api", &["grpc"]).await;
+async fn extended_admin_api_works_with_real_clients() {
+    // The last one stops a node.
+    run(&start(54).await, "api", &["required", "openapi_clients", "connect_clients", "grpc"]).await;
 }

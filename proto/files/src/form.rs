@@ -4,10 +4,10 @@
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 /// Fields that the server sets and that files omit.
-const STAMPS: [&str; 7] =
+pub(crate) const STAMPS: [&str; 7] =
     ["created_at_ms", "created_by", "updated_at_ms", "reset_at_ms", "next_at_ms", "version", "status"];
 /// Fields that only stored records have, such as encrypted data. Files omit them too.
-const INTERNAL: [&str; 5] = ["value_digest", "personal", "key", "secrets", "issued_by"];
+pub(crate) const INTERNAL: [&str; 5] = ["value_digest", "personal", "key", "secrets", "issued_by"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
 pub(crate) const DEFAULTS: [(&str, &str, &str); 16] = [

@@ -6,6 +6,7 @@
 
 mod audit_storage;
 mod authentication;
+mod behavior;
 mod bounds;
 mod cases;
 mod compliance;
@@ -31,6 +32,7 @@ mod waf;
 mod waf_network;
 mod write;
 
+pub use behavior::{is_read_only, is_required};
 pub use cases::Case;
 pub use differences::{Differences, describe};
 pub use document::{DesiredRecord, Document};

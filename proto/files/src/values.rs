@@ -25,7 +25,7 @@ pub fn time_ms(text: &str) -> Result<u64, String> {
 }
 
 /// JSON serializers write small amounts as 3e-06.
-fn decimal(text: &str) -> Result<Decimal, rust_decimal::Error> {
+pub(crate) fn decimal(text: &str) -> Result<Decimal, rust_decimal::Error> {
     match text.split_once(['e', 'E']) {
         Some((mantissa, _)) => Decimal::from_str_exact(mantissa).and_then(|_| Decimal::from_scientific(text)),
         None => Decimal::from_str_exact(text),

@@ -16,6 +16,7 @@ mod fuzz_tests;
 mod json;
 mod number;
 pub mod period;
+mod spelling;
 mod structured;
 pub mod time;
 mod time_input;
@@ -30,5 +31,5 @@ pub use json::{looks_like_json, next_json_token, whole_number, with_whole_number
 pub use number::grouped;
 pub use structured::from_yaml_or_json;
 pub use time_input::{DURATIONS, TIMES, duration, time_in_zone};
-pub use visible::{Layout, visible, visible_json};
+pub use visible::{Layout, isolated, visible, visible_json};
 pub use yaml::yaml_fault;

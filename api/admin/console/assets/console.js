@@ -120,13 +120,18 @@ function follow(body) {
 
 /** @param {HTMLDialogElement} palette */
 function setUpSearch(palette) {
-  const input = /** @type {HTMLInputElement} */ (palette.querySelector('input'));
+  const input = /** @type {HTMLInputElement} */ (palette.querySelector('[type=search]'));
   const entries = all('.palette-results > *', palette);
   let position = 0;
   const update = () => {
     const text = input.value.trim().toLowerCase();
+    const links = all('.palette-results > a', palette);
+    const byLabel = links.filter((link) => link.textContent?.toLowerCase().includes(text));
+    /** @param {HTMLElement} link */
+    const hasWords = (link) => text.split(/\s+/).every((word) => ` ${link.textContent?.toLowerCase()} ${link.dataset.keywords}`.includes(` ${word}`));
+    const found = byLabel.length || /^\d+$/.test(text) ? byLabel : links.filter(hasWords);
     for (const entry of entries) {
-      entry.hidden = entry instanceof HTMLButtonElement ? !text : !entry.textContent?.toLowerCase().includes(text);
+      entry.hidden = entry instanceof HTMLButtonElement ? !text : !found.includes(entry);
       delete entry.dataset.selected;
     }
     const shown = entries.filter((entry) => !entry.hidden);
@@ -196,6 +201,18 @@ document.addEventListener('submit', (event) => {
   if (!(form instanceof HTMLFormElement) || form.getAttribute('method') !== 'post') return;
   // A download leaves the page as it is.
   if (!event.submitter?.hasAttribute('data-download')) form.setAttribute('aria-busy', 'true');
+});
+
+// Filters pass through the server, which removes pasted secrets before they become part of a URL.
+document.addEventListener('submit', (event) => {
+  const [form, relay] = [event.target, document.forms.namedItem('filter-relay')];
+  if (!(form instanceof HTMLFormElement) || form.getAttribute('method') !== 'get' || !relay) return;
+  event.preventDefault();
+  const query = new URLSearchParams();
+  new FormData(form, event.submitter).forEach((value, name) => typeof value === 'string' && query.append(name, value));
+  relay.to.value = event.submitter?.getAttribute('formaction') ?? form.getAttribute('action');
+  relay.query.value = query.toString();
+  relay.submit();
 });
 
 // Filters that are not set stay out of the URL.

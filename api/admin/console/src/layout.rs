@@ -7,11 +7,10 @@ use crate::assets;
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
 use crate::page::Page;
-use crate::params::Params;
 use crate::port::Appearance;
-use crate::route::{MenuEntry, ROUTES, Section};
 use crate::session::CSRF_FIELD;
 use crate::visit::Visit;
+use crate::{menu, navigation};
 
 /// A complete HTML document around `body`.
 pub(crate) fn document(
@@ -32,7 +31,7 @@ pub(crate) fn document(
                 @if !appearance.color.is_empty() {
                     link rel="stylesheet" href=(assets::url("accent.css", &[("color", &appearance.color)]));
                 }
-                script type="module" src=(assets::url("console.js", &[])) {}
+                @for (name, _) in assets::SCRIPTS { script type="module" src=(assets::url(name, &[])) {} }
             }
             body { (body) }
         }
@@ -52,11 +51,10 @@ pub(crate) fn failure(error: &ConsoleError) -> Markup {
 
 pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup {
     let appearance = visit.port.appearance(&visit.tenant).unwrap_or_default();
-    let menu = menu(visit);
     let body = html! {
         a.skip-link href="#main" { "Skip to content" }
         div.shell {
-            (sidebar(visit, page, &appearance, &menu))
+            (sidebar(visit, page, &appearance))
             div.workspace {
                 (top_bar(visit, page, &appearance))
                 main.content.stack #main tabindex="-1" {
@@ -66,7 +64,13 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
                 }
             }
         }
-        (palette(visit, &menu))
+        (palette(visit))
+        form #filter-relay method="post" action=(visit.url("filter")) hidden data-no-draft {
+            input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+            input type="hidden" name="to";
+            input type="hidden" name="query";
+        }
+        (crate::expiry::markup(visit, page))
         dialog.side-panel #panel aria-label="Details" closedby="any" {
             div.side-panel-head {
                 a data-panel-link href="#main" { "Open as a page" }
@@ -78,23 +82,7 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
     document(&page.title, &appearance, visit.cookie(THEME_COOKIE), body)
 }
 
-/// Returns the menu entries that the caller may open, with their paths.
-pub(crate) fn menu(visit: &Visit) -> Vec<(&'static str, &'static MenuEntry)> {
-    let open = ROUTES.iter().filter(|route| route.is_open_to(visit, &Params::default()));
-    open.filter_map(|route| Some((route.info.path, route.menu.as_ref()?))).collect()
-}
-
-fn sidebar(
-    visit: &Visit,
-    page: &Page,
-    appearance: &Appearance,
-    menu: &[(&'static str, &'static MenuEntry)],
-) -> Markup {
-    let contains = |path: &&str| {
-        visit.path.strip_prefix(*path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    let by_prefix = menu.iter().map(|(path, _)| *path).filter(contains).max_by_key(|path| path.len());
-    let current = page.menu.or(by_prefix);
+fn sidebar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
     let caller = &visit.caller;
     let name = if caller.display_name.is_empty() { &caller.principal } else { &caller.display_name };
     html! {
@@ -105,21 +93,7 @@ fn sidebar(
                     a.icon-button href=(url) aria-label="Switch tenant" title="Switch tenant" { (icon(icons::LuChevronsUpDown)) }
                 }
             }
-            nav aria-label="Main" {
-                @for (section, heading) in Section::ALL {
-                    @let entries: Vec<_> = menu.iter().filter(|(_, entry)| entry.section == section).collect();
-                    @if !entries.is_empty() {
-                        p { (heading) }
-                        ul aria-label=(heading) {
-                            @for (path, entry) in entries {
-                                li { a href=(visit.url(path)) aria-current=[(current == Some(*path)).then_some("page")] {
-                                    (icon(entry.icon)) (entry.label)
-                                } }
-                            }
-                        }
-                    }
-                }
-            }
+            (navigation::render(visit, page))
             div.account {
                 span.avatar aria-hidden="true" { (initial(name)) }
                 span.account-name title=(caller.principal) { bdi { (name) } span.subtext { (caller.roles.join(", ")) } }
@@ -146,6 +120,7 @@ fn top_bar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
             button.search-button type="button" command="show-modal" commandfor="palette" aria-label="Search" {
                 (icon(icons::LuSearch)) span { "Search" } kbd aria-hidden="true" { "/" }
             }
+            (crate::zone::switch(visit))
             button.icon-button type="button" data-theme-switch aria-label="Switch theme" title="Switch theme" {
                 (icon(icons::LuSunMoon))
             }
@@ -166,14 +141,17 @@ fn heading(page: &Page) -> Markup {
 }
 
 /// The search dialog. The script filters its list of pages; the form searches records.
-fn palette(visit: &Visit, menu: &[(&'static str, &'static MenuEntry)]) -> Markup {
+fn palette(visit: &Visit) -> Markup {
     html! {
         dialog.palette #palette aria-label="Search" closedby="any" {
-            form method="get" action=(visit.url("search")) role="search" {
+            form method="post" action=(visit.url("search")) role="search" data-no-draft {
+                input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
                 input type="search" name="q" aria-label="Search" autocomplete="off"
-                    placeholder="Go to a page, or search for people, tools and records";
+                    placeholder="Go to a page, search by name, or paste an ID";
                 div.palette-results {
-                    @for (path, entry) in menu { a href=(visit.url(path)) { (icon(entry.icon)) (entry.label) } }
+                    @for entry in menu::listed().filter(|entry| entry.is_open_to(visit)) {
+                        a href=(visit.url(entry.path)) data-keywords=(entry.keywords) { (icon(entry.icon)) (entry.label) }
+                    }
                     button { (icon(icons::LuSearch)) "Search everything" }
                 }
             }

@@ -28,6 +28,9 @@ pub trait ConsolePort: Send + Sync + 'static {
     /// Returns the wall clock.
     fn now_ms(&self) -> u64;
 
+    /// Returns the origin that this node advertises for its HTTP port, unless that names no host.
+    fn http_origin(&self) -> Option<String>;
+
     /// Returns `None` if there is no such tenant.
     fn appearance(&self, tenant: &str) -> Option<Appearance>;
 

@@ -1,10 +1,9 @@
-//! The table of all pages: path, handler, what a caller needs, and the place in the menu.
+//! The table of all pages: path, handler, and what a caller needs.
 
 use std::sync::LazyLock;
 
 use futures_util::future::BoxFuture;
 use http::Method;
-use only1mcp_design::Icon;
 use only1mcp_proto::grpc;
 
 use crate::params::{Params, decode_segment};
@@ -18,34 +17,6 @@ use crate::{
 pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
 /// Decides from the parameters of a path whether the caller may request it.
 pub(crate) type Guard = fn(&Visit, &Params) -> bool;
-
-/// A group of the menu.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Section {
-    Me,
-    Administration,
-    Security,
-    Compliance,
-    Finance,
-    Operations,
-}
-
-impl Section {
-    pub(crate) const ALL: [(Self, &'static str); 6] = [
-        (Self::Me, "My workspace"),
-        (Self::Administration, "Administration"),
-        (Self::Security, "Security"),
-        (Self::Compliance, "Compliance"),
-        (Self::Finance, "Finance"),
-        (Self::Operations, "Operations"),
-    ];
-}
-
-pub(crate) struct MenuEntry {
-    pub(crate) section: Section,
-    pub(crate) label: &'static str,
-    pub(crate) icon: Icon,
-}
 
 /// What a route is, without its handler.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,7 +33,6 @@ pub struct RouteInfo {
 pub(crate) struct Route {
     pub(crate) info: RouteInfo,
     pub(crate) handler: Handler,
-    pub(crate) menu: Option<MenuEntry>,
     guard: Guard,
 }
 
@@ -70,7 +40,7 @@ impl Route {
     /// A page. It must change nothing.
     pub(crate) fn get(path: &'static str, handler: Handler) -> Self {
         let info = RouteInfo { method: Method::GET, path, needs: Vec::new(), is_personal: false };
-        Self { info, handler, menu: None, guard: |_, _| true }
+        Self { info, handler, guard: |_, _| true }
     }
 
     /// The target of a form. Its CSRF token is checked before the handler runs.
@@ -96,10 +66,6 @@ impl Route {
         self
     }
 
-    pub(crate) fn menu(self, section: Section, label: &'static str, icon: Icon) -> Self {
-        Self { menu: Some(MenuEntry { section, label, icon }), ..self }
-    }
-
     pub(crate) fn is_open_to(&self, visit: &Visit, params: &Params) -> bool {
         (!self.info.is_personal || visit.caller.tenant == visit.tenant)
             && self.info.needs.iter().all(|need| visit.caller.methods.iter().any(|method| method == need))
@@ -122,20 +88,22 @@ impl Route {
     }
 }
 
-/// All routes. Within a section, the menu has this order.
 pub(crate) static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     let areas = [
         me::routes,
         approvals::routes,
         overview::routes,
         upstreams::routes,
+        crate::tools::routes,
         models::routes,
         people::routes,
+        crate::sso::routes,
         records::routes,
         security::routes,
         compliance::routes,
         finance::routes,
         operations::routes,
+        crate::notify::routes,
         search::routes,
     ];
     areas.into_iter().flat_map(|routes| routes()).collect()

@@ -41,7 +41,12 @@ pub(crate) struct Visit {
     pub(crate) headers: HeaderMap,
     /// The origin of this request, if MCP clients can use it too. The browser chose it, so it is only for display.
     pub(crate) gateway_origin: Option<String>,
+    /// The origin at which the browser has this session. The browser chose it, so no credential may be sent there.
+    pub(crate) origin: String,
+    pub(crate) logins: only1mcp_login::ConsoleLogins,
     pub(crate) session: Session,
+    /// For this caller in this tenant.
+    pub(crate) cipher: only1mcp_login::FormCipher,
     pub(crate) port: Arc<dyn ConsolePort>,
     pub(crate) writes: AtomicU32,
 }

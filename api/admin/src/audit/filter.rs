@@ -1,7 +1,8 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
 use only1mcp_domain::audit::{
-    AuditEvent, CONTEXT_FIELDS, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS, QUERY_FIELDS,
+    AuditEvent, CONTEXT_FIELDS, ChainedEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS,
+    QUERY_FIELDS,
 };
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
 use only1mcp_domain::{State, erasable, limits};
@@ -19,20 +20,11 @@ use crate::ports::View;
 use crate::subjects::{Context, open_event, open_principal};
 
 /// The fields in which words are searched, beside the details.
-const SEARCHED_FIELDS: [&str; 12] = [
-    "action",
-    "item",
-    "reason",
-    "before_state",
-    "after_state",
-    "call",
-    "decision",
-    "request_id",
-    "session_id",
-    "actor",
-    "impersonator",
-    "via",
-];
+const SEARCHED_FIELDS: [&str; 5] = ["action", "item", "reason", "before_state", "after_state"];
+/// These and the event's hash match as a whole, or by a part of at least [`ID_PART_BYTES`].
+const ID_FIELDS: [&str; 7] = ["call", "decision", "request_id", "session_id", "actor", "impersonator", "via"];
+/// A shorter word would occur in random ids by chance.
+const ID_PART_BYTES: usize = 12;
 
 #[derive(PartialEq, Debug)]
 pub(super) enum Match {
@@ -131,20 +123,21 @@ impl Filter {
         Ok(Context::of(core, call, view, &tenant))
     }
 
-    /// Decides whether the event at `index` matches. If the filter names a kind or an outcome, the event that records a
+    /// Decides whether the event matches. If the filter names a kind or an outcome, the event that records a
     /// call's outcome also matches by the call's principal and item.
     pub(super) async fn matches(
         &self,
         core: &Core,
         search: &mut AdmissionSearch,
-        (index, event): (u64, &AuditEvent),
+        (chained, event): (&ChainedEvent, &AuditEvent),
     ) -> Result<Match, AdminError> {
+        let index = chained.index.0;
         if !self.matches_other_fields(event) {
             return Ok(Match::No);
         }
         let revealed = decrypted(core, event).map(Box::new);
         let event = revealed.as_deref().unwrap_or(event);
-        if !self.matches_content(core, event) {
+        if !self.matches_content(core, chained, event) {
             return Ok(Match::No);
         }
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
@@ -191,7 +184,7 @@ impl Filter {
         if reverse { event.log_time.0 < self.from_ms } else { event.log_time.0 >= self.to_ms }
     }
 
-    fn matches_content(&self, core: &Core, event: &AuditEvent) -> bool {
+    fn matches_content(&self, core: &Core, chained: &ChainedEvent, event: &AuditEvent) -> bool {
         let field = |name: &str| {
             if !PERSONAL_FIELDS.contains(&name) {
                 return event.field(name);
@@ -210,7 +203,17 @@ impl Filter {
         let has_words = || {
             let named = SEARCHED_FIELDS.map(|name| event.field(name)).join(" ");
             let text = event.details.iter().fold(named, |text, (_, value)| text + " " + value).to_lowercase();
-            self.words.iter().all(|word| text.contains(word))
+            let is_id = |word: &String| {
+                let mut ids = ID_FIELDS.iter().map(|name| event.field(name));
+                match word.len() >= ID_PART_BYTES {
+                    true => {
+                        ids.any(|id| id.to_ascii_lowercase().contains(word))
+                            || chained.hash.to_string().contains(word)
+                    }
+                    false => ids.any(|id| id.eq_ignore_ascii_case(word)),
+                }
+            };
+            self.words.iter().all(|word| text.contains(word) || is_id(word))
         };
         self.fields.holds(field) && (self.words.is_empty() || has_words())
     }

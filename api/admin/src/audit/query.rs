@@ -82,7 +82,7 @@ pub(crate) async fn query(
                     left = Span::EMPTY;
                     break;
                 }
-                match filter.matches(core, &mut search, (sealed.index.0, event)).await? {
+                match filter.matches(core, &mut search, (sealed, event)).await? {
                     Match::Yes(origin) => {
                         let record = pb::AuditRecord { origin, ..full_record(core, sealed, event, context) };
                         bytes += record.encoded_len();

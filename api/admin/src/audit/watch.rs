@@ -87,7 +87,7 @@ async fn follow(
                 search.note(sealed, event.as_ref());
                 let Some(event) = event else { continue };
                 let matched = loop {
-                    match filter.matches(core, &mut search, (sealed.index.0, &event)).await? {
+                    match filter.matches(core, &mut search, (sealed, &event)).await? {
                         Match::Undecided(paused) => search.start_page(Some(paused)),
                         decided => break decided,
                     }

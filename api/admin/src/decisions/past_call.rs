@@ -157,7 +157,8 @@ fn exhausted_limit(event: &Event, view: &View, reader: &Reader) -> Option<pb::ou
         });
     };
     let posted = view.state.ledger.accounts.get(&account).map(|found| found.posted);
-    let mut wire = reader.limit(&LimitUse { account, end, limit, used: posted.unwrap_or(0), needed: 0 }, true);
+    let mut wire =
+        reader.limit(&LimitUse { account, end, limit, used: posted.unwrap_or(0), needed: 0 }, true);
     // The accounts of past periods are not kept for long.
     wire.used = wire.used.filter(|_| posted.is_some() || end > view.now);
     Some(wire)

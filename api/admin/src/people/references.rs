@@ -65,6 +65,7 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         ReplayAlertRequest:
             |request| request.definition.iter_mut().for_each(|one| field_filter(&request.tenant, &mut one.filter, to));
         ApplyRequest: |request| apply(request, to);
+        PlanToolChangeRequest: |request| tool_change(request, to);
         LintPolicyRequest | RehearsePolicyRequest: |request| request.change.iter_mut().for_each(|one| apply(one, to));
         TestPolicyRequest: |request| test_policy(request, to);
     }
@@ -134,6 +135,15 @@ fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
             to.name(&schedule.tenant, &mut schedule.run_as, Lookup);
         }
         _ => {}
+    }
+}
+
+fn tool_change(request: &mut pb::PlanToolChangeRequest, to: &mut dyn Visitor) {
+    use pb::plan_tool_change_request::Change::{GiveAccess, RemoveAccess};
+    if let Some(GiveAccess(grantee) | RemoveAccess(grantee)) = &mut request.change
+        && let Some(pb::grantee::Kind::Principal(name)) = &mut grantee.kind
+    {
+        to.name(&request.tenant, name, Lookup);
     }
 }
 

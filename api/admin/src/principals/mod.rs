@@ -2,6 +2,7 @@
 
 pub(crate) mod definitions;
 pub(crate) mod groups;
+mod key_order;
 pub(crate) mod keys;
 pub(crate) mod list;
 mod mail;

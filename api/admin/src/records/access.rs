@@ -5,7 +5,7 @@ use only1mcp_domain::model::Permission;
 use crate::authority::RequiredAuthority;
 
 /// Returns the authority to read records of a kind: the same as in the service of the kind. Unknown kinds need the most.
-pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
+pub(crate) fn needed_to_read(kind: &str) -> RequiredAuthority {
     match kind {
         "upstream" | "virtual_server" | "model_alias" | "tool_pin" | "catalogue" => {
             RequiredAuthority::InTenant(Permission::ServerView)

@@ -20,6 +20,8 @@ mod typed;
 mod upstream_tls;
 pub(crate) mod watch;
 
+pub(crate) use access::needed_to_read;
 pub(crate) use apply::{applied_to_copy, name_message};
 pub(crate) use defaults::RecordContext;
+pub(crate) use to_wire::redacted;
 pub(crate) use typed::{delete_handler, get_handler, list_handler};

@@ -122,6 +122,11 @@ impl RecordPresenter<'_> {
     }
 }
 
+/// Shows a record without its secrets. Writing it back keeps the stored ones.
+pub(crate) fn redacted(core: &Core, call: &AdminCall, view: &View, record: &AnyRecord) -> pb::Record {
+    RecordPresenter { core, call, view, secrets: Secrets::Hidden }.show(&view.state, record)
+}
+
 fn unversioned<T: Clone>(value: &T) -> Versioned<T> {
     Versioned { revision: 0, value: value.clone() }
 }

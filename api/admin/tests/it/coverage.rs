@@ -27,7 +27,8 @@ const OPEN: [&str; 10] = [
     "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
-const VIEWER: [&str; 8] = [
+const VIEWER: [&str; 9] = [
+    "Tools/SurveyTools",
     "Tools/ListTools",
     "Tools/CallTool",
     "AccessReviews/ListCampaigns",
@@ -76,7 +77,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 173);
+    assert_eq!(described.len(), 176);
 }
 
 #[tokio::test]

@@ -191,7 +191,8 @@ async fn rehearsal_covers_prices_and_limits() {
     let world = world().await;
     Journal::open(&world).post((0..3).map(|_| call("ann", "files__read", |_| {})).collect());
     let budget = |more: &str| format!("budgets: [{{id: b, period: total, {more}}}]");
-    let price = "\nprices: [{id: p, tools: files__read, valid_from: 2001-01-01, lines: [{meter: call, price: 2}]}]";
+    let price =
+        "\nprices: [{id: p, tools: files__read, valid_from: 2001-01-01, lines: [{meter: call, price: 2}]}]";
     for (text, refused) in [
         (budget("measure: cost, amount: 100"), 3),
         (budget("measure: cost, amount: 100, soft: true"), 0),

@@ -8,8 +8,10 @@ mod components;
 mod diff;
 mod field;
 pub mod format;
+mod sort;
 mod standalone;
 mod table;
+pub mod zone;
 
 pub use accent::accent_styles;
 pub use components::{
@@ -19,12 +21,17 @@ pub use components::{
 pub use diff::diff;
 pub use field::Field;
 pub use icondata_lu as icons;
+pub use sort::sort_value;
 pub use standalone::{Standalone, divider, initial, logo};
-pub use table::Table;
+pub use table::{Heading, SELECTED_FIELD, Selection, Table, TableView};
 
 /// The tokens, and the styles of HTML elements and of this crate's components.
-pub const STYLES: &str =
-    concat!(include_str!("tokens.css"), include_str!("components.css"), include_str!("standalone.css"));
+pub const STYLES: &str = concat!(
+    include_str!("tokens.css"),
+    include_str!("components.css"),
+    include_str!("table.css"),
+    include_str!("standalone.css")
+);
 
 /// Set by the console's theme switch. Without it, the theme follows the operating system.
 pub const THEME_COOKIE: &str = "only1mcp-theme";

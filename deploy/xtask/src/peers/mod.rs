@@ -3,6 +3,7 @@
 //! Tests start a peer by `$ONLY1MCP_PEERS/bin/NAME`. Its version is in `$ONLY1MCP_PEERS/peers.json`. If all peers are
 //! installed already, nothing is done.
 
+mod api_clients;
 mod bench_peers;
 mod conda;
 mod debian;
@@ -97,7 +98,7 @@ pub fn ensure() -> Result<Vec<Peer>> {
 /// Finds or installs the peers that only extended tests use.
 pub fn ensure_extended() -> Result<Vec<Peer>> {
     let kit = kit::Kit::open(directory()?)?;
-    let found = vec![
+    let mut found = vec![
         focus::ensure(&kit).context("the FOCUS validator")?,
         lake::ensure(&kit).context("DuckDB and ClickHouse")?,
         grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
@@ -112,6 +113,7 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         models::ensure_sdks_and_model(&kit).context("the model SDKs and SmolLM2")?,
         models::ensure_server(&kit).context("llama.cpp")?,
     ];
+    found.extend(api_clients::ensure(&kit).context("generated clients of the admin API")?);
     kit.record(notice::EXTENDED_RECORD, &found)?;
     Ok(found)
 }
@@ -127,8 +129,12 @@ pub fn ensure_profdata() -> Result<PathBuf> {
 }
 
 /// `cargo xtask peers`.
-pub fn show() -> Result<ExitCode> {
-    for peer in ensure()? {
+pub fn show(with_extended: bool) -> Result<ExitCode> {
+    let mut found = ensure()?;
+    if with_extended {
+        found.extend(ensure_extended()?);
+    }
+    for peer in found {
         say(&format!("{:<22} {:<12} {}", peer.name, peer.version, peer.origin));
     }
     Ok(ExitCode::SUCCESS)

@@ -2,6 +2,7 @@
 
 mod command;
 mod many;
+mod outlook;
 mod question;
 mod survey;
 

@@ -74,6 +74,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         principal: id.clone(),
         factors,
         invite,
+        invite_to_provider: String::new(),
     };
     let answer =
         session.send(|| async { session.principals().reset_credential(request.clone()).await }).await?;

@@ -212,6 +212,7 @@ impl Run<'_> {
             principal,
             factors: false,
             invite: true,
+            invite_to_provider: String::new(),
         };
         let link = home
             .send(|| async { home.principals().reset_credential(request.clone()).await })

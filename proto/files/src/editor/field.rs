@@ -2,6 +2,7 @@
 
 use prost_reflect::{FieldDescriptor, MessageDescriptor};
 
+use crate::behavior::is_required;
 use crate::form::{DEFAULTS, Form, Shape, choices, fields, is_decimal, is_named_value, may_be_file, stamps};
 use crate::kind::Kind;
 use crate::schema::{comment, field_comment};
@@ -14,6 +15,8 @@ pub struct Field {
     pub comment: String,
     /// The value if a file omits the field. `id` stands for the record's id.
     pub default: Option<&'static str>,
+    /// Whether its group is refused without it. False if it has a default, or is needed only with some other values.
+    pub is_required: bool,
     pub control: Control,
 }
 
@@ -105,6 +108,7 @@ fn group(message: &MessageDescriptor) -> Vec<Field> {
                 name: oneof.name().to_owned(),
                 comment: String::new(),
                 default: None,
+                is_required: is_required(message, oneof.name()),
                 control: Control::OneOf { variants: vec![next], is_inline: true },
             }),
         }
@@ -126,7 +130,8 @@ fn field(name: String, descriptor: &FieldDescriptor) -> Field {
     let parent = descriptor.parent_message();
     let default = DEFAULTS.iter().find(|(of, field, _)| *of == parent.name() && *field == name);
     let default = default.map(|(.., value)| *value);
-    Field { comment: split_choices(&text).1, default, control: control(descriptor), name }
+    let is_required = default.is_none() && is_required(parent, descriptor.name());
+    Field { comment: split_choices(&text).1, default, is_required, control: control(descriptor), name }
 }
 
 fn control(descriptor: &FieldDescriptor) -> Control {

@@ -45,7 +45,7 @@ mod tool_rules;
 mod uri;
 mod url_host;
 
-pub use ability::{Ability, Answer, ability, depends_on, with_pinned_hints};
+pub use ability::{Ability, Answer, ability, best_case, depends_on, with_pinned_hints};
 pub(crate) use arguments::number;
 pub use arguments::{Arguments, folded_name};
 pub use call_input::{CallInput, ConditionResults, KeptArguments};

@@ -38,7 +38,7 @@ use tokio::time::Instant;
 
 pub(crate) use self::requests::Queued;
 use self::table::{AllowanceTable, Decisions, StateAt, Waiting};
-pub(crate) use self::table::{Need, Posting, Shortage, returns};
+pub(crate) use self::table::{Need, Posting, Shortage, permanent_shortage, returns};
 use crate::metrics::Metrics;
 
 /// Resolves once the call holds everything it needs, or never can.

@@ -19,6 +19,7 @@ mod models;
 mod money;
 mod other_engines;
 mod peer;
+mod preview;
 mod restarts;
 mod routes;
 mod session_permits;

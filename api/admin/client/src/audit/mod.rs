@@ -4,6 +4,6 @@ mod event;
 mod proof;
 mod story;
 
-pub use event::{AuditError, Event, digest, find};
+pub use event::{AuditError, Event, digest, find, find_call};
 pub use proof::{bundle, hashes, pinned};
 pub use story::Story;

@@ -3,25 +3,19 @@
 
 mod ask;
 mod decide;
-mod exposure;
 mod history;
 mod inbox;
 mod offers;
 mod request;
 mod words;
 
-use only1mcp_design::icons;
 use only1mcp_proto::admin::{approvals_methods as rpc, audit_methods};
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("approvals", |visit| Box::pin(inbox::show(visit))).needs(&rpc::LIST_APPROVALS).menu(
-            Section::Me,
-            "Approvals",
-            icons::LuInbox,
-        ),
+        Route::get("approvals", |visit| Box::pin(inbox::show(visit))).needs(&rpc::LIST_APPROVALS),
         Route::get("approvals/history", |visit| Box::pin(history::show(visit)))
             .needs(&audit_methods::QUERY_AUDIT),
         Route::get("approvals/history/{principal}", |visit| Box::pin(history::of_requester(visit)))

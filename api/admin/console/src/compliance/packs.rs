@@ -15,7 +15,7 @@ use tonic::{Status, Streaming};
 
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::route::{Route, Section};
+use crate::route::Route;
 use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
@@ -34,8 +34,7 @@ const RECENT_PERIODS: [&str; 8] = [
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::get("compliance/packs", |visit| Box::pin(async move { show(visit) }))
-            .needs(&EXPORT_EVIDENCE_PACK)
-            .menu(Section::Compliance, "Evidence packs", icons::LuPackageCheck),
+            .needs(&EXPORT_EVIDENCE_PACK),
         Route::post(DOWNLOAD, |visit| Box::pin(download(visit))).needs(&EXPORT_EVIDENCE_PACK),
     ]
 }

@@ -6,10 +6,9 @@ mod list;
 mod provider;
 mod table;
 
-use only1mcp_design::icons;
 use only1mcp_proto::admin::{prices_methods, upstreams_methods as methods};
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(crate) use provider::path;
 pub(crate) use table::{models_table, tokens};
@@ -19,11 +18,7 @@ pub(crate) fn routes() -> Vec<Route> {
         route.needs(&methods::GET_UPSTREAM).needs(&methods::PUT_UPSTREAM).needs(&methods::TRY_UPSTREAM)
     };
     vec![
-        Route::get("models", |visit| Box::pin(list::show(visit))).needs(&methods::LIST_UPSTREAMS).menu(
-            Section::Administration,
-            "Models",
-            icons::LuBrain,
-        ),
+        Route::get("models", |visit| Box::pin(list::show(visit))).needs(&methods::LIST_UPSTREAMS),
         changing(Route::get(add::PATH, |visit| Box::pin(async move { add::show(visit) }))),
         changing(Route::post(add::PATH, |visit| Box::pin(add::submit(visit)))),
         Route::get("models/{id}", |visit| Box::pin(provider::show(visit))).needs(&methods::GET_UPSTREAM),

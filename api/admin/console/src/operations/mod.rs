@@ -14,22 +14,17 @@ mod sinks;
 mod tenant;
 mod tenants;
 
-use only1mcp_design::icons;
 use only1mcp_proto::admin::cluster_methods::{FINISH_UPGRADE, READ_METRICS, STATUS, TRANSFER_LEADER};
 use only1mcp_proto::admin::principals_methods::RESET_CREDENTIAL;
 use only1mcp_proto::admin::schedules_methods::{LIST_SCHEDULES, RUN_SCHEDULE};
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, TEST_SINK};
 use only1mcp_proto::admin::tenants_methods::{CREATE_TENANT, LIST_TENANTS, PURGE_TENANT, SET_TENANT_STATUS};
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("cluster", |visit| Box::pin(cluster::show(visit))).needs(&READ_METRICS).menu(
-            Section::Operations,
-            "Cluster",
-            icons::LuNetwork,
-        ),
+        Route::get("cluster", |visit| Box::pin(cluster::show(visit))).needs(&READ_METRICS),
         Route::get("cluster/keys", |visit| Box::pin(keys::show(visit))).needs(&READ_METRICS),
         Route::get("cluster/backups", |visit| Box::pin(backups::show(visit))).needs(&READ_METRICS),
         Route::get("cluster/capacity", |visit| Box::pin(capacity::show(visit))).needs(&STATUS),
@@ -37,11 +32,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("cluster/nodes/{id}/lead", |visit| Box::pin(nodes::lead(visit))).needs(&TRANSFER_LEADER),
         Route::post("cluster/upgrade", |visit| Box::pin(cluster::finish_upgrade(visit)))
             .needs(&FINISH_UPGRADE),
-        Route::get("tenants", |visit| Box::pin(tenants::list(visit))).needs(&LIST_TENANTS).menu(
-            Section::Operations,
-            "Tenants",
-            icons::LuBuilding2,
-        ),
+        Route::get("tenants", |visit| Box::pin(tenants::list(visit))).needs(&LIST_TENANTS),
         // No tenant has the id `-`.
         Route::get("tenants/-/new", |visit| Box::pin(provision::start(visit))).needs(&CREATE_TENANT),
         Route::post("tenants/-/new", |visit| Box::pin(provision::submit(visit))).needs(&CREATE_TENANT),
@@ -53,11 +44,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("tenants/{id}/invite", |visit| Box::pin(tenant::invite(visit)))
             .needs(&LIST_TENANTS)
             .needs(&RESET_CREDENTIAL),
-        Route::get("sinks", |visit| Box::pin(sinks::list(visit))).needs(&LIST_SINKS).menu(
-            Section::Operations,
-            "Sinks",
-            icons::LuSend,
-        ),
+        Route::get("sinks", |visit| Box::pin(sinks::list(visit))).needs(&LIST_SINKS),
         Route::post("sinks/{id}/test", |visit| Box::pin(sinks::test(visit)))
             .needs(&TEST_SINK)
             .needs(&LIST_SINKS),

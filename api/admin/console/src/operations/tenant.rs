@@ -200,6 +200,7 @@ pub(super) async fn create_invitation(
         principal: principal.to_owned(),
         factors: false,
         invite: true,
+        invite_to_provider: String::new(),
     };
     let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
     shown_once(visit.admin.repeat(send).await.map(|response| response.invitation))

@@ -7,18 +7,20 @@ mod first_steps;
 mod page;
 mod period;
 mod rankings;
+mod setup_gaps;
 
-use only1mcp_design::icons;
 use only1mcp_proto::admin as pb;
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(crate) use period::{audit_link, summarize};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("overview", |visit| Box::pin(page::show(visit)))
+        Route::get("first-steps", |visit| Box::pin(first_steps::show(visit)))
             .needs(&pb::traffic_methods::SUMMARIZE_CALLS)
-            .menu(Section::Administration, "Overview", icons::LuGauge),
+            .needs(&pb::upstreams_methods::SET_UPSTREAM_ENABLED),
+        Route::get("overview", |visit| Box::pin(page::show(visit)))
+            .needs(&pb::traffic_methods::SUMMARIZE_CALLS),
     ]
 }

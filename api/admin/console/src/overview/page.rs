@@ -26,7 +26,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     if is_unused(visit, period, &summary).await? {
         return page
             .description("No calls in the last 30 days. Figures and charts appear here with the first one.")
-            .add(html! { div.with-aside { (first_steps::card(visit).await?) (attention) } })
+            .add(html! { div.with-aside { (first_steps::card(visit, "First steps", false).await?) (attention) } })
             .reply();
     }
     let (tools, people) = (rankings::tools(visit, &summary), rankings::people(visit, &summary).await);
@@ -55,13 +55,13 @@ async fn is_unused(
 
 fn description(period: Period, summary: &pb::SummarizeCallsResponse) -> String {
     let from_ms = summary.period.unwrap_or_default().from_ms;
-    let since = format::text(from_ms, if period.days == 1 { "%b %-d, %H:%M" } else { "%b %-d" });
+    let since = format::text(from_ms, "%b %-d, %H:%M %Z");
     match summary.previous {
         Some(_) => format!(
-            "Traffic on all nodes since {since} (UTC), compared with the same span {} earlier.",
+            "Traffic on all nodes since {since}, compared with the same span {} earlier.",
             period.label
         ),
-        None => format!("Traffic on all nodes since {since} (UTC)."),
+        None => format!("Traffic on all nodes since {since}."),
     }
 }
 

@@ -3,6 +3,9 @@
 //! `index.rs`, `list.rs` and `show.rs` read. A change goes from `editor.rs` through `review.rs` to `save.rs`, and
 //! `submit.rs` chooses the step. A kind's wording comes from its declaration, `KindInfo`.
 
+mod conflict;
+mod custom;
+mod delete_selected;
 mod draft_state;
 mod editor;
 mod form;
@@ -11,38 +14,48 @@ mod form_layout;
 mod index;
 mod kind;
 mod list;
+mod pickers;
 mod problems;
 mod references;
 mod rehearsal;
+mod repeated_groups;
 mod replay;
 mod review;
 mod save;
 mod secrets;
 mod show;
+mod snapshot;
 mod submit;
 mod target;
 #[cfg(test)]
 mod tests;
+mod titles;
 mod values;
 mod words;
 
-use only1mcp_design::icons;
-
+pub(crate) use self::conflict::colleague;
+pub(crate) use self::custom::{Custom, Wording};
 pub(crate) use self::kind::kind_title;
 use self::kind::{RecordKind, allows};
-use crate::route::{Route, Section};
+pub(crate) use self::pickers::suggestions;
+pub(crate) use self::problems::{kind_noun, split_field, standalone_message};
+pub(crate) use self::review::warnings;
+pub(crate) use self::titles::path_and_title;
+pub(crate) use self::words::problem_sentence;
+use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::get("records", |visit| Box::pin(async move { index::show(visit) }))
-            .guard(|visit, _| visit.kinds.iter().any(|kind| kind.may_read))
-            .menu(Section::Administration, "Configuration", icons::LuSlidersHorizontal),
+            .guard(|visit, _| visit.kinds.iter().any(|kind| kind.may_read)),
         Route::get("secrets", |visit| Box::pin(secrets::show(visit)))
             .needs(&only1mcp_proto::admin::records_methods::GET_SECRET_STATUS),
         Route::get("records/{kind}", |visit| Box::pin(list::show(visit)))
             .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
         Route::get("records/{kind}/{name}", |visit| Box::pin(show::show(visit)))
             .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
+        Route::post("delete/{kind}", |visit| Box::pin(delete_selected::submit(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
         Route::get("new/{kind}", |visit| Box::pin(editor::open(visit)))
             .guard(|visit, params| allows(visit, params, RecordKind::may_create)),
         Route::post("new/{kind}", |visit| Box::pin(submit::edit(visit)))

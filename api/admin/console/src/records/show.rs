@@ -17,7 +17,7 @@ use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// The kinds whose designed page has one for each record, at its id.
-const WITH_OWN_PAGE: [&str; 7] =
+pub(super) const WITH_OWN_PAGE: [&str; 7] =
     ["role", "principal", "upstream", "approval", "budget", "dashboard", "closed_month"];
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
@@ -54,6 +54,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let content = html! {
         div.with-aside {
             div.stack {
+                (crate::sso::record_card(visit, known.record.as_ref()))
                 (Card::new("Fields").body(fields))
                 @if kind.spec.is_in_files() { (Card::new("As a file").body(file)) } @else { (file) }
             }

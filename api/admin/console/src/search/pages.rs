@@ -1,31 +1,18 @@
-//! The results that need no request: pages and kinds of records by their name, and audit events by their index or call id.
+//! The results that need no request: pages by their words, and the pages of ids that are made of numbers.
 
-use only1mcp_design::{Icon, format, icons};
-use only1mcp_domain::ids::CallId;
+use only1mcp_design::{format, icons};
+use only1mcp_domain::decide::Reason;
 use only1mcp_proto::admin as pb;
 
 use super::results::Hit;
-use crate::layout;
+use crate::menu::{self, Entry};
 use crate::params::segment;
 use crate::records::kind_title;
 use crate::visit::Visit;
 
-/// The pages that are not in the menu, as path, title and icon.
-static OTHER_PAGES: [(&str, &str, Icon); 13] = [
-    ("me/access", "Request access", icons::LuHand),
-    ("me/connect", "Connect a client", icons::LuPlug),
-    ("me/keys", "My keys", icons::LuKeyRound),
-    ("me/logins", "My logins", icons::LuLogIn),
-    ("me/spend", "My spend", icons::LuCoins),
-    ("me/calls", "My calls", icons::LuHistory),
-    ("approvals/history", "History of approvals", icons::LuHistory),
-    ("people/-/new", "Add a person or service account", icons::LuUserPlus),
-    ("models/-/new", "Add a model provider", icons::LuPlus),
-    ("groups", "Groups", icons::LuUsersRound),
-    ("playground", "Playground", icons::LuPlay),
-    ("audit/live", "Live audit events", icons::LuScrollText),
-    ("dashboards", "Dashboards", icons::LuChartColumn),
-];
+/// Words of a query that do not tell pages apart.
+const FILLER: &str =
+    "a an the to for of with in on up how do i add new create set change edit configure manage enable";
 
 /// Returns whether each word of `query` occurs in `text`, in any case, as the API's searches do.
 pub(super) fn has_words(text: &str, query: &str) -> bool {
@@ -33,33 +20,118 @@ pub(super) fn has_words(text: &str, query: &str) -> bool {
     query.split_whitespace().all(|word| text.contains(&word.to_lowercase()))
 }
 
+/// Returns whether each significant word of `query`, or its singular, begins a word of `text`.
+fn describes(text: &str, query: &str) -> bool {
+    let words = |text: &str| -> Vec<String> {
+        text.split(|letter: char| !letter.is_alphanumeric())
+            .filter(|word| !word.is_empty())
+            .map(str::to_lowercase)
+            .collect()
+    };
+    let (known, mut wanted) = (words(text), words(query));
+    let is_significant = |word: &String| !FILLER.split(' ').any(|filler| filler == word);
+    if wanted.iter().any(is_significant) {
+        wanted.retain(is_significant);
+    }
+    let is_known = |word: &String| {
+        let stem = word.strip_suffix('s').filter(|stem| stem.len() > 2).unwrap_or(word);
+        known.iter().any(|known| known.starts_with(stem))
+    };
+    !wanted.is_empty() && wanted.iter().all(is_known)
+}
+
+/// Those that match by their label come first.
+fn entries(query: &str) -> Vec<&'static Entry> {
+    let matches =
+        |entry: &&Entry| describes(&format!("{} {} {}", entry.label, entry.path, entry.keywords), query);
+    let mut found: Vec<_> = menu::all().filter(matches).collect();
+    found.sort_by_key(|entry| !describes(entry.label, query));
+    found
+}
+
 pub(super) fn pages(visit: &Visit, query: &str) -> Vec<Hit> {
-    let menu: Vec<_> =
-        layout::menu(visit).into_iter().map(|(path, entry)| (path, entry.label, entry.icon)).collect();
-    let others = OTHER_PAGES.iter().filter(|(path, ..)| menu.iter().all(|(listed, ..)| listed != path));
-    let found =
-        menu.iter().chain(others).filter(|(path, title, _)| has_words(&format!("{title} {path}"), query));
-    found.filter_map(|(path, title, icon)| Some(Hit::new(visit.link(path, &[])?, icon, title, ""))).collect()
+    let entries = entries(query);
+    let page = |entry: &&Entry| Some(Hit::new(visit.link(entry.path, &[])?, entry.icon, entry.label, ""));
+    let list = |kind: &pb::list_kinds_response::Kind| {
+        let (title, path) = (kind_title(&kind.name), format!("records/{}", segment(&kind.name)));
+        if !describes(&format!("{title} {}", kind.name), query)
+            || entries.iter().any(|entry| entry.path == path)
+        {
+            return None;
+        }
+        let note = format!("Configuration, {}", format::quantity(kind.count, "record", "records"));
+        Some(Hit::new(visit.link(&path, &[])?, icons::LuFileText, &title, &note))
+    };
+    entries.iter().filter_map(page).chain(visit.kinds.iter().filter_map(list)).collect()
 }
 
-pub(super) fn kinds(visit: &Visit, query: &str) -> Vec<Hit> {
-    let hit = |kind: &pb::list_kinds_response::Kind| {
-        let (title, url) =
-            (kind_title(&kind.name), visit.link(&format!("records/{}", segment(&kind.name)), &[])?);
-        let count = format::quantity(kind.count, "record", "records");
-        has_words(&format!("{title} {}", kind.name), query)
-            .then(|| Hit::new(url, icons::LuFileText, &title, &count))
-    };
-    visit.kinds.iter().filter_map(hit).collect()
+/// Returns the page of an event index, a cost record, a month or a node, or the refusals with a reason code.
+pub(super) fn shortcuts(visit: &Visit, id: &str) -> Vec<Hit> {
+    let page = numbered(id).and_then(|(path, title)| Some((visit.link(&path, &[])?, title)));
+    let reason =
+        Reason::ALL.iter().find(|reason| reason.code().eq_ignore_ascii_case(id)).and_then(|reason| {
+            Some((
+                visit.link("audit", &[("reason", reason.code())])?,
+                format!("Refusals with the reason {}", reason.code()),
+            ))
+        });
+    page.into_iter()
+        .chain(reason)
+        .map(|(url, title)| Hit::new(url, icons::LuArrowRight, &title, ""))
+        .collect()
 }
 
-pub(super) fn audit(visit: &Visit, query: &str) -> Vec<Hit> {
-    let index = query.trim_start_matches('#').parse::<u64>().ok().filter(|index| *index > 0);
-    let event = index.map(|index| (format!("audit/events/{index}"), format!("Open audit event {index}")));
-    let call = CallId::parse_hex(&query.to_lowercase())
-        .map(|id| (format!("audit/calls/{id}"), format!("Open call {id}")));
-    let hit = |(path, title): (String, String)| {
-        Some(Hit::new(visit.link(&path, &[])?, icons::LuScrollText, &title, ""))
-    };
-    call.or(event).and_then(hit).into_iter().collect()
+fn numbered(id: &str) -> Option<(String, String)> {
+    if let Some(node) = id.to_lowercase().strip_prefix("node") {
+        let node: u64 = node.trim_start_matches([' ', '-', ':']).parse().ok()?;
+        return Some((format!("cluster/nodes/{node}"), format!("Open node {node}")));
+    }
+    let numbers: Option<Vec<u64>> =
+        id.trim_start_matches('#').split('-').map(|part| part.parse().ok()).collect();
+    match *numbers?.as_slice() {
+        [index @ 1..=u64::MAX] => {
+            Some((format!("audit/events/{index}"), format!("Open audit event {index}")))
+        }
+        [year @ 2000..=9999, month @ 1..=12] => Some((
+            format!("statements/{year}-{month:02}"),
+            format!("Open the statements of {year}-{month:02}"),
+        )),
+        // A cost record is `TIME-INDEX` or `TIME-INDEX-PART`.
+        [time_ms, index] | [time_ms, index, _] if time_ms > u64::from(u32::MAX) => {
+            Some((format!("audit/events/{index}"), format!("Open the event of cost record {id}")))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_words_find_their_page_first() {
+        for (query, path) in [
+            ("SSO", "sso"),
+            ("set up OIDC", "sso"),
+            ("Okta", "sso"),
+            ("Slack", "notify"),
+            ("MCP servers", "add-server"),
+            ("invite a user", "invite"),
+            ("rate-limits", "records/restriction"),
+            ("2FA", "records/login_policy"),
+            ("create API key", "keys"),
+            ("add", "add-server"),
+        ] {
+            assert_eq!(entries(query).first().map(|entry| entry.path), Some(path), "{query}");
+        }
+        assert!(entries("zebra").is_empty() && entries("?").is_empty());
+    }
+
+    #[test]
+    fn numeric_ids_have_a_page() {
+        let path = |id| numbered(id).unwrap_or_default().0;
+        assert_eq!(["#42", "1798000000000-42", "1798000000000-42-1"].map(path), ["audit/events/42"; 3]);
+        assert_eq!(["2026-3", "Node 2"].map(path), ["statements/2026-03", "cluster/nodes/2"]);
+        assert_eq!(["0", "2026-12-01", "nodes"].map(path), [""; 3]);
+    }
 }

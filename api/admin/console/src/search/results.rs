@@ -1,18 +1,26 @@
 //! The page of search results.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Field, Icon, Table, icon, icons};
+use only1mcp_domain::limits::LABEL_BYTES_MAX;
+use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
-use super::{pages, sources};
+use super::{events, pages, pasted, records, sources};
 use crate::error::ConsoleError;
 use crate::page::Page;
+use crate::redaction::{PLACEHOLDER, redact};
 use crate::reply::{Outcome, Reply};
+use crate::session::CSRF_FIELD;
 use crate::visit::Visit;
 use crate::widgets::{deferred, panel};
 
 /// The characters of a description that are shown.
 const NOTE_CHARS_MAX: usize = 200;
+/// Holds a submitted query, encrypted, because a pasted password cannot be recognized. Links can use `q`.
+const ENCRYPTED_PARAM: &str = "_q";
 
 pub(super) struct Hit {
     url: String,
@@ -52,55 +60,107 @@ impl Hits {
     }
 }
 
-fn nothing_found() -> Markup {
+fn nothing_found(visit: &Visit, query: &str) -> Markup {
     let text = "Check the spelling, or try fewer words. The search covers only what your roles let you see.";
-    html! { (panel(Empty::new(icons::LuSearchX, "No results", text))) }
+    let audit = visit.link("audit", &[("show", "all")]);
+    let further = html! {
+        @if let Some(url) = audit { a.button href=(url) { "Open the audit log" } }
+        @else if pasted::is_generated(query) { (visit.link_button("me/calls", "", "Look in my recent calls")) }
+    };
+    html! { (panel(Empty::new(icons::LuSearchX, "No results", text).action(further))) }
 }
 
 async fn find(visit: &Visit, query: &str) -> Result<Markup, ConsoleError> {
-    let (people, roles, upstreams) = tokio::try_join!(
+    let (people, roles, upstreams, keys, records) = tokio::try_join!(
         Box::pin(sources::people(visit, query)),
         Box::pin(sources::roles(visit, query)),
         Box::pin(sources::upstreams(visit, query)),
+        Box::pin(sources::keys(visit, query)),
+        Box::pin(records::find(visit, query)),
     )?;
-    let groups = [
-        ("Audit log", Hits { list: pages::audit(visit, query), more: None }),
-        ("Pages", Hits { list: pages::pages(visit, query), more: None }),
+    let pages = pages::shortcuts(visit, query).into_iter().chain(pages::pages(visit, query)).collect();
+    let mut groups = [
+        ("Pages", Hits { list: pages, more: None }),
         ("People and service accounts", people),
         ("Roles", roles),
         ("Upstreams", upstreams),
-        ("Configuration", Hits { list: pages::kinds(visit, query), more: None }),
+        ("API keys", keys),
+        ("Records", records),
     ];
+    let mut seen = BTreeSet::new();
+    for (_, hits) in &mut groups {
+        hits.list.retain(|hit| seen.insert((hit.url.clone(), hit.title.clone())));
+    }
     let cards = html! { @for (title, hits) in &groups { (hits.card(title)) } };
     // Only the last part to arrive knows whether there are no results at all.
     let alone = if cards.0.is_empty() { "true" } else { "" };
-    Ok(match visit.link("search/tools", &[("q", query), ("alone", alone)]) {
-        Some(url) => html! { (cards) (deferred("tools", &url)) },
-        None if cards.0.is_empty() => nothing_found(),
+    Ok(match visit.link("search/tools", &[(ENCRYPTED_PARAM, &encrypted(visit, query)), ("alone", alone)]) {
+        Some(url) => html! { (cards) (deferred("more results", &url)) },
+        None if cards.0.is_empty() => nothing_found(visit, query),
         None => cards,
     })
 }
 
+fn encrypted(visit: &Visit, query: &str) -> String {
+    visit.cipher.encrypt(&query).unwrap_or_default()
+}
+
+fn normalized(visit: &Visit, text: &str) -> String {
+    let mut query = pasted::id_in(redact(text), &visit.tenant);
+    // The audit log takes the shortest query of all sources.
+    query.truncate(query.floor_char_boundary(LABEL_BYTES_MAX));
+    query
+}
+
+fn query_of(visit: &Visit) -> String {
+    visit
+        .cipher
+        .decrypt(visit.query.get(ENCRYPTED_PARAM))
+        .unwrap_or_else(|| normalized(visit, visit.query.get("q")))
+}
+
+pub(super) fn submit(visit: &Visit) -> Outcome {
+    let query = encrypted(visit, &normalized(visit, visit.form.get("q")));
+    Reply::redirect(visit.url_with("search", &[(ENCRYPTED_PARAM, &query)]), "")
+}
+
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let query = visit.query.get("q");
-    let results = if query.is_empty() {
-        let text = "Find pages, people, roles, upstreams, tools and kinds of records, or open an audit event by its index or \
-                    call ID. Press / on any page to start.";
-        html! { (panel(Empty::new(icons::LuSearch, "Search the console", text))) }
-    } else {
-        find(visit, query).await?
+    let query = query_of(visit);
+    let results = match query.as_str() {
+        "" => {
+            let text = "Find pages, people, keys, tools and records by name, or paste any ID, refusal or receipt. Press / on \
+                        any page to start.";
+            html! { (panel(Empty::new(icons::LuSearch, "Search the console", text))) }
+        }
+        PLACEHOLDER => {
+            let text = "It was discarded. Stored secrets cannot be searched; look for the name of the record instead.";
+            html! { (panel(Empty::new(icons::LuKeyRound, "That looks like a secret", text))) }
+        }
+        query => find(visit, query).await?,
     };
     let form = html! {
-        form.filters.search-form method="get" action=(visit.url("search")) {
-            (Field::input("search", "q", "Search for").value(query))
+        form.filters.search-form method="post" action=(visit.url("search")) autocomplete="off" data-no-draft {
+            input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+            (Field::input("search", "q", "Search for").value(&query))
             button.button.primary { "Search" }
         }
     };
     Page::new("Search").add(html! { div.stack.narrow { (form) (results) } }).reply()
 }
 
-pub(super) async fn tools(visit: &Visit) -> Outcome {
-    let card = sources::tools(visit, visit.query.get("q")).await?.card("Tools");
+/// The results that can take seconds: tools and audit events.
+pub(super) async fn slow_part(visit: &Visit) -> Outcome {
+    let query = query_of(visit);
+    let events = async {
+        // The trail records what it is searched for, and other text could be a password.
+        match visit.may(&pb::audit_methods::QUERY_AUDIT) && pasted::is_generated(&query) {
+            true => events::card(visit, &query).await,
+            false => Ok(Markup::default()),
+        }
+    };
+    let (tools, events) = tokio::join!(Box::pin(sources::tools(visit, &query)), Box::pin(events));
+    let parts = [tools.map(|tools| tools.card("Tools")).map_err(ConsoleError::from), events];
+    let cards = html! { @for part in parts { (part.unwrap_or_else(|error| error.callout())) } };
     let is_alone = !visit.query.get("alone").is_empty();
-    Ok(Reply::Fragment(if card.0.is_empty() && is_alone { nothing_found() } else { card }))
+    Ok(Reply::Fragment(if cards.0.is_empty() && is_alone { nothing_found(visit, &query) } else { cards }))
 }

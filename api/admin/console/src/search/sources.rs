@@ -11,10 +11,9 @@ use crate::params::segment;
 use crate::people;
 use crate::visit::Visit;
 
-const HITS: u32 = 8;
-/// The API searches all texts of an upstream, such as its address. Of so many, those with a matching id, description
-/// or model are shown.
-const UPSTREAM_CANDIDATES: u32 = 100;
+pub(super) const HITS: u32 = 8;
+/// The API searches all texts of a record, such as an address. Of so many, those with a matching name are shown.
+pub(super) const CANDIDATES: u32 = 100;
 
 /// Returns the link to the whole list, if it has more to show.
 fn more(visit: &Visit, path: &str, query: &str, next_page_token: &str) -> Option<String> {
@@ -74,11 +73,13 @@ pub(super) async fn upstreams(visit: &Visit, query: &str) -> Result<Hits, Status
     if !visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) {
         return Ok(Hits::default());
     }
+    // A model is called `provider__name`.
+    let query = &query.replacen("__", " ", 1);
     let request = pb::ListRecordsRequest {
         kind: "upstream".to_owned(),
         tenant: visit.tenant.clone(),
         search: query.to_owned(),
-        page_size: UPSTREAM_CANDIDATES,
+        page_size: CANDIDATES,
         ..Default::default()
     };
     let found = visit.admin.records().list_records(request).await?.into_inner();
@@ -100,8 +101,60 @@ pub(super) async fn upstreams(visit: &Visit, query: &str) -> Result<Hits, Status
     Ok(Hits { list, more: visit.link("records/upstream", &[("q", query)]).filter(|_| has_more) })
 }
 
-/// The tools that the gateway lists for the viewer. This asks the upstreams, so it can take seconds.
+/// Keys and logins: all of them, or else the viewer's own.
+pub(super) async fn keys(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    let hit = |url: String, key: &m::ApiKeyInfo, status: &str| {
+        let title = if key.label.is_empty() { &key.id } else { &key.label };
+        Hit::new(url, icons::LuKeyRound, title, &format!("{}, {status}", key.id))
+    };
+    if visit.may(&pb::principals_methods::LIST_KEYS) {
+        let request = pb::ListKeysRequest {
+            tenant: visit.tenant.clone(),
+            search: query.to_owned(),
+            page_size: HITS,
+            ..Default::default()
+        };
+        let found = visit.admin.principals().list_keys(request).await?.into_inner();
+        let list = found.records.iter().filter_map(|record| {
+            let key = record.key.as_ref()?;
+            Some(hit(visit.link("keys", &[("key", &key.id)])?, key, &record.status))
+        });
+        let more = visit.link("keys", &[("key", query)]).filter(|_| !found.next_page_token.is_empty());
+        return Ok(Hits { list: list.collect(), more });
+    }
+    let own = visit.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await?.into_inner();
+    let list = own.records.iter().filter_map(|record| {
+        let key = record.key.as_ref().filter(|key| has_words(&format!("{} {}", key.id, key.label), query))?;
+        Some(hit(
+            visit.link(if key.login.is_some() { "me/logins" } else { "me/keys" }, &[])?,
+            key,
+            &record.status,
+        ))
+    });
+    Ok(Hits { list: list.take(HITS as usize).collect(), more: None })
+}
+
+/// All tools, or else those that the gateway lists for the viewer. This asks the upstreams, so it can take seconds.
 pub(super) async fn tools(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    if visit.may(&pb::tools_methods::SURVEY_TOOLS) {
+        let request = pb::SurveyToolsRequest {
+            tenant: visit.tenant.clone(),
+            query: query.to_owned(),
+            page_size: HITS,
+            ..Default::default()
+        };
+        let found = visit.admin.tools().survey_tools(request).await?.into_inner();
+        let list = found.tools.iter().filter_map(|settings| {
+            let tool = settings.tool.as_ref()?;
+            Some(Hit::new(
+                visit.link("tools", &[("q", &tool.name)])?,
+                icons::LuWrench,
+                &tool.name,
+                &tool.description,
+            ))
+        });
+        return Ok(Hits { list: list.collect(), more: more(visit, "tools", query, &found.next_page_token) });
+    }
     let request = pb::ListToolsRequest {
         tenant: visit.tenant.clone(),
         query: query.to_owned(),

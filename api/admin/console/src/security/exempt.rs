@@ -141,7 +141,7 @@ async fn value_fields(visit: &Visit, given: &Params) -> Result<Markup, ConsoleEr
         rules.filter(InspectionRule::scans_values).map(|rule| (rule.id.to_string(), rule.id.to_string()));
     Ok(html! {
         (Field::select("rule", "Rule", ids).value(given.get("rule")))
-        (Field::text_area("value", "Value", 2).code().required()
+        (Field::text_area("value", "Value", 2).code().sensitive().required()
             .hint("The whole text that the rule matches. Only this value passes. It is stored as a salted digest, and cannot be shown again."))
         (Field::text("tool", "Tools").value(&target(given).tools).hint("A tool, or a pattern such as crm__*."))
     })

@@ -53,7 +53,7 @@ fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Ca
             .hint("The tools and roles of a rule are ignored."))
         (Field::select("place", "Part of the call", places).value(place.name()))
         (Field::text("tool", "Tool").value(visit.form.get("tool")).hint("Also applies the exemptions that are limited to this tool."))
-        (Field::text_area("sample", "Sample", 6).code().required().value(visit.form.raw("sample"))
+        (Field::text_area("sample", "Sample", 6).code().sensitive().required().value(visit.form.raw("sample"))
             .hint("A text, or a JSON object. It is not stored, and reaches no upstream or checker."))
         details open[!schema.is_empty()] {
             summary { "Input schema" }

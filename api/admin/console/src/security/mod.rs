@@ -2,6 +2,7 @@
 //! with their findings, and API keys.
 
 mod abilities;
+mod alert_count;
 mod alert_replay;
 mod alerts;
 mod chain;
@@ -21,31 +22,31 @@ pub(crate) mod period;
 mod person;
 mod recording;
 mod revoke;
+mod revoke_selected;
 mod rows;
 mod search;
 mod sentence;
 mod story;
 
-use only1mcp_design::icons;
+pub(crate) use alert_count::alerts_of;
 use only1mcp_proto::admin::audit_methods::{
     EXPORT_AUDIT, GET_CHECKPOINT, GET_SIGNERS, PROVE_AUDIT, QUERY_AUDIT, WATCH_AUDIT,
 };
 use only1mcp_proto::admin::decisions_methods::WHO_CAN;
-use only1mcp_proto::admin::principals_methods::{GET_PRINCIPAL, LIST_KEYS, REVOKE_KEY, UPDATE_PRINCIPAL};
+use only1mcp_proto::admin::principals_methods::{
+    CREATE_KEY, GET_PRINCIPAL, LIST_KEYS, REVOKE_KEY, UPDATE_PRINCIPAL,
+};
 use only1mcp_proto::admin::recordings_methods::READ_RECORDING;
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, REPLAY_ALERT};
 pub(crate) use revoke::{disable_person_button, revoke_key_button};
+pub(crate) use rows::event_table;
 pub(crate) use search::unfinished as unfinished_search;
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("audit", |visit| Box::pin(search::show(visit))).needs(&QUERY_AUDIT).menu(
-            Section::Security,
-            "Audit log",
-            icons::LuScrollText,
-        ),
+        Route::get("audit", |visit| Box::pin(search::show(visit))).needs(&QUERY_AUDIT),
         Route::get("audit/export", |visit| Box::pin(export::download(visit)))
             .needs(&QUERY_AUDIT)
             .needs(&EXPORT_AUDIT),
@@ -64,19 +65,11 @@ pub(crate) fn routes() -> Vec<Route> {
             .needs(&GET_CHECKPOINT),
         Route::get("audit/chain/keys", |visit| Box::pin(chain::keys(visit))).needs(&GET_SIGNERS),
         // Alerts are read with the permission of sinks, and their instances with that of a replay.
-        Route::get("alerts", |visit| Box::pin(alerts::show(visit)))
-            .needs(&LIST_SINKS)
-            .needs(&REPLAY_ALERT)
-            .menu(Section::Security, "Alerts", icons::LuBell),
+        Route::get("alerts", |visit| Box::pin(alerts::show(visit))).needs(&LIST_SINKS).needs(&REPLAY_ALERT),
         Route::get("alerts/replay", |visit| Box::pin(alert_replay::show(visit))).needs(&REPLAY_ALERT),
-        Route::get("access", |visit| Box::pin(explorer::show(visit))).needs(&WHO_CAN).menu(
-            Section::Security,
-            "Access explorer",
-            icons::LuScanSearch,
-        ),
+        Route::get("access", |visit| Box::pin(explorer::show(visit))).needs(&WHO_CAN),
         Route::get("protection", |visit| Box::pin(inspection_rules::show(visit)))
-            .guard(|visit, _| inspection_rules::may_read(visit))
-            .menu(Section::Security, "Protection", icons::LuShieldCheck),
+            .guard(|visit, _| inspection_rules::may_read(visit)),
         Route::get("protection/findings", |visit| Box::pin(findings::show(visit))).needs(&QUERY_AUDIT),
         Route::get(exemptions::PATH, |visit| Box::pin(exemptions::show(visit)))
             .guard(|visit, _| inspection_rules::may_read(visit)),
@@ -90,11 +83,14 @@ pub(crate) fn routes() -> Vec<Route> {
             .guard(|visit, _| inspection_rules::may_read(visit)),
         Route::post("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
             .guard(|visit, _| inspection_rules::may_read(visit)),
-        Route::get("keys", |visit| Box::pin(keys::show(visit))).needs(&LIST_KEYS).menu(
-            Section::Security,
-            "API keys",
-            icons::LuKeyRound,
-        ),
+        Route::get("keys", |visit| Box::pin(keys::show(visit))).needs(&LIST_KEYS),
+        Route::get("keys/new", |visit| Box::pin(keys::choose_owner(visit))).needs(&CREATE_KEY),
+        Route::post("keys/revoke", |visit| Box::pin(revoke_selected::keys(visit)))
+            .needs(&LIST_KEYS)
+            .needs(&REVOKE_KEY),
+        Route::post("people/-/status", |visit| Box::pin(revoke_selected::accounts(visit)))
+            .needs(&GET_PRINCIPAL)
+            .needs(&UPDATE_PRINCIPAL),
         Route::post("keys/{id}/revoke", |visit| Box::pin(revoke::key(visit))).needs(&REVOKE_KEY),
         Route::post("people/{id}/disable", |visit| Box::pin(revoke::set_enabled(visit, false)))
             .needs(&GET_PRINCIPAL)

@@ -128,7 +128,9 @@ pub(super) async fn accounts(visit: &Visit) -> Outcome {
         "enable" => (ENABLE, true),
         "disable" => (DISABLE, false),
         _ => {
-            return Err(ConsoleError::Invalid("Choose whether to enable or disable the accounts.".to_owned()));
+            return Err(ConsoleError::Invalid(
+                "Choose whether to enable or disable the accounts.".to_owned(),
+            ));
         }
     };
     let (mut items, mut writes, mut records) = (Vec::new(), Vec::new(), Vec::new());

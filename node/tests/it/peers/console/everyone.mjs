@@ -15,7 +15,7 @@ const page = await logIn(issued.key);
 const row = (text) => page.getByRole('row').filter({ hasText: text });
 const openTab = (name) => page.locator('nav.tabs').getByRole('link', { name }).click();
 
-await openMenu(page, 'Tools');
+await openMenu(page, 'My tools');
 await row('demo__fail').getByText('No access').waitFor();
 await page.getByRole('main').getByRole('searchbox').fill('returns the given text');
 await page.keyboard.press('Enter');
@@ -31,7 +31,7 @@ const configuration = JSON.parse(await page.getByRole('group', { name: 'Configur
 assert.equal(configuration.mcpServers.only1mcp.url, at(1, '/t/acme/mcp'));
 await check(page, 'me-connect');
 
-await openMenu(page, 'Keys');
+await openMenu(page, 'My keys');
 await page.getByRole('link', { name: 'Create key' }).click();
 await page.getByRole('textbox', { name: 'Name' }).fill(' ');
 await page.getByRole('button', { name: 'Create key' }).click();
@@ -46,7 +46,7 @@ const call = (name, args) => ask(at(2, '/mcp'), 'tools/call', { name, arguments:
 assert.equal(said(await call('demo__echo', { text: 'hello' })), 'hello');
 await assert.rejects(call('demo__fail', { reason: 'why' }), coded('no_permission'));
 
-await openMenu(page, 'Usage');
+await openMenu(page, 'My usage');
 await until(async () => {
   await page.reload();
   await page.getByRole('table').waitFor();
@@ -67,7 +67,7 @@ await ownCtl(`key revoke ${(await ownCtl('key create --label Script --ttl 1h')).
 const listed = (await ownCtl('key list')).map(({ label, status }) => `${label} ${status}`);
 assert.deepEqual(listed, ['Script revoked', 'Laptop active', 'Issued active']);
 
-await openMenu(page, 'Keys');
+await openMenu(page, 'My keys');
 assert.ok(!(await page.content()).includes(key), 'a key is shown once');
 await check(page, 'me-keys');
 await row('Laptop').getByRole('button', { name: 'Revoke' }).click();

@@ -17,7 +17,8 @@ const [busiest] = await ctl('sql --tenant sample',
 await ctl(`grant create --tenant sample --principal ${busiest.user_id} --role admin`);
 const { key } = await ctl(`key create --tenant sample --principal ${busiest.user_id} --wait`);
 
-const seen = new Set(), failures = [];
+// A test login leaves the console; sso.mjs follows it.
+const seen = new Set(['sso/{id}/test']), failures = [];
 for (const credential of [key, dev.root_key]) {
   const page = await logIn(credential), queue = [`${root}overview`];
   for (const url of queue) {

@@ -35,8 +35,7 @@ const roles = async () => (await ctl(`grant list --tenant ${tenant} --principal 
 
 await openMenu(page, 'People');
 await check(page, 'people-list');
-await follow('Add person or service account');
-await follow('Service account');
+await follow('Add service account');
 await page.getByLabel('ID', { exact: true }).fill('release bot');
 await page.getByLabel('Name', { exact: true }).fill('Release robot');
 await press('Add service account');

@@ -53,11 +53,13 @@ await button(page, 'Approve order').click();
 await page.getByText('Approved the new definition of order.').waitFor();
 await until(async () => (await description()).includes('delivery'));
 
-await button(page, 'Disable stock').click();
-await button(page, 'Enable stock').waitFor();
+await page.getByLabel('Select shop__stock').check();
+await button(page.locator('.bulk-bar'), 'Disable').click();
+await button(page, 'Disable 1 tool').click();
+await page.getByText('1 tool disabled.').waitFor();
 assert.deepEqual((await orchard('upstream show shop')).disabled_tools, ['stock']);
 
-await link(page, 'Try order').click();
+await link(page, 'Try shop__order').click();
 await page.getByLabel('fruit').selectOption({ label: 'pears' });
 await page.getByLabel('crates').fill('a dozen');
 await button(page, 'Call tool').click();

@@ -22,7 +22,7 @@ await admin('role put reader --permission ToolAll --if-annotation readOnlyHint=t
 await admin('grant create --principal ann --role reader');
 await admin('grant create --principal bob --role developer --starts 1d');
 await admin('deny put watch --tools * --everyone --observe --if-annotation destructiveHint=true');
-await assert.rejects(admin('deny put bad --tools * --everyone --if-argument', '/a pattern a)|(b'), /is no pattern/);
+await assert.rejects(admin('deny put bad --tools * --everyone --if-argument', '/a pattern a)|(b'), /is not a valid pattern/);
 const [key, early] = await Promise.all(['ann', 'bob'].map(async (who) => (await admin(`key create --principal ${who}`)).key));
 
 for (const version of [OLD, NEW]) {

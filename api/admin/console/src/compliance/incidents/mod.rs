@@ -6,10 +6,9 @@ mod list;
 mod report;
 
 use only1mcp_client::incident::KIND;
-use only1mcp_design::icons;
 
 use crate::params::Params;
-use crate::route::{Route, Section};
+use crate::route::Route;
 use crate::visit::Visit;
 
 const LIST: &str = "compliance/incidents";
@@ -17,11 +16,7 @@ const INVESTIGATION: &str = "compliance/investigation";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(LIST, |visit| Box::pin(list::show(visit))).guard(may_read).menu(
-            Section::Compliance,
-            "Incidents",
-            icons::LuSiren,
-        ),
+        Route::get(LIST, |visit| Box::pin(list::show(visit))).guard(may_read),
         Route::get(INVESTIGATION, |visit| Box::pin(investigate::show(visit))).guard(may_read),
         Route::post(LIST, |visit| Box::pin(investigate::open(visit))).guard(may_write),
         Route::get("compliance/incidents/{id}", |visit| Box::pin(detail::show(visit))).guard(may_read),

@@ -4,11 +4,11 @@ pub(crate) mod export;
 mod reports;
 mod requests;
 
-use only1mcp_design::{icons, tabs};
+use only1mcp_design::tabs;
 use only1mcp_proto::admin::privacy_methods::{EXPORT_SUBJECT, GET_IMPACT_INPUT, GET_PROCESSING_RECORD};
 
 use crate::page::Page;
-use crate::route::{Route, Section};
+use crate::route::Route;
 use crate::visit::Visit;
 
 const REQUESTS: &str = "compliance/privacy";
@@ -17,9 +17,7 @@ const IMPACT: &str = "compliance/privacy/impact";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(REQUESTS, |visit| Box::pin(async move { requests::show(visit) }))
-            .needs(&EXPORT_SUBJECT)
-            .menu(Section::Compliance, "Privacy", icons::LuFileUser),
+        Route::get(REQUESTS, |visit| Box::pin(async move { requests::show(visit) })).needs(&EXPORT_SUBJECT),
         Route::post(REQUESTS, |visit| Box::pin(requests::export(visit))).needs(&EXPORT_SUBJECT),
         Route::get(PROCESSING, |visit| Box::pin(reports::processing(visit))).needs(&GET_PROCESSING_RECORD),
         Route::get(IMPACT, |visit| Box::pin(reports::impact(visit))).needs(&GET_IMPACT_INPUT),

@@ -6,23 +6,19 @@ mod list;
 mod report;
 
 use maud::Markup;
-use only1mcp_design::{Tone, badge, icons};
+use only1mcp_design::{Tone, badge};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::access_reviews_methods as rpc;
 
 use crate::params::segment;
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 const PATH: &str = "compliance/reviews";
 const TITLE: &str = "Access reviews";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(PATH, |visit| Box::pin(list::show(visit))).needs(&rpc::LIST_CAMPAIGNS).menu(
-            Section::Compliance,
-            TITLE,
-            icons::LuUserCheck,
-        ),
+        Route::get(PATH, |visit| Box::pin(list::show(visit))).needs(&rpc::LIST_CAMPAIGNS),
         Route::post(PATH, |visit| Box::pin(list::start(visit))).needs(&rpc::START_CAMPAIGN),
         Route::get("compliance/reviews/{id}", |visit| Box::pin(campaign::show(visit)))
             .needs(&rpc::LIST_REVIEW_ITEMS),

@@ -58,9 +58,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 fn new_button(visit: &Visit, class: &str) -> Markup {
-    let url = visit
-        .link(super::add::PATH, &[])
-        .filter(|_| visit.may(&pb::budgets_methods::PUT_BUDGET));
+    let url = visit.link(super::add::PATH, &[]).filter(|_| visit.may(&pb::budgets_methods::PUT_BUDGET));
     html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "Add budget" } } }
 }
 

@@ -13,12 +13,11 @@ mod scope;
 
 pub(super) use controls::page;
 pub(super) use dimension::Dimension;
-use only1mcp_design::icons;
 use only1mcp_proto::admin::costs_methods::{EXPORT_COSTS, LIST_COST_RECORDS, REPAIR_COSTS, REPORT_COSTS};
 pub(super) use period::Period;
 pub(super) use scope::{Scope, report};
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(super) const OVERVIEW: &str = "costs";
 pub(super) const RECORDS: &str = "costs/records";
@@ -26,11 +25,7 @@ const REPAIR: &str = "costs/corrections";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(OVERVIEW, |visit| Box::pin(overview::show(visit))).needs(&REPORT_COSTS).menu(
-            Section::Finance,
-            "Costs",
-            icons::LuCoins,
-        ),
+        Route::get(OVERVIEW, |visit| Box::pin(overview::show(visit))).needs(&REPORT_COSTS),
         Route::get(RECORDS, |visit| Box::pin(records::show(visit))).needs(&LIST_COST_RECORDS),
         Route::get(REPAIR, |visit| Box::pin(repair::show(visit))).needs(&REPAIR_COSTS),
         Route::post(REPAIR, |visit| Box::pin(repair::post(visit))).needs(&REPAIR_COSTS),

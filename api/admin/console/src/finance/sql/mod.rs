@@ -7,23 +7,18 @@ mod run;
 mod saved;
 
 pub(crate) use draft::{PARAMETER_PREFIX, parameters_in};
-use only1mcp_design::icons;
 use only1mcp_proto::admin::budgets_methods::PUT_BUDGET;
 use only1mcp_proto::admin::costs_methods::REPORT_COSTS;
 pub(super) use reference::forbidden_table;
 pub(crate) use run::{result_card, result_csv};
 pub(super) use saved::is_saved_query;
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 /// Saved queries are dashboards. Reading those needs the permission of cost reports, and changing them that of budgets.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("sql", |visit| Box::pin(editor::show(visit))).needs(&REPORT_COSTS).menu(
-            Section::Finance,
-            "SQL",
-            icons::LuDatabase,
-        ),
+        Route::get("sql", |visit| Box::pin(editor::show(visit))).needs(&REPORT_COSTS),
         Route::post("sql", |visit| Box::pin(run::show(visit))).needs(&REPORT_COSTS),
         Route::post("sql/csv", |visit| Box::pin(run::download(visit))).needs(&REPORT_COSTS),
         Route::post("sql/save", |visit| Box::pin(saved::save(visit))).needs(&REPORT_COSTS).needs(&PUT_BUDGET),

@@ -5,18 +5,13 @@ mod ledger;
 mod list;
 mod month;
 
-use only1mcp_design::icons;
 use only1mcp_proto::admin::statements_methods::{CLOSE_MONTH, GET_STATEMENTS};
 
-use crate::route::{Route, Section};
+use crate::route::Route;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("statements", |visit| Box::pin(list::show(visit))).needs(&GET_STATEMENTS).menu(
-            Section::Finance,
-            "Statements",
-            icons::LuReceiptText,
-        ),
+        Route::get("statements", |visit| Box::pin(list::show(visit))).needs(&GET_STATEMENTS),
         Route::get("statements/{month}", |visit| Box::pin(month::show(visit))).needs(&GET_STATEMENTS),
         Route::get("statements/{month}/download", |visit| Box::pin(actions::download(visit)))
             .needs(&GET_STATEMENTS),
