@@ -14,9 +14,9 @@ pub(crate) enum SortValue {
 }
 
 impl SortValue {
-    /// Ignores case. An empty text is no value.
+    /// Ignores case and accents. An empty text is no value.
     pub(crate) fn text(text: &str) -> Option<Self> {
-        (!text.is_empty()).then(|| Self::Text(text.to_lowercase()))
+        (!text.is_empty()).then(|| Self::Text(only1mcp_text::sort_key(text)))
     }
 }
 

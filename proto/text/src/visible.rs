@@ -16,6 +16,13 @@ fn push(shown: &mut String, c: char, is_plain: bool) {
     }
 }
 
+/// Returns whether `c` is a directional mark beside right-to-left text, where keyboards and directories put them.
+fn is_mark_in_name(before: &str, c: char, after: &str) -> bool {
+    let is_letter = |c: char| is_right_to_left(c) && c.is_alphabetic();
+    matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}')
+        && (before.ends_with(is_letter) || after.starts_with(is_letter))
+}
+
 /// Returns each character, and whether it can be shown as it is. With `is_code`, nothing may attach to ASCII: there,
 /// `rm` before a no-break space must not pass for `rm` before a space.
 fn classified(text: &str, is_code: bool) -> impl Iterator<Item = (char, bool)> {
@@ -25,7 +32,9 @@ fn classified(text: &str, is_code: bool) -> impl Iterator<Item = (char, bool)> {
         let (before, after) =
             (text.get(plain_from..at).unwrap_or_default(), text.get(end..).unwrap_or_default());
         let may_attach = !is_code || before.ends_with(|c: char| !c.is_ascii());
-        let is_plain = has_shape(c) || (may_attach && is_spelling(before, c, after));
+        let is_plain = has_shape(c)
+            || (may_attach && is_spelling(before, c, after))
+            || (!is_code && is_mark_in_name(before, c, after));
         if !is_plain {
             plain_from = end;
         }
@@ -143,6 +152,18 @@ mod tests {
     fn arguments_keep_names_but_not_lookalikes_of_ascii() {
         let shown = visible_json("[\"森\u{3000}कृ\",\"rm\u{a0}x\"]", Layout { indented: false, ascii: false });
         assert_eq!(shown, "[\"森\u{3000}कृ\",\"rm\\u00a0x\"]");
+    }
+
+    #[test]
+    fn directional_marks_stay_in_names_but_not_in_arguments() {
+        for name in ["שרה\u{200f}", "\u{200f}علي", "علي\u{61c}", "שרה\u{200e} (IT)"] {
+            assert_eq!(visible(name), name);
+            assert!(
+                visible_json(&format!("\"{name}\""), Layout { indented: false, ascii: false })
+                    .contains("\\u")
+            );
+        }
+        assert_eq!(visible("שרה\u{200f}\u{200f}"), "שרה\u{200f}\\u200f");
     }
 
     #[test]

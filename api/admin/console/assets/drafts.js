@@ -4,7 +4,7 @@
 // else has saved since. The record editor adds a snapshot, from which the server renders its form again (snapshot.rs).
 
 /** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Control */
-/** @typedef {{ at: number, changes: Record<string, [string, string]>, snapshot: Record<string, string> }} Draft */
+/** @typedef {{ at: number, changes: Record<string, [string, string]>, snapshot: Record<string, string>, omitted?: Record<string, string> }} Draft */
 
 const PREFIX = 'only1mcp-draft ';
 /** In the tab's storage: the drafts that end if the submitted form succeeds. */
@@ -128,13 +128,19 @@ function withoutSecrets(yaml, names) {
   }).join('\n').replace(SECRET_TEXT, () => REMOVED);
 }
 
+/** @param {Control} control */
+const labelOf = (control) => (control.getAttribute('aria-label') ?? control.labels?.[0]?.firstChild?.textContent)?.trim() || control.name;
+
 /** @param {HTMLFormElement} form */
 function save(form) {
   const key = formKey(form), editor = snapshotOf(form), controls = fields(form);
   // A review has no input of its own, and leaves the draft of its form alone.
   if (!controls.size) return;
+  /** @type {Record<string, string>} The labels of changed fields that are not kept. */
+  const omitted = {};
+  const earlier = read(key);
   /** @type {Draft} */
-  const draft = { at: Date.now(), changes: (!editor && read(key)?.changes) || {}, snapshot: {} };
+  const draft = { at: Date.now(), changes: (!editor && earlier?.changes) || {}, snapshot: {}, omitted };
   form.querySelectorAll(editor ? '[data-draft]' : ':not(*)').forEach((input) => {
     draft.snapshot[input.getAttribute('name') ?? ''] = input.getAttribute('value') ?? '';
   });
@@ -145,12 +151,13 @@ function save(form) {
     if (name === '_yaml') draft.changes[name] = ['', withoutSecrets(now, editor?.getAttribute('data-secrets') ?? '')];
     else if (now === before || isSecret) delete draft.changes[name];
     else draft.changes[name] = [editor ? '' : before, now];
+    if (name !== '_yaml' && isSecret && now && (now !== before || earlier?.omitted?.[name])) omitted[name] = labelOf(group[0]);
     // A local time is read in the zone that this field names.
     const zone = name in draft.changes && form.elements.namedItem(`_time.${name}`);
     if (zone instanceof HTMLInputElement) draft.snapshot[zone.name] = zone.value;
   }
   try {
-    if (editor || Object.keys(draft.changes).length) localStorage.setItem(key, JSON.stringify(draft));
+    if (editor || Object.keys({ ...draft.changes, ...omitted }).length) localStorage.setItem(key, JSON.stringify(draft));
     else discard(key);
   } catch {
     discard(key);
@@ -178,13 +185,17 @@ function note(form, text) {
 const restoredText = (form) => `Your unsaved input was restored.${
   form.querySelector('[data-sensitive], [data-secrets]:not([data-secrets=""])') ? ' Drafts keep no secrets: if you had entered one, enter it again.' : ''}`;
 
+/** @param {Draft} draft */
+const omittedText = (draft) => Object.values(draft.omitted ?? {})
+  .map((label) => ` Your input in “${label}” was not kept, because it may contain a secret.`).join('');
+
 /**
  * @param {HTMLFormElement} form
  * @param {Draft} draft
  */
 function restoreFields(form, draft) {
   const restored = [];
-  let skipped = '';
+  let skipped = omittedText(draft);
   for (const [name, group] of fields(form)) {
     const [before, now] = draft.changes[name] ?? [], current = valueOf(group, true);
     if (now === undefined || now === current) continue;
@@ -192,8 +203,7 @@ function restoreFields(form, draft) {
       group.forEach((control) => setValue(control, now));
       restored.push(group[0]);
     } else {
-      const label = group[0].getAttribute('aria-label') ?? group[0].labels?.[0]?.firstChild?.textContent;
-      skipped += ` ${label || name} has changed since, and shows its current value instead of your “${now}”.`;
+      skipped += ` ${labelOf(group[0])} has changed since, and shows its current value instead of your “${now}”.`;
     }
   }
   if (restored.length || skipped) note(form, (restored.length ? restoredText(form) : '') + skipped);
@@ -213,7 +223,7 @@ async function restoreEditor(form, draft) {
   const restored = new DOMParser().parseFromString(html, 'text/html').querySelector('[name=_snapshot]')?.closest('form');
   if (restored) form.replaceChildren(...Array.from(restored.childNodes));
   form.hidden = false;
-  note(form, restored ? restoredText(form) : 'Your draft could not be restored. Reload the page to try again.');
+  note(form, restored ? restoredText(form) + omittedText(draft) : 'Your draft could not be restored. Reload the page to try again.');
 }
 
 function restoreAll() {

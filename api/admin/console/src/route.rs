@@ -1,5 +1,6 @@
 //! The table of all pages: path, handler, and what a caller needs.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use futures_util::future::BoxFuture;
@@ -109,9 +110,26 @@ pub(crate) static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     areas.into_iter().flat_map(|routes| routes()).collect()
 });
 
+/// The routes by their first segment, which is never a parameter. A list looks up a route for every link.
+static BY_FIRST_SEGMENT: LazyLock<BTreeMap<&'static str, Vec<&'static Route>>> = LazyLock::new(|| {
+    let mut index: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for route in ROUTES.iter() {
+        index.entry(first_segment(route.info.path)).or_default().push(route);
+    }
+    index
+});
+
+fn first_segment(path: &str) -> &str {
+    path.split_once('/').map_or(path, |(first, _)| first)
+}
+
 /// Finds the route of a path below the tenant, with its parameters. The one with the fewest parameters wins.
 pub(crate) fn find(method: &Method, path: &str) -> Option<(&'static Route, Params)> {
-    let candidates = ROUTES.iter().filter(|route| route.info.method == *method);
+    let candidates = BY_FIRST_SEGMENT
+        .get(first_segment(path))?
+        .iter()
+        .copied()
+        .filter(|route| route.info.method == *method);
     let matching = candidates.filter_map(|route| Some((route, route.matches(path)?)));
     matching.min_by_key(|(_, params)| params.iter().count())
 }

@@ -35,7 +35,8 @@ impl Group<'_> {
         names.filter_map(|name| mapping.get(name)).collect::<BTreeSet<_>>().into_iter().cloned().collect()
     }
 
-    fn sort_key(&self) -> String {
+    /// Page tokens hold this text, so its format must not change.
+    fn position(&self) -> String {
         format!("{}\n{}\n{}\n{}", self.name.to_lowercase(), self.provider.id, self.name, self.id())
     }
 
@@ -92,10 +93,12 @@ pub(crate) async fn list(
             && (message.role.is_empty() || group.mapped(&group.provider.roles).contains(&message.role))
             && search.matches(&[group.name])
     });
-    let chosen: OrdMap<String, Group<'_>> = chosen.map(|group| (group.sort_key(), group)).collect();
-    let start = list.after.clone().map_or(Bound::Unbounded, Bound::Excluded);
+    let key = |position: String| (only1mcp_text::sort_key(&position), position);
+    let chosen: OrdMap<(String, String), Group<'_>> =
+        chosen.map(|group| (key(group.position()), group)).collect();
+    let start = list.after.clone().map(key).map_or(Bound::Unbounded, Bound::Excluded);
     let (rows, next_page_token) =
-        list.take(&core.pins, &chosen, start, |_| true, |_| true, ToString::to_string);
+        list.take(&core.pins, &chosen, start, |_| true, |_| true, |(_, position)| position.clone());
     let groups = rows.into_iter().map(|group| group.to_wire(state)).collect();
     Ok(pb::ListGroupsResponse {
         read: core.read_info(&list.view),

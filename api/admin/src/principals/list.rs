@@ -118,7 +118,7 @@ pub(crate) async fn list(
 
 pub(super) fn sort_key(principal: m::Principal) -> (String, String) {
     let shown = [&principal.display_name, &principal.email].into_iter().find(|text| !text.is_empty());
-    (shown.unwrap_or(&principal.id).to_lowercase(), principal.id)
+    (only1mcp_text::sort_key(shown.unwrap_or(&principal.id)), principal.id)
 }
 
 fn has_kind_and_status(principal: &Principal, message: &pb::ListPrincipalsRequest) -> bool {

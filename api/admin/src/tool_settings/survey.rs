@@ -1,6 +1,6 @@
 //! `SurveyTools`: filters and orders all tools, and returns one page with their settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::ids::{RoleId, UpstreamId};
@@ -24,6 +24,7 @@ use crate::search::Search;
 use crate::{hex, prices, wire};
 
 const CALLERS_SHOWN: usize = 20;
+const UPSTREAM_DESCRIPTION_CHARS: usize = 60;
 const TEXT_CHARS: usize = 300;
 /// A response is cut after the row that exceeds this size. Clients accept 4 MiB.
 const PAGE_BYTES: usize = 2 << 20;
@@ -90,12 +91,23 @@ impl<'s> Survey<'s> {
         if (self.is_wanted)() { Ok(()) } else { Err(AdminError::Overloaded) }
     }
 
+    /// By id. A description holds the name of a server whose id cannot express it.
+    fn upstream_descriptions(&self) -> BTreeMap<&str, &str> {
+        let may_view = self.scope.may(Permission::ServerView);
+        let all = self.scope.view.policy.mcp_upstreams(&self.scope.tenant).into_iter();
+        all.filter(|upstream| may_view && !upstream.description.is_empty())
+            .map(|upstream| (upstream.id.as_str(), upstream.description.as_str()))
+            .collect()
+    }
+
     fn matching(&self, mut tools: Vec<Tool>) -> Result<Vec<Tool>, AdminError> {
         let (scope, request) = (self.scope, self.request);
         let (search, names) = (Search::parse(&request.query)?, BTreeSet::from_iter(&request.names));
+        let descriptions = self.upstream_descriptions();
         tools.retain(|Tool { listed, .. }| {
+            let upstream = descriptions.get(listed.upstream.as_str()).copied().unwrap_or_default();
             (names.is_empty() || names.contains(&listed.name))
-                && search.matches(&[&listed.name, &listed.title, &listed.description])
+                && search.matches(&[&listed.name, &listed.title, &listed.description, upstream])
         });
         if let Some(role) = wire::optional_id::<RoleId>("role", &request.role)? {
             let mut simulation = Simulation::of(scope, &scope.view.state);
@@ -167,6 +179,13 @@ impl<'s> Survey<'s> {
         let mut response = pb::SurveyToolsResponse {
             total: u32::try_from(rows.len()).unwrap_or(u32::MAX),
             upstreams: upstreams.iter().map(|upstream| upstream.id.to_string()).collect(),
+            upstream_descriptions: self
+                .upstream_descriptions()
+                .into_iter()
+                .map(|(id, text)| {
+                    (id.to_owned(), text.chars().take(UPSTREAM_DESCRIPTION_CHARS).collect::<String>())
+                })
+                .collect(),
             shows_access: self.callers.is_some(),
             shows_prices: self.prices.is_some(),
             ..Default::default()

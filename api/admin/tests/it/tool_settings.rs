@@ -188,3 +188,15 @@ async fn a_tiny_quota_is_reported() {
         assert_eq!(rows(&world, "acme/admin").await[0].status_detail.contains("max_context_size"), is_tiny);
     }
 }
+
+#[tokio::test]
+async fn tools_are_found_by_the_name_of_their_server() {
+    let world = world("").await;
+    let text =
+        "upstreams: [{id: files, description: 日本語, transport: {http: 'https://files.example/mcp'}}]";
+    let request = only1mcp_files::read("f.yaml", text, "acme", &Nothing).unwrap().request();
+    world.records(&world.root_key).apply(request).await.unwrap();
+    let request = pb::SurveyToolsRequest { query: "日本".to_owned(), ..Default::default() };
+    let found = tools(&world, "acme/admin").survey_tools(request).await.unwrap().into_inner();
+    assert_eq!((found.total, found.upstream_descriptions["files"].as_str()), (3, "日本語"));
+}

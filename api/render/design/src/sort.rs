@@ -75,10 +75,10 @@ fn number(text: &str, is_numeric: bool) -> Option<f64> {
     Some(if prefix.contains(['-', '−', '↓']) { -value } else { value })
 }
 
-/// Ignores case, and puts `node-9` before `node-10`.
+/// Ignores case and accents, and puts `node-9` before `node-10`.
 fn natural(text: &str) -> String {
     let mut key = String::new();
-    for part in text.to_lowercase().split_inclusive(|c: char| !c.is_ascii_digit()) {
+    for part in only1mcp_text::sort_key(text).split_inclusive(|c: char| !c.is_ascii_digit()) {
         let digits = part.bytes().take_while(u8::is_ascii_digit).count();
         if digits > 0 {
             key.push_str(&format!("{digits:03}"));
@@ -107,6 +107,7 @@ mod tests {
     fn times_sort_by_instant_and_names_naturally() {
         let [old, new] = [0, 7_000_000].map(|ms| format::relative(ms, 7_200_000).0);
         assert_eq!(order(&["Never", &old, &new], false, true), [2, 1, 0]);
+        assert_eq!(order(&["Zoe", "Östen", "Émile"], false, false), [2, 1, 0]);
         let dated = format!("a<span class=\"subtext\">{new}</span>");
         assert_eq!(order(&["Node-10", "node-9", &dated], false, false), [2, 1, 0]);
     }

@@ -61,7 +61,7 @@ impl Subscription {
             all.push(Self { field, label, hint, is_suggested, alert, revision: 0 });
         }
         all.retain(|one| one.alert.enabled);
-        all.sort_by_cached_key(|one| one.label.to_lowercase());
+        all.sort_by_cached_key(|one| only1mcp_text::sort_key(&one.label));
         Ok(all)
     }
 

@@ -86,7 +86,7 @@ pub(super) async fn roles(visit: &Visit) -> Result<Vec<(String, String)>, Consol
         .filter_map(|record| record.role.as_ref())
         .map(|role| (role.id.clone(), role_name(role)))
         .collect();
-    roles.sort_by_cached_key(|(_, name)| name.to_lowercase());
+    roles.sort_by_cached_key(|(_, name)| (only1mcp_text::sort_key(name), name.clone()));
     for namesakes in roles.chunk_by_mut(|one, other| one.1 == other.1).filter(|namesakes| namesakes.len() > 1)
     {
         namesakes.iter_mut().for_each(|(id, name)| *name = format!("{name} ({id})"));

@@ -98,9 +98,14 @@ fn filters(visit: &Visit, found: &pb::SurveyToolsResponse, roles: Vec<(String, S
     let choice = |name: &str, label: &str, options: Vec<(&str, &str)>| {
         Field::select(name, label, [("", "Any")].into_iter().chain(options)).value(visit.query.get(name))
     };
+    let label = |id: &String| match found.upstream_descriptions.get(id).and_then(|text| text.lines().next()) {
+        Some(name) => format!("{id} ({})", only1mcp_text::isolated(name)),
+        None => id.clone(),
+    };
+    let servers: Vec<_> = found.upstreams.iter().map(|id| (id.as_str(), label(id))).collect();
     visit.filters(html! {
         (Field::input("search", "q", "Search").value(visit.query.get("q")).placeholder("Name or description"))
-        (choice("upstream", "Upstream", found.upstreams.iter().map(|id| (id.as_str(), id.as_str())).collect()))
+        (choice("upstream", "Upstream", servers.iter().map(|(id, label)| (*id, label.as_str())).collect()))
         (choice("status", "Status", cells::STATUSES.iter().map(|(code, label, _)| (*code, *label)).collect()))
         @if found.shows_access {
             (choice("role", "Callable by", roles.iter().map(|(id, name)| (id.as_str(), name.as_str())).collect()))

@@ -150,6 +150,13 @@ for (const [path, selector, value] of [['tools', 'td input[type=text]', '0.25'],
   assert.equal(await page.locator(selector).first().inputValue(), '');
 }
 
+// The note names a field that was not kept.
+await page.locator('textarea').first().fill(`${site}/mcp?api_key=url-hush`);
+assert.doesNotMatch(await drafts(), /-hush/);
+await page.reload();
+await shows(/Your input in “.+” was not kept/);
+await press('Discard draft');
+
 // A task asks before it causes an outage, keeps the input on the way back, and saves once.
 await page.goto(`${root}/add-budget`);
 await field('amount').fill('$2,000');
