@@ -144,10 +144,12 @@ impl Group {
         let (key, present) = self.mappings(draft)?.into_iter().next().unzip();
         role.inherits_from.extend(present.map(|present| present.id));
         let mut provider = self.provider(draft)?.clone();
+        let reaches_logins = key.is_some() && provider.extends_logins(&draft.state);
         provider.roles.insert(key.unwrap_or_else(|| self.name.clone()), role.id.to_string());
         draft.put(provider);
         draft.note(match self.is_provisioned {
             true => "It applies to provisioned members at once.",
+            false if reaches_logins => "It applies at once to members who have the group's previous role.",
             false => "It applies from each member's next login.",
         });
         if !self.is_known && self.name != EVERYONE {

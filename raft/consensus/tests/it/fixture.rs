@@ -38,7 +38,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 30;
+const NEWEST_VERSION: u32 = 31;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -469,6 +469,7 @@ async fn write() {
     crate::fixture_console::add(&mut world).await;
     crate::fixture_protection::add(&mut world).await;
     crate::fixture_compliance::add(&mut world).await;
+    crate::fixture_group_roles::add(&mut world).await;
     crate::fixture_identity::add(&mut world).await;
     crate::fixture_authority::add(&mut world).await;
     crate::fixture_delegation::add(&mut world).await;

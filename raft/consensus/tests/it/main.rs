@@ -25,6 +25,7 @@ mod fixture_console;
 mod fixture_content;
 mod fixture_costs;
 mod fixture_delegation;
+mod fixture_group_roles;
 mod fixture_growth;
 mod fixture_identity;
 mod fixture_infrastructure;

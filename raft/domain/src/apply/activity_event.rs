@@ -388,7 +388,15 @@ pub(super) fn session(change: &Change<'_>, node: NodeId, session: &SessionEvent,
 /// The event of a read of the audit trail, of costs or of a recording. It belongs to the tenant whose data was read.
 pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) -> AuditEvent {
     let (kind, action) = match read.kind {
-        AuditReadKind::Query => (EventKind::AuditLogAccess, "audit.query"),
+        AuditReadKind::Query => {
+            let has_own_action = change.state.feature_level() >= limits::FEATURE_LEVEL_GROUP_ROLES;
+            let tested = read.asked.strip_prefix(AuditRead::UNSAVED_TEST).filter(|_| has_own_action);
+            match tested.and_then(|tested| tested.split_once(' ')) {
+                Some(("upstream", _)) => (EventKind::DataAccess, "admin.upstream.test"),
+                Some(("sink", _)) => (EventKind::DataAccess, "admin.sink.test"),
+                _ => (EventKind::AuditLogAccess, "audit.query"),
+            }
+        }
         AuditReadKind::Verify => (EventKind::AuditLogAccess, "audit.verify"),
         AuditReadKind::Watch => (EventKind::AuditLogAccess, "audit.watch"),
         AuditReadKind::Export => (EventKind::AuditLogExport, "audit.export"),

@@ -409,3 +409,30 @@ fn grants_expire_by_log_time() {
     world.tick();
     assert!(admit(&mut world, incarnation, 2, short).revoked_in_flight);
 }
+
+#[test]
+fn test_of_an_unsaved_record_has_its_own_action() {
+    let level = limits::FEATURE_LEVEL_GROUP_ROLES;
+    for (level, kind, action) in [
+        (level - 1, "sink", "audit.query"),
+        (level, "sink", "admin.sink.test"),
+        (level, "upstream", "admin.upstream.test"),
+    ] {
+        let mut world = World::with_acme();
+        let incarnation = world.open(1);
+        crate::logins::set_level(&mut world, level);
+        let read = AuditRead {
+            kind: AuditReadKind::Query,
+            caller: caller("system", "root"),
+            tenant: tenant_id("acme"),
+            everyone: false,
+            asked: format!("{}{kind} new: https://example.com", AuditRead::UNSAVED_TEST),
+            events: 0,
+            count: 1,
+            first_at: TimestampMs(START_MS),
+            last_at: TimestampMs(START_MS),
+        };
+        post(&mut world, batch(1, incarnation, 1, vec![Record::AuditRead(Box::new(read))])).unwrap();
+        assert_eq!(world.events.last().unwrap().action, action);
+    }
+}

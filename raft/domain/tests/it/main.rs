@@ -54,6 +54,7 @@ mod free_text;
 mod fuzz_conditions;
 mod fuzz_kit;
 mod grant_usage;
+mod group_roles;
 mod hash;
 mod imports_and_diffs;
 mod incidents;

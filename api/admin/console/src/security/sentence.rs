@@ -209,7 +209,9 @@ impl Narrator {
         let wanted = || html! { (code(event.detail("name"))) };
         let role = state(event, "role");
         let tested = event.detail("asked").strip_prefix(only1mcp_domain::activity::AuditRead::UNSAVED_TEST);
-        if let Some(tested) = tested.filter(|_| action == "audit.query") {
+        if let Some(tested) =
+            tested.filter(|_| matches!(action, "admin.upstream.test" | "admin.sink.test" | "audit.query"))
+        {
             return ("tested the unsaved", "test the unsaved", code(tested));
         }
         match action {

@@ -177,7 +177,7 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         Box::pin(roles.assign((visit, &mut task), &mut provider, group, chosen)).await?;
     }
     let notice = match provider.roles.iter().any(|(group, role)| before.get(group) != Some(role)) {
-        true => "The roles were saved. Members of a newly mapped group get them at their next login.",
+        true => "The roles were saved. Members who do not have them yet get them at their next login.",
         false => "The roles were saved.",
     };
     if provider.roles != before {

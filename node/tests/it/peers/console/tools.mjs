@@ -134,12 +134,14 @@ await press('Create role');
 await page.getByRole('heading', { name: 'サポート' }).waitFor();
 assert(await field('東京').isChecked());
 
-// Once a group's role is shared, the group needs a new one, which its members get at their next login.
+// Once a group's role is shared, the group needs a new one, which its members get without another login.
 await run('grant create --principal bot --role group-engineering --wait');
 await choose('Give access', LONG);
 await field('Group').fill('engineering');
 await press('Give access');
-await sees('the role group-engineering at once');
+await sees('It applies at once to members');
+await ann.goto(`${site}/console/${TENANT}/me/tools`);
+assert.match(await row(LONG, ann), /Allowed/);
 
 await page.goto(`${site}/console/${TENANT}/new/restriction`);
 assert(await field('Everyone').isChecked());

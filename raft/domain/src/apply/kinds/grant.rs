@@ -177,7 +177,11 @@ pub(in crate::apply) fn sweep_surplus(change: &mut Change<'_>, tenant: &TenantId
 }
 
 /// Returns the principal's expired grants, at feature levels where they make room for new ones.
-fn replaceable<'s>(state: &'s State, tenant: &TenantId, principal: &PrincipalId) -> Vec<&'s Grant> {
+pub(in crate::apply) fn replaceable<'s>(
+    state: &'s State,
+    tenant: &TenantId,
+    principal: &PrincipalId,
+) -> Vec<&'s Grant> {
     if state.feature_level() < limits::FEATURE_LEVEL_GROWTH {
         return Vec::new();
     }

@@ -3,6 +3,7 @@
 pub(super) mod administrators;
 pub(super) mod ending;
 pub(super) mod expiry;
+mod extended_roles;
 mod groups;
 pub(super) mod leftovers;
 pub(super) mod login;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::people::ending;
 use crate::apply::people::groups::{self, GroupSource};
+use crate::apply::people::{ending, extended_roles};
 use crate::apply::records::Kind as _;
 use crate::ids::{PrincipalId, RoleId};
 use crate::limits;
@@ -30,7 +30,8 @@ pub(in crate::apply) fn follow_provider(
     let ends_invitations = has_passwords(old) && !change.state.login_providers(tenant).any(has_passwords);
     let ends_passwords =
         has_passwords(old) && !of_tenant(&change.state.plain.providers, tenant).any(has_passwords);
-    let (mut keys, mut grants) = (0, 0);
+    let extensions = extended_roles::find(change.state, old, kept);
+    let (mut keys, mut grants, mut given) = (0, 0, 0);
     for id in &ending::principal_ids(change.state, tenant) {
         let is_own = has_passwords(old) && !change.state.credential(tenant, id).names.is_empty();
         if is_own || is_user_of(change.state, old, id) {
@@ -38,7 +39,9 @@ pub(in crate::apply) fn follow_provider(
             leave_projects(change, (old, kept), id);
         }
         keys += end_logins(change, (old, kept), id);
+        let due = extended_roles::due(change, old, &extensions, id);
         grants += end_grants(change, (old, kept), id);
+        given += extended_roles::give(change, due);
         if is_own && ends_passwords {
             change.remove::<Credential>(&(tenant.clone(), id.into()));
             change.put(Link::ended(old, id));
@@ -51,6 +54,7 @@ pub(in crate::apply) fn follow_provider(
         let successor = of_tenant(&change.state.plain.providers, tenant).find(same_accounts).cloned();
         end_links(change, old, successor.as_ref());
     }
+    let report = if given == 0 { report } else { report.detail("created_grant_count", given.to_string()) };
     report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string())
 }
 
