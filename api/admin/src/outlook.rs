@@ -6,7 +6,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period};
-use only1mcp_domain::model::{Dimension, Permission, PinKind, Quota, Tenant, Upstream};
+use only1mcp_domain::model::{Dimension, Permission, PinKind, Upstream};
 use only1mcp_enforcer::{LimitUse, Note, Outlook, Preview};
 use only1mcp_proto::admin as pb;
 use pb::outlook::Status;
@@ -16,20 +16,18 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
 
-/// The tokens of one short argument. Previews assume empty arguments, which take one token.
-const SHORT_CALL_TOKENS: u64 = 8;
-
-/// Returns the quota that admits a call without arguments but not a short one, and the reason of its refusals.
-pub(crate) fn tiny_quota(tenant: &Tenant) -> Option<(&'static str, Reason)> {
-    let is_tiny = |quota: Quota| matches!(quota, Quota::AtMost(max) if (1..SHORT_CALL_TOKENS).contains(&max));
-    if is_tiny(tenant.quotas.max_context_size) {
-        return Some(("max_context_size", Reason::ContextExceeded));
-    }
-    (tenant.count_tokens == Some(true) && is_tiny(tenant.quotas.max_tokens_per_day))
-        .then_some(("max_tokens_per_day", Reason::BudgetExceeded))
+/// Previews calls as this node would answer them now.
+pub(crate) fn preview(core: &Core, view: &View) -> Preview {
+    let (gateway, resolved) =
+        (core.ports.gateway.clone(), core.ports.secrets.with_values(&core.ports.cluster.view().state));
+    preview_of_records(core, view).with_failing_checkers(move |checker| {
+        let in_use = resolved.checker(&checker.tenant, checker.id.as_str());
+        in_use.and_then(|checker| gateway.checker_works(checker)) == Some(false)
+    })
 }
 
-pub(crate) fn preview(core: &Core, view: &View) -> Preview {
+/// Previews calls as if all checkers worked.
+pub(crate) fn preview_of_records(core: &Core, view: &View) -> Preview {
     Preview::new(
         view.state.clone(),
         view.policy.clone(),
@@ -106,7 +104,6 @@ impl Reader {
         };
         wire.conditions = outlook.conditions.iter().map(text).collect();
         wire.conditions.dedup();
-        wire.conditions.extend(self.quota_condition());
         wire.notes = outlook.notes.iter().map(text).collect();
         wire.approval_rules = outlook.approvals.iter().map(ToString::to_string).collect();
         if obstacle.is_some() && !self.sees_costs {
@@ -120,11 +117,6 @@ impl Reader {
             },
         );
         wire
-    }
-
-    pub(crate) fn quota_condition(&self) -> Option<String> {
-        let (quota, reason) = tiny_quota(&self.state.tenants.get(&self.tenant)?.value)?;
-        Some(format!("only with almost no input: the quota {quota} refuses other calls ({})", reason.code()))
     }
 
     /// Returns the limits that count the call without refusing it.

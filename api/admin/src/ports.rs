@@ -443,6 +443,9 @@ pub trait GatewayPort: Send + Sync + 'static {
         deadline: Instant,
     ) -> BoxFuture<'_, Bytes>;
 
+    /// Whether the checker's last check on this node succeeded. `None` without a recent one with these settings.
+    fn checker_works(&self, checker: &Checker) -> Option<bool>;
+
     /// Asks a checker, within its timeout, whether it can find what its record asks for. Returns a warning if not.
     fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>>;
 

@@ -13,7 +13,7 @@ use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::outlook::{Reader, known_items, preview};
+use crate::outlook::{Reader, known_items, preview_of_records};
 use crate::ports::View;
 
 /// Of tools, and of models. The rest is counted.
@@ -27,7 +27,7 @@ pub(crate) async fn list(
 ) -> Result<pb::ListUnpricedItemsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
-    let (preview, reader) = (preview(core, &view), Reader::of(core, call, &view, &tenant));
+    let (preview, reader) = (preview_of_records(core, &view), Reader::of(core, call, &view, &tenant));
     let deadline = call.deadline.min(Instant::now() + LIST_TIMEOUT);
     let upstreams: Vec<_> =
         view.policy.upstreams(&tenant).into_iter().filter(|one| one.enabled).cloned().collect();

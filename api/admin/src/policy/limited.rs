@@ -12,7 +12,7 @@ use only1mcp_proto::admin as pb;
 use super::decided::Outcome;
 use super::warnings::follows_access;
 use crate::core::Core;
-use crate::outlook::preview;
+use crate::outlook::preview_of_records;
 use crate::ports::View;
 
 /// The kinds that these steps read.
@@ -48,7 +48,7 @@ impl LimitReplay {
         let [today, changed] = views;
         let records = changed.state.records_changed_since(&today.state);
         records.iter().any(|(name, _)| KINDS.contains(&name.kind.as_str())).then(|| Self {
-            previews: views.each_ref().map(|view| preview(core, view)),
+            previews: views.each_ref().map(|view| preview_of_records(core, view)),
             zones: core.ports.zones.clone(),
             used: Default::default(),
         })

@@ -45,14 +45,23 @@ impl<'s> StatusFinder<'s> {
                 (NO_PRICE, "a spending limit refuses its calls until it has a price".to_owned())
             }
             Some(Reason::BudgetExceeded) => ("limit_reached", detail()),
+            Some(Reason::InspectionFailed) => {
+                ("blocked", format!("calls are refused with inspection_failed: {}", detail()))
+            }
             Some(_) => ("blocked", detail()),
             None if tool.hints.is_none() => ("unavailable", "its upstream did not list it".to_owned()),
             None => match outlook.refusal_for_some.as_ref().map(|refusal| refusal.reason) {
                 Some(Reason::NoPrice) => {
                     (NO_PRICE, "a spending limit refuses some callers until it has a price".to_owned())
                 }
+                Some(Reason::InspectionFailed) => {
+                    (ENABLED, format!("some callers are refused with inspection_failed: {}", detail()))
+                }
                 Some(_) => (ENABLED, detail()),
-                None => (ENABLED, self.reader.quota_condition().unwrap_or_default()),
+                None => (
+                    ENABLED,
+                    outlook.refusal_with_input.as_ref().map(|one| one.detail.clone()).unwrap_or_default(),
+                ),
             },
         }
     }

@@ -46,11 +46,19 @@ impl GatewayPort for ScriptedGateway {
         respond(&json!({"principal": caller.principal.as_str(), "name": name, "arguments": arguments.get()}))
     }
 
-    /// `files` fails on node 1, and node 2 does not answer.
+    fn checker_works(&self, checker: &Checker) -> Option<bool> {
+        match checker.id.as_str() {
+            "working" => Some(true),
+            "failing" => Some(false),
+            _ => None,
+        }
+    }
+
     fn checker_gap(&self, _: Checker) -> BoxFuture<'_, Option<String>> {
         ready(None).boxed()
     }
 
+    /// `files` fails on node 1, and node 2 does not answer.
     fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {
         let health = UpstreamHealth {
             status: UpstreamStatus::Failing,

@@ -200,3 +200,18 @@ async fn tools_are_found_by_the_name_of_their_server() {
     let found = tools(&world, "acme/admin").survey_tools(request).await.unwrap().into_inner();
     assert_eq!((found.total, found.upstream_descriptions["files"].as_str()), (3, "日本語"));
 }
+
+#[tokio::test]
+async fn a_failing_checker_blocks_its_tools() {
+    for (id, fail_open, status) in
+        [("failing", false, "blocked"), ("failing", true, "enabled"), ("working", false, "enabled")]
+    {
+        let records = format!(
+            "checkers: [{{id: {id}, type: webhook, url: 'https://check.example', fail_open: {fail_open}}}]
+inspection_rules: [{{id: w, tools: files__list, checker: {id}, action: refuse}}]"
+        );
+        let rows = rows(&world(&records).await, "acme/admin").await;
+        assert_eq!([rows[0].status.as_str(), rows[1].status.as_str()], [status, "enabled"]);
+        assert_eq!(rows[0].status_detail.contains("inspection_failed"), status == "blocked");
+    }
+}

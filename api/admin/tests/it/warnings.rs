@@ -242,3 +242,22 @@ async fn filters_name_existing_rules() {
         check(&world, &[(text.as_str(), expected)]).await;
     }
 }
+
+#[tokio::test]
+async fn checker_warnings_follow_its_health() {
+    for (id, expected) in [("working", ""), ("failing", "failed its last check")] {
+        let world =
+            world(&format!("checkers: [{{id: {id}, type: webhook, url: 'https://check.example'}}]")).await;
+        let rule =
+            format!("inspection_rules: [{{id: w, tools: files__read, checker: {id}, action: refuse}}]");
+        check(&world, &[(rule.as_str(), expected)]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_later_price_that_stops_calls_is_reported() {
+    let world = world(&format!("{PRICE}{BUDGET}")).await;
+    let fitting = PRICE.replace("id: p", "id: later").replace("2001", "2090");
+    let too_high = fitting.replace("price: 2", "price: 11");
+    check(&world, &[(fitting.as_str(), ""), (too_high.as_str(), "takes effect, budget b: calls to")]).await;
+}

@@ -202,6 +202,11 @@ impl Gateway {
         Box::pin(async move { self.shared.pipeline.checker_gap(&checker).await })
     }
 
+    /// Whether the checker's last check on this node succeeded. `None` without a recent one with these settings.
+    pub fn checker_works(&self, checker: &Checker) -> Option<bool> {
+        self.shared.pipeline.checker_works(checker)
+    }
+
     /// Returns the entities or the language that a checker lacked when this node last asked it.
     pub fn unsupported_by(&self, checker: &Checker) -> Vec<String> {
         self.shared.pipeline.unsupported_by(checker)

@@ -9,6 +9,7 @@ use only1mcp_domain::model::{Checker, Place};
 use only1mcp_inspection::{Examination, Scanner};
 use tokio::time::{Duration, timeout};
 
+use super::checker_health::CheckerHealth;
 use super::checker_support::SupportCache;
 use super::examine::{SCAN_IN_PLACE_BYTES_MAX, on_other_thread};
 use crate::ports::CheckerTransport;
@@ -46,12 +47,13 @@ impl OwnedSubject {
 
 pub(crate) struct CheckerExchange<T> {
     pub(super) transport: T,
+    pub(super) health: CheckerHealth,
     pub(super) support: SupportCache,
 }
 
 impl<T: CheckerTransport> CheckerExchange<T> {
     pub(crate) fn new(transport: T) -> Self {
-        Self { transport, support: SupportCache::default() }
+        Self { transport, health: CheckerHealth::default(), support: SupportCache::default() }
     }
 
     /// Errors: `examination` is unchanged.
@@ -76,9 +78,13 @@ impl<T: CheckerTransport> CheckerExchange<T> {
         if let Some(gap) = gap.filter(|gap| gap.affects_success(checker)) {
             record_gap(subject.get(), &gap, &mut updated);
         }
+        let was_asked = !bodies.is_empty();
         let finished =
             subject.process(move |subject| Ok((check.finish(subject, &bodies, &mut updated)?, updated)));
         let (checked, updated) = finished.await?;
+        if was_asked {
+            self.health.record(checker, None);
+        }
         *examination = updated;
         Ok(checked)
     }

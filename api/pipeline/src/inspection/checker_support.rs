@@ -14,8 +14,8 @@ use crate::ports::CheckerTransport;
 /// How long calls rely on a list, and on the failure to get one.
 const LIST_TTL: Duration = Duration::from_secs(60);
 const FAILURE_TTL: Duration = Duration::from_secs(1);
-/// How long metrics show the last answer.
-const REPORT_TTL: Duration = Duration::from_secs(3_600);
+/// How long metrics and previews show the last answer.
+pub(super) const REPORT_TTL: Duration = Duration::from_secs(3_600);
 
 #[derive(Default)]
 pub(super) struct SupportCache(Mutex<BTreeMap<(TenantId, RecordId), Arc<Lookup>>>);

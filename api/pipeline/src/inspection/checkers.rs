@@ -27,6 +27,8 @@ pub(crate) trait CheckerRunner: Send + Sync {
 
     fn support_gap<'a>(&'a self, checker: &'a Checker) -> BoxFuture<'a, Option<SupportGap>>;
 
+    fn works(&self, checker: &Checker) -> Option<bool>;
+
     fn last_gap(&self, checker: &Checker) -> Option<SupportGap>;
 }
 
@@ -46,6 +48,10 @@ impl<T: CheckerTransport> CheckerRunner for CheckerExchange<T> {
         Box::pin(self.support.refresh(&self.transport, checker))
     }
 
+    fn works(&self, checker: &Checker) -> Option<bool> {
+        self.health.works(checker)
+    }
+
     fn last_gap(&self, checker: &Checker) -> Option<SupportGap> {
         self.support.last_gap(checker)
     }
@@ -55,6 +61,11 @@ impl Pipeline {
     /// Asks a checker now whether it can find what its record asks for. Returns a warning if not.
     pub async fn checker_gap(&self, checker: &Checker) -> Option<String> {
         self.checkers.support_gap(checker).await.map(|gap| gap.warning())
+    }
+
+    /// Whether the checker's last check on this node succeeded. `None` without a recent one with these settings.
+    pub fn checker_works(&self, checker: &Checker) -> Option<bool> {
+        self.checkers.works(checker)
     }
 
     /// Returns the entities or the language that a checker lacked when this node last asked it.
@@ -140,6 +151,9 @@ impl CallCheckers {
                     examination = examine_again(inspection, place, json, examination).await
                 }
                 Err(error) => {
+                    if let Some(checker) = checker {
+                        exchange.health.record(checker, Some(&error));
+                    }
                     record_failure(checker.as_ref(), subject.get(), &error, &mut examination);
                     examination.changed = changed;
                 }

@@ -7,6 +7,7 @@ mod answers;
 mod arguments;
 mod changes;
 mod checker_exchange;
+mod checker_health;
 mod checker_support;
 mod checkers;
 mod earlier;

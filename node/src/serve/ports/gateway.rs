@@ -68,6 +68,10 @@ impl GatewayPort for AdminGateway {
         self.0.call_tool_as(caller, &tenant, name, arguments, purpose, deadline)
     }
 
+    fn checker_works(&self, checker: &Checker) -> Option<bool> {
+        self.0.checker_works(checker)
+    }
+
     fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>> {
         self.0.checker_gap(checker)
     }

@@ -36,6 +36,7 @@ impl Preview {
                 })
                 .filter_map(|caller| self.of_caller(tenant, item, caller).refusal)
                 .find(|refusal| matches!(refusal.reason, Reason::NoPrice | Reason::NoBound));
+            self.add_checker_failures(tenant, item, &mut outlook);
         }
         outlook
     }
@@ -71,7 +72,8 @@ impl Preview {
             self.trial_call(&self.open_request(tenant, &principal, scope.project.as_ref(), item), None)?;
         call.cost_center.clone_from(&scope.cost_center);
         self.check_item(&call, outlook)?;
-        self.fit(&call, &Arc::new(RolePath { grant, roles: role.iter().cloned().collect() }), outlook)
+        let path = Arc::new(RolePath { grant, roles: role.iter().cloned().collect() });
+        self.fit_with_input(&call, outlook, |call, outlook| self.fit(call, &path, outlook))
     }
 
     /// A missing price does not depend on whose limit needs it, so one caller for each set of items is enough.

@@ -110,9 +110,14 @@ impl Preview {
                 .push(Note::new("only in a model call that is admitted, including this tool's fee"));
             return Ok(());
         }
+        let tokens = if call.facts.arguments.is_some() {
+            1
+        } else {
+            call.facts.input_bytes.div_ceil(limits::CONTEXT_BYTES_PER_TOKEN)
+        };
         let demand = |choices| ModelDemand {
-            input_tokens_max: 1,
-            input_tokens_estimate: 1,
+            input_tokens_max: tokens,
+            input_tokens_estimate: tokens,
             choices,
             searches: Some(0),
             ..ModelDemand::default()

@@ -4,8 +4,10 @@
 //! `steps.rs` has the order of the steps, and `limits.rs` plans the holds.
 
 mod any_caller;
+mod checkers;
 mod limits;
 mod outlook;
+mod short_call;
 mod steps;
 
 pub use outlook::{LimitUse, Note, Obstacle, Outlook};

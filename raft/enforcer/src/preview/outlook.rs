@@ -13,8 +13,10 @@ use crate::call::NotAdmitted;
 pub struct Outlook {
     /// What refuses it even in the best case, and with all approvals.
     pub refusal: Option<Obstacle>,
-    /// Without a caller: a price or bound is missing under a limit that only some callers have.
+    /// Without a caller: a missing price or bound, or a failing checker, that stops only some callers.
     pub refusal_for_some: Option<Obstacle>,
+    /// Without arguments: what refuses even a short one. Its detail is among the conditions.
+    pub refusal_with_input: Option<Obstacle>,
     /// The rules that require an approval in any case.
     pub approvals: Vec<RuleId>,
     /// What its content, session and circumstances must meet.

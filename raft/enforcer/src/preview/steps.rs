@@ -14,6 +14,7 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_domain::{State, limits};
 
 use super::any_caller::LimitedCaller;
+use super::checkers::IsFailing;
 use super::outlook::{Note, Obstacle, Outlook};
 use crate::call::{CallFacts, NotAdmitted};
 use crate::judge::Evaluator;
@@ -27,6 +28,8 @@ pub struct Preview {
     pub(super) personal: Arc<dyn PersonalPort>,
     pub(super) zones: Arc<dyn Zones>,
     pub(super) limited_callers: Mutex<BTreeMap<TenantId, Arc<[LimitedCaller]>>>,
+    pub(super) is_failing: IsFailing,
+    pub(super) rules_with_failing_checker: OnceLock<Vec<InspectionRule>>,
     view: OnceLock<View>,
 }
 
@@ -50,7 +53,17 @@ impl Preview {
         personal: Arc<dyn PersonalPort>,
         zones: Arc<dyn Zones>,
     ) -> Self {
-        Self { state, policy, now, personal, zones, limited_callers: Mutex::default(), view: OnceLock::new() }
+        Self {
+            state,
+            policy,
+            now,
+            personal,
+            zones,
+            limited_callers: Mutex::default(),
+            is_failing: Box::new(|_| false),
+            rules_with_failing_checker: OnceLock::new(),
+            view: OnceLock::new(),
+        }
     }
 
     /// Previews a principal's call, with all other circumstances left open.
@@ -96,7 +109,11 @@ impl Preview {
         }
         let mut hoped = *request;
         hoped.context.call.lenient = true;
-        self.fit_any_path(&call, &hoped, &evidence, outlook)
+        self.fit_with_input(&call, outlook, |call, outlook| {
+            self.fit_any_path(call, &hoped, &evidence, outlook)
+        })?;
+        // Last, so that a temporary failure does not hide a lasting obstacle.
+        evidence.inspection_rules.iter().try_for_each(|rule| self.check_checker(&rule.record))
     }
 
     fn check_policy(&self, request: &Request<'_>, outlook: &mut Outlook) -> Result<Evidence, NotAdmitted> {

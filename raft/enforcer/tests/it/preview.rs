@@ -104,3 +104,19 @@ async fn without_a_caller_a_scoped_budget_stops_only_some() {
         assert_eq!(obstacle.limit.unwrap().account.limit.to_string(), "budget/money");
     }
 }
+
+#[tokio::test]
+async fn no_room_for_a_short_call_is_a_condition() {
+    for (tokens, reason) in [(7, Some(Reason::ContextExceeded)), (8, None)] {
+        let world = world(|state| {
+            state.tenants.get_mut(&acme()).unwrap().value.quotas.max_context_size = Quota::AtMost(tokens);
+        })
+        .await;
+        let outlook = predict(&world, TOOL);
+        assert_eq!(
+            outlook.conditions.iter().any(|one| one.text.contains("almost no input")),
+            reason.is_some()
+        );
+        assert_eq!(outlook.refusal_with_input.map(|one| one.reason), reason);
+    }
+}

@@ -106,10 +106,16 @@ fn overview(visit: &Visit, replay: &Replay) -> Markup {
     let calls = format::quantity(summary.decisions, "call", "calls");
     let lacking: Vec<String> = summary.lacking.keys().map(|what| what.replace('_', " ")).collect();
     html! {
-        @if summary.decisions == 0 && summary.stopped_at_ms.is_none() { p { "There were no calls in the last 7 days." } }
+        @if summary.decisions == 0 && summary.stopped_at_ms.is_none() { p { "There were no calls in the last 7 days. This change may still refuse future calls." } }
         @else if summary.unchanged == summary.decisions {
             (callout(Tone::Success, format!("No decision would have changed in {calls} replayed.")))
         } @else { (stats([Stat::new("Calls replayed", format::count(summary.decisions))].into_iter().chain(changed))) }
+        @if summary.lacking.contains_key("content") {
+            (callout(Tone::Warning, "This changes how calls are inspected. Depending on their content, they may be refused, masked or held for approval."))
+        }
+        @if summary.lacking.contains_key("exposure") {
+            (callout(Tone::Warning, "Calls may be refused or held for approval, depending on what their caller has read before."))
+        }
         @if !lacking.is_empty() {
             p.muted { "Some calls depend on what the audit trail does not record: " (lacking.join(", ")) "." }
         }

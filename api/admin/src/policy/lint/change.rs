@@ -130,14 +130,6 @@ impl Lint<'_> {
             AnyRecord::Tenant(tenant) if tenant.quotas.max_connections == Quota::AtMost(0) => {
                 "its connection quota is 0, so all new MCP sessions will be refused. Raise it"
             }
-            AnyRecord::Tenant(tenant) => {
-                let (quota, reason) = crate::outlook::tiny_quota(tenant)?;
-                let text = format!(
-                    "its quota {quota} is so low that nearly all tool calls with arguments will be refused with {}. Raise it",
-                    reason.code()
-                );
-                return Some((Code::Unreachable, text, Vec::new()));
-            }
             AnyRecord::Alert(alert) => return self.of_alert(alert),
             _ => return None,
         };

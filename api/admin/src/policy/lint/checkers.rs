@@ -70,9 +70,12 @@ pub(crate) async fn checker_warnings(
         let name = AnyRecord::from(checker.clone()).name();
         // The webhook protocol has no request without content.
         if checker.ensure_resolved().is_err() || checker.r#type == CheckerType::Webhook.name() {
-            if is_required && is_new {
-                found.push((name, format!("{UNVERIFIED}. {CONSEQUENCE}")));
-            }
+            let problem = match core.ports.gateway.checker_works(&checker) {
+                Some(false) if is_required => "it failed its last check on this node",
+                None if is_required && is_new => UNVERIFIED,
+                _ => continue,
+            };
+            found.push((name, format!("{problem}. {CONSEQUENCE}")));
             continue;
         }
         names.push((name, is_required));

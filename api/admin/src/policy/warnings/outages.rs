@@ -8,13 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use only1mcp_domain::decide::{ItemClass, Reason};
 use only1mcp_domain::ids::{PrincipalId, RoleId, RuleId, TenantId};
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{BUILT_IN_ROLES, Permission};
-use only1mcp_enforcer::Obstacle;
+use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, Permission};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_enforcer::{Obstacle, Preview};
 
 use super::reach::{Reach, is_indirect};
 use super::review::Review;
+use crate::outlook::preview_of_records;
 use crate::policy::lint::{KnownTargets, RecordEdit};
 use crate::policy::tenant_records::{can_be_obtained, holders, of_tenant, with_inherited};
+use crate::ports::View;
 
 /// The roles for which one item is tried. Changed roles and roles with limits come first.
 const ROLES_PER_ITEM_MAX: usize = 8;
@@ -78,7 +81,42 @@ fn introduced([old, new]: [Option<Obstacle>; 2]) -> Option<Obstacle> {
 }
 
 impl Review {
-    pub(super) fn outages(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> Vec<Outage> {
+    /// Returns what stops only once a written price or exchange rate takes effect.
+    pub(super) fn later_outages(
+        &self,
+        tenant: &TenantId,
+        edits: &[&RecordEdit],
+        current: &[Outage],
+    ) -> Vec<Outage> {
+        let starts = edits.iter().filter_map(|edit| match edit.new.as_ref()? {
+            AnyRecord::Price(price) => Some(price.valid_from),
+            AnyRecord::ExchangeRate(rate) => Some(rate.valid_from),
+            _ => None,
+        });
+        let starts: BTreeSet<TimestampMs> =
+            starts.filter(|start| *start > self.before.now.max(self.after.log_time)).collect();
+        let mut seen: BTreeSet<String> = current.iter().flat_map(|one| &one.items).cloned().collect();
+        let mut found = Vec::new();
+        for now in starts.into_iter().take_while(|_| self.has_time()) {
+            let previews = [&self.before, self.changed_view()]
+                .map(|view| preview_of_records(&self.core, &View { now, ..view.clone() }));
+            for mut outage in self.outages(tenant, edits, Some(&previews)) {
+                outage.items.retain(|item| seen.insert(item.clone()));
+                if !outage.items.is_empty() {
+                    found.push(outage);
+                }
+            }
+        }
+        found
+    }
+
+    /// `later` replaces the previews of the present.
+    pub(super) fn outages(
+        &self,
+        tenant: &TenantId,
+        edits: &[&RecordEdit],
+        later: Option<&[Preview; 2]>,
+    ) -> Vec<Outage> {
         let reach = Reach::of(edits);
         if reach.is_empty() || self.after.is_active(tenant) != Some(true) {
             return Vec::new();
@@ -87,13 +125,16 @@ impl Review {
         if items.is_empty() {
             return Vec::new();
         }
-        let (mut found, previews, mut open) = (Outages::default(), self.previews().each_ref(), Vec::new());
+        let (mut found, previews, mut open) =
+            (Outages::default(), later.unwrap_or_else(|| self.previews()).each_ref(), Vec::new());
         // What stops everybody comes first, in case time runs out.
         for item in items.iter().take_while(|_| self.has_time()) {
             let [old, new] = previews.map(|preview| preview.of_item(tenant, item));
             let for_some =
                 [old.refusal.clone().or(old.refusal_for_some), new.refusal_for_some.filter(is_of_budget)];
-            if let Some(obstacle) = introduced([old.refusal, new.refusal]) {
+            let with_input = [old.refusal.clone().or(old.refusal_with_input), new.refusal_with_input];
+            if let Some(obstacle) = introduced([old.refusal, new.refusal]).or_else(|| introduced(with_input))
+            {
                 found.add(item, obstacle, true);
                 continue;
             }

@@ -17,7 +17,7 @@ use tokio::time::{Duration, Instant, timeout_at};
 use super::budgets::{EarlierSpend, earlier_spend};
 use crate::call::AdminCall;
 use crate::core::Core;
-use crate::outlook::preview;
+use crate::outlook::preview_of_records;
 use crate::policy::lint::{Lint, RecordEdit};
 use crate::policy::shared::view_of;
 use crate::ports::View;
@@ -149,11 +149,17 @@ impl Review {
     }
 
     fn stopped_calls(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> ChangeWarnings {
-        let outages = self.outages(tenant, edits);
+        let outages = self.outages(tenant, edits, None);
         let mut found = ChangeWarnings::default();
         for outage in &outages {
             found.texts.push(self.describe(tenant, outage));
             found.outages.push(self.outage_message(tenant, outage));
+        }
+        for outage in self.later_outages(tenant, edits, &outages) {
+            found.texts.push(format!(
+                "once the new price or exchange rate takes effect, {}",
+                self.describe(tenant, &outage)
+            ));
         }
         found.texts.extend(edits.iter().filter_map(|edit| self.used_up(edit, &outages)));
         found.texts.extend(self.gained_denies(tenant, edits));
@@ -200,8 +206,9 @@ impl Review {
 
     /// Before and after the change.
     pub(super) fn previews(&self) -> &[Preview; 2] {
-        self.previews
-            .get_or_init(|| [&self.before, self.changed_view()].map(|view| preview(&self.core, view)))
+        self.previews.get_or_init(|| {
+            [&self.before, self.changed_view()].map(|view| preview_of_records(&self.core, view))
+        })
     }
 }
 
