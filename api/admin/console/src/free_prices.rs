@@ -15,11 +15,27 @@ const CHOSEN: &str = "free";
 /// The patterns that the person was offered, separated by spaces.
 const TOOLS_FIELD: &str = "_unpriced";
 
+fn unpriced<'r>(visit: &Visit, dry_run: &'r pb::ApplyResponse) -> BTreeSet<&'r str> {
+    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+    own.flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect()
+}
+
+fn covers(patterns: &BTreeSet<&str>, item: &str) -> bool {
+    patterns.contains(item)
+        || item.split_once("__").is_some_and(|(id, _)| patterns.contains(format!("{id}__*").as_str()))
+}
+
+fn covered_by_both<'p>(one: &BTreeSet<&'p str>, other: &BTreeSet<&'p str>) -> Vec<&'p str> {
+    one.union(other).copied().filter(|tools| covers(one, tools) && covers(other, tools)).collect()
+}
+
+pub(crate) fn is_chosen(visit: &Visit) -> bool {
+    !visit.query.get(CHOSEN).is_empty()
+}
+
 /// Returns the button, or nothing if no tool lacks a price. It has the `name` and `value` of the form's own Save button.
 pub(crate) fn offer(visit: &Visit, dry_run: &pb::ApplyResponse, (name, value): (&str, &str)) -> Markup {
-    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
-    let patterns: BTreeSet<&str> =
-        own.flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect();
+    let patterns = unpriced(visit, dry_run);
     let only_deletes =
         dry_run.differences.iter().all(|one| one.action() == pb::record_difference::Action::Delete);
     html! {
@@ -34,14 +50,10 @@ pub(crate) fn offer(visit: &Visit, dry_run: &pb::ApplyResponse, (name, value): (
 
 /// Lists the tools and models that the change stops, and says which of them the button keeps working.
 pub(crate) fn affected(visit: &Visit, dry_run: &pb::ApplyResponse) -> Markup {
-    let own = || dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
-    let items: BTreeSet<&String> = own().flat_map(|outage| &outage.items).collect();
-    let patterns: BTreeSet<&str> =
-        own().flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect();
-    let is_freed = |item: &str| {
-        patterns.contains(item)
-            || item.split_once("__").is_some_and(|(id, _)| patterns.contains(format!("{id}__*").as_str()))
-    };
+    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+    let items: BTreeSet<&String> = own.flat_map(|outage| &outage.items).collect();
+    let patterns = unpriced(visit, dry_run);
+    let is_freed = |item: &str| covers(&patterns, item);
     let is_offered = !patterns.is_empty() && visit.may(&pb::prices_methods::PUT_PRICE);
     let left = items.iter().filter(|item| !is_freed(item)).count();
     html! {
@@ -59,19 +71,21 @@ pub(crate) fn affected(visit: &Visit, dry_run: &pb::ApplyResponse) -> Markup {
             p.field-hint {
                 "“Treat as free” gives the unpriced tools a price of zero, so they keep working and do not count toward cost budgets. "
                 @if patterns.iter().any(|tools| tools.ends_with("__*")) { "Where it covers a whole server, that includes future tools. " }
+                "These prices override any that operators set later, also on shared servers. "
                 "You can set real prices later."
             }
         }
     }
 }
 
-/// Adds the prices to the request if the button was pressed. None of them replaces an existing price.
-pub(crate) fn add(visit: &Visit, request: &mut pb::ApplyRequest) {
-    if visit.query.get(CHOSEN).is_empty() {
+/// Adds the prices to the request if the button was pressed. They cover what was offered and is still unpriced in `dry_run`.
+pub(crate) fn add(visit: &Visit, dry_run: &pb::ApplyResponse, request: &mut pb::ApplyRequest) {
+    if !is_chosen(visit) {
         return;
     }
     request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
-    for tools in visit.form.get(TOOLS_FIELD).split_whitespace() {
+    let offered = visit.form.get(TOOLS_FIELD).split_whitespace().collect();
+    for tools in covered_by_both(&offered, &unpriced(visit, dry_run)) {
         let digest: String = Sha256::digest(tools).iter().take(3).map(|byte| format!("{byte:02x}")).collect();
         let price = pb::Price {
             tenant: visit.tenant.clone(),
@@ -85,5 +99,17 @@ pub(crate) fn add(visit: &Visit, request: &mut pb::ApplyRequest) {
         }
         let record = Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) });
         request.records.push(pb::WantedRecord { record, only_if_missing: request.if_revisions.is_empty() });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_offered_tools_that_are_still_unpriced_become_free() {
+        let offered = BTreeSet::from(["a__*", "b__priced", "c__one", "d__*"]);
+        let unpriced = BTreeSet::from(["a__rest", "b__new", "c__*", "d__*"]);
+        assert_eq!(covered_by_both(&offered, &unpriced), ["a__rest", "c__one", "d__*"]);
     }
 }

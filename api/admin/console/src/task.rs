@@ -141,7 +141,7 @@ impl<'v> Task<'v> {
         if !all.is_empty() && self.visit.form.get(SEEN_FIELD) != digest(&all) {
             return Ok(Step::Confirm(Box::new(self.confirmation(&all, &dry_run))));
         }
-        free_prices::add(self.visit, &mut request);
+        free_prices::add(self.visit, &dry_run, &mut request);
         Ok(self.saved(self.apply(request).await?, false))
     }
 

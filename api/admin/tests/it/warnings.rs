@@ -261,3 +261,32 @@ async fn a_later_price_that_stops_calls_is_reported() {
     let too_high = fitting.replace("price: 2", "price: 11");
     check(&world, &[(fitting.as_str(), ""), (too_high.as_str(), "takes effect, budget b: calls to")]).await;
 }
+
+#[tokio::test]
+async fn change_of_roles_that_lifts_a_mask_warns() {
+    let world = world(
+        "roles: [{id: base}]
+grants: [{id: masked, principal: ann, role: base}]
+masks: [{id: m, tools: 'files__*', roles: [base], except_roles: [lead], mask: [/ssn]}]",
+    )
+    .await;
+    check(
+        &world,
+        &[
+            ("grants: [{principal: ann, role: lead}]", "those who get the exempt role lead"),
+            ("grants: [{principal: bob, role: reader}]", ""),
+        ],
+    )
+    .await;
+    let found = delete(&world, "grant", "masked").await.concat();
+    assert!(found.contains("mask m: it no longer applies to those who lose the role base"), "{found}");
+}
+
+#[tokio::test]
+async fn overridden_price_warns_the_operator_and_the_tenant() {
+    let world = world(&PRICE.replace("files__*", "files__read")).await;
+    let shared = read("f.yaml", PRICE, "system", &Nothing).unwrap().request();
+    let found = world.records(&world.root_key).apply(shared).await.unwrap().into_inner().warnings.concat();
+    assert!(found.contains("in tenant acme, price p: the tenant's own prices override it"), "{found}");
+    check(&world, &[(PRICE, "it overrides the operators' price")]).await;
+}

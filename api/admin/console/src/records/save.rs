@@ -1,11 +1,13 @@
 //! Makes a reviewed change.
 
 use maud::html;
+use only1mcp_client::error_code;
 use only1mcp_design::{Card, Tone, callout, code_block};
 use only1mcp_proto::admin as pb;
 
 use super::target::Target;
 use crate::dispatch::ROOT;
+use crate::free_prices;
 use crate::reply::{Outcome, Reply};
 use crate::text::capitalized;
 
@@ -18,7 +20,18 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
     // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
     let wait = kind.info.not_replayed.is_empty();
     let mut request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
-    crate::free_prices::add(visit, &mut request);
+    if free_prices::is_chosen(visit) {
+        // The dry run has the write's command id, so it fails if this form has been saved. INVARIANT: P8
+        let trial = pb::ApplyRequest { dry_run: true, ..request.clone() };
+        let send = || async { visit.admin.records().apply(trial.clone()).await };
+        match Box::pin(visit.admin.repeat(send)).await {
+            Err(status) if error_code(&status) == "COMMAND_ID_CONFLICT" => {
+                let url = target.return_url().unwrap_or_else(|| target.list_url());
+                return Reply::redirect(url, "This form was already saved.");
+            }
+            dry_run => free_prices::add(visit, &dry_run?, &mut request),
+        }
+    }
     let applied = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
     let difference = applied.differences.iter().find(|one| record.is_none() || one.position == Some(0));
     let saved = difference.and_then(|difference| difference.name.as_ref());

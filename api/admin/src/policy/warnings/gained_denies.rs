@@ -67,18 +67,22 @@ impl Review {
         texts.collect()
     }
 
-    /// Returns the distinct memberships to which the edits may add a role.
-    fn memberships(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> BTreeSet<Membership> {
+    /// Returns the distinct memberships that the edits may change.
+    pub(super) fn memberships(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> BTreeSet<Membership> {
         let (before, after) = (&*self.before.state, &*self.after);
         let (mut roles, mut grantees, mut is_remapped) = (Vec::new(), Vec::new(), false);
         for edit in edits {
+            for version in edit.versions() {
+                if let AnyRecord::Grant(grant) = version {
+                    grantees.push(&grant.principal);
+                }
+            }
             match (&edit.old, &edit.new) {
                 (Some(AnyRecord::Role(old)), Some(AnyRecord::Role(new)))
                     if old.inherits_from != new.inherits_from =>
                 {
                     roles.push(new.id.clone())
                 }
-                (_, Some(AnyRecord::Grant(grant))) => grantees.push(&grant.principal),
                 (_, Some(AnyRecord::Provider(_))) => is_remapped = true,
                 _ => {}
             }
@@ -92,7 +96,13 @@ impl Review {
         }
         for new in after.login_providers(tenant).filter(|_| is_remapped || !roles.is_empty()) {
             let Some(old) = before.plain.providers.get(&(tenant.clone(), new.id.clone())) else { continue };
-            for group in new.roles.keys().map(std::slice::from_ref).take_while(|_| self.has_time()) {
+            for group in new
+                .roles
+                .keys()
+                .chain(old.value.roles.keys())
+                .map(std::slice::from_ref)
+                .take_while(|_| self.has_time())
+            {
                 found.insert([old.value.roles_of(before, group), new.roles_of(after, group)]);
             }
         }

@@ -5,8 +5,10 @@
 
 mod budgets;
 mod gained_denies;
+mod lifted_rules;
 mod lost_roles;
 mod outages;
+mod overridden_prices;
 mod reach;
 mod review;
 mod second_factors;

@@ -163,6 +163,8 @@ impl Review {
         }
         found.texts.extend(edits.iter().filter_map(|edit| self.used_up(edit, &outages)));
         found.texts.extend(self.gained_denies(tenant, edits));
+        found.texts.extend(self.lifted_rules(tenant, edits));
+        found.texts.extend(edits.iter().filter_map(|edit| self.overridden_price(tenant, edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.missing_second_factor(tenant, edit)));
         found
     }

@@ -5,26 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Glob;
-use only1mcp_domain::price::{FREE_CALLS, PriceSubject};
+use only1mcp_domain::price::PriceSubject;
 
+use super::overridden_prices::priced_tools;
 use super::review::Review;
 use crate::policy::lint::KnownTargets;
 use crate::policy::tenant_records::of_tenant;
 
-/// Returns one pattern for an upstream of which nothing has a price, and otherwise exact names, because a pattern could
+/// Returns one pattern for a tenant's own upstream of which nothing has a price, and otherwise exact names, because a pattern could
 /// override a broader or shared price. Models and metered tools are never free by omission.
 pub(super) fn unpriced_tools(review: &Review, tenant: &TenantId, items: &BTreeSet<String>) -> Vec<String> {
     let state = &*review.after;
     let mut priced: Vec<&Glob> = Vec::new();
     for owner in BTreeSet::from([tenant, &TenantId::system()]) {
         priced.extend(of_tenant(&state.meterings, owner).map(|metering| &metering.tools));
-        let prices = of_tenant(&state.prices, owner).filter(|price| {
-            !(owner.is_system() && price.id.as_str() == FREE_CALLS && price.lines.is_empty())
-        });
-        priced.extend(prices.filter_map(|price| match &price.subject {
-            PriceSubject::Tool(tools) => Some(tools),
-            PriceSubject::Model { .. } => None,
-        }));
+        priced.extend(priced_tools(state, owner));
     }
     let own_names: BTreeSet<&Glob> = of_tenant(&state.prices, tenant)
         .filter_map(|price| match &price.subject {
@@ -48,7 +43,9 @@ pub(super) fn unpriced_tools(review: &Review, tenant: &TenantId, items: &BTreeSe
         let rivals: Vec<&Glob> = priced.iter().copied().filter(|glob| glob.can_match_items_of(&id)).collect();
         // The tenant's own prices of single tools win over the pattern that stands in for unknown ones.
         let is_unlisted = tools.contains(&format!("{id}__*"));
-        if rivals.iter().all(|glob| is_unlisted && own_names.contains(glob))
+        let is_own = upstream_in(state, tenant, &id).is_some_and(|upstream| upstream.tenant == *tenant);
+        if is_own
+            && rivals.iter().all(|glob| is_unlisted && own_names.contains(glob))
             && tools.iter().all(|tool| items.contains(tool))
         {
             patterns.push(format!("{id}__*"));

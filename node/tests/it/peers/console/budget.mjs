@@ -49,7 +49,7 @@ await call('tickets__read');
 
 // A new server under the budget: `ctl` warns, and the editor offers the same remedy.
 const added = await ctl(`upstream add wiki --tenant ${tenant} --wait --url ${server.url}`);
-assert.match(added.warnings.join(), /^budget monthly-cost: calls to .*wiki.* will be refused with no_price/);
+assert.match(added.warnings.join(), /^budget monthly-cost-\w{6}: calls to .*wiki.* will be refused with no_price/);
 await assert.rejects(call('wiki__read'), coded('no_price'));
 await page.goto(`${root}/records/price/search/delete`);
 await press('Treat as free and delete');

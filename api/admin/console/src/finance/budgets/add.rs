@@ -12,8 +12,11 @@ use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{self, Step, Task};
 use crate::visit::Visit;
+use crate::widgets::random_id;
 
 pub(super) const PATH: &str = "add-budget";
+/// The random end of the id. Usage outlives a deleted budget, and a new one with the same id would inherit it.
+const SUFFIX_FIELD: &str = "_suffix";
 
 /// The value in the form, its label and its meaning. The first is the default.
 type Choices<T> = [(&'static str, &'static str, T)];
@@ -80,6 +83,7 @@ async fn fields(visit: &Visit, rejection: &Rejection) -> Markup {
         PICKERS.iter().map(|(name, _)| *name).chain(["person"]).any(|name| !visit.form.get(name).is_empty());
     html! {
         (rejection.callout)
+        input type="hidden" name=(SUFFIX_FIELD) value=(format!("{:.6}", random_id()));
         div.fields {
             (text("amount", "Amount").required())
             (select(visit, "measure", "Unit", MEASURES).error(rejection.error("measure")))
@@ -162,7 +166,8 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         Ok(budget) => budget,
         Err(rejection) => return page(visit, rejection).await,
     };
-    let id = Box::pin(task::free_id(visit, "budget", &budget.id)).await?;
+    let name = format!("{} {}", budget.id, visit.form.get(SUFFIX_FIELD));
+    let id = Box::pin(task::free_id(visit, "budget", &name)).await?;
     let mut task = Task::new(visit, "Create the budget?");
     task.create(pb::record::Kind::Budget(pb::Budget { id, ..budget }));
     match task.save(&API_FIELDS).await? {
