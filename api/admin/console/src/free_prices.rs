@@ -83,7 +83,6 @@ pub(crate) fn add(visit: &Visit, dry_run: &pb::ApplyResponse, request: &mut pb::
     if !is_chosen(visit) {
         return;
     }
-    request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
     let offered = visit.form.get(TOOLS_FIELD).split_whitespace().collect();
     for tools in covered_by_both(&offered, &unpriced(visit, dry_run)) {
         let digest: String = Sha256::digest(tools).iter().take(3).map(|byte| format!("{byte:02x}")).collect();

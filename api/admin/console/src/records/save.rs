@@ -4,12 +4,14 @@ use maud::html;
 use only1mcp_client::error_code;
 use only1mcp_design::{Card, Tone, callout, code_block};
 use only1mcp_proto::admin as pb;
+use tonic::Status;
 
 use super::target::Target;
 use crate::dispatch::ROOT;
 use crate::free_prices;
 use crate::reply::{Outcome, Reply};
 use crate::text::capitalized;
+use crate::visit::Visit;
 
 /// The name that the dry run gave the record. The answer to a repeated save does not say it.
 pub(super) const NAME_FIELD: &str = "_name";
@@ -19,20 +21,15 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
     let (visit, kind) = (target.visit, target.kind);
     // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
     let wait = kind.info.not_replayed.is_empty();
-    let mut request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
-    if free_prices::is_chosen(visit) {
-        // The dry run has the write's command id, so it fails if this form has been saved. INVARIANT: P8
-        let trial = pb::ApplyRequest { dry_run: true, ..request.clone() };
-        let send = || async { visit.admin.records().apply(trial.clone()).await };
-        match Box::pin(visit.admin.repeat(send)).await {
-            Err(status) if error_code(&status) == "COMMAND_ID_CONFLICT" => {
-                let url = target.return_url().unwrap_or_else(|| target.list_url());
-                return Reply::redirect(url, "This form was already saved.");
-            }
-            dry_run => free_prices::add(visit, &dry_run?, &mut request),
+    let request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
+    let applied = match Box::pin(apply(visit, request)).await {
+        // A repeated form finds its tools priced, so its request differs from the first. INVARIANT: P8
+        Err(status) if free_prices::is_chosen(visit) && error_code(&status) == "COMMAND_ID_CONFLICT" => {
+            let url = target.return_url().unwrap_or_else(|| target.list_url());
+            return Reply::redirect(url, "This form was already saved.");
         }
-    }
-    let applied = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
+        applied => applied?,
+    };
     let difference = applied.differences.iter().find(|one| record.is_none() || one.position == Some(0));
     let saved = difference.and_then(|difference| difference.name.as_ref());
     let name = saved.map_or(visit.form.raw(NAME_FIELD), |saved| saved.name.as_str());
@@ -76,4 +73,15 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
         _ => format!("The {} was {verb}.", kind.noun()),
     };
     Reply::redirect(url, notice)
+}
+
+async fn apply(visit: &Visit, mut request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
+    let admin = &visit.admin;
+    if free_prices::is_chosen(visit) {
+        request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
+        let trial = pb::ApplyRequest { dry_run: true, ..request.clone() };
+        let dry_run = admin.repeat(|| async { admin.records().apply(trial.clone()).await }).await?;
+        free_prices::add(visit, &dry_run, &mut request);
+    }
+    admin.repeat(|| async { admin.records().apply(request.clone()).await }).await
 }
