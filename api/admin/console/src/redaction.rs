@@ -13,6 +13,7 @@ use url::form_urlencoded;
 use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::reply::{Outcome, Reply};
+use crate::sso::REPORT_PARAM;
 use crate::visit::Visit;
 use crate::widgets::PAGE_PARAM;
 
@@ -57,7 +58,7 @@ fn looks_random(text: &str) -> bool {
 
 fn redact_param<'p>((name, value): (&'p str, &'p str)) -> (&'p str, &'p str) {
     // The console's own tokens.
-    if name == PAGE_PARAM || name.starts_with('_') {
+    if [PAGE_PARAM, REPORT_PARAM].contains(&name) || name.starts_with('_') {
         return (name, value);
     }
     let value = redact(value);

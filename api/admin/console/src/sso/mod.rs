@@ -17,6 +17,7 @@ pub(crate) use self::addresses::{address_field, default_address, read_address};
 pub(crate) use self::editor::{EDITOR, RepeatedGroups, record_card};
 pub(crate) use self::group_roles::{GROUP_ROLE_PREFIX, Roles};
 pub(crate) use self::providers::{is_single_sign_on, may_read, providers, record, title};
+pub(crate) use self::test_login::REPORT_PARAM;
 use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -22,7 +22,7 @@ use crate::text::as_sentence;
 use crate::visit::Visit;
 
 /// The parameter that holds an encrypted report.
-pub(super) const REPORT_PARAM: &str = "test";
+pub(crate) const REPORT_PARAM: &str = "test";
 
 pub(super) fn button(visit: &Visit, provider: &m::Provider, class: &str) -> Markup {
     let label = if is_single_sign_on(provider) { "Test login" } else { "Test" };
