@@ -56,7 +56,7 @@ async fn managers_review_grants_and_the_report_finds_later_use() {
     let (mut browser, url) =
         (Browser::with_key(&cluster, &lead).await, format!("/console/acme/compliance/reviews/{id}"));
     let page = browser.get(&url).await.text();
-    assert_eq!(values(&page, "name=\"grant\" value=\"").collect::<Vec<_>>(), ["of-worker"]);
+    assert_eq!(values(&page, "name=\"selected\" value=\"").collect::<Vec<_>>(), ["of-worker"]);
     assert!(page.contains("&lt;b&gt;Worker") && page.contains("ToolExecute(demo__slow)"), "{page}");
     assert_eq!(browser.post(&url, "decision=revoke", &[]).await.status, 400);
     assert_eq!(browser.post(&url, "decision=revoke&grant=of-worker&reason=%3DLeft", &[]).await.status, 303);

@@ -194,7 +194,7 @@ async fn approval_notifies_once_from_any_node_and_not_after_it_closes() {
     watched.memory.assign_job(waiting.job(), 2);
     assert_eq!(watched.after(2 * HOUR_MS).await, "");
     assert_eq!(watched.after(21 * HOUR_MS + 1).await, "", "the hours are quiet again");
-    assert_eq!(watched.after(HOUR_MS).await, "resolve because late");
+    assert_eq!(watched.after(HOUR_MS).await, "resolve Expired: because late");
     let last = watched.memory.events_of("a").pop().unwrap();
     assert!(last.field("after_state").contains("Ended: expired."), "{last:?}");
 }
@@ -213,7 +213,7 @@ async fn each_break_glass_notifies_however_soon_it_ends() {
     watched.ask("asked", false);
     assert_eq!(watched.after(0).await, "raise because long");
     assert_eq!(watched.after(MINUTE_MS - 1).await, "");
-    assert_eq!(watched.after(1).await, "resolve because long");
+    assert_eq!(watched.after(1).await, "resolve Expired: because long");
 }
 
 #[tokio::test(start_paused = true)]
