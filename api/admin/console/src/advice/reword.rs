@@ -27,7 +27,7 @@ pub(crate) fn render_with(visit: &Visit, text: &str, field: &dyn Fn(&str, &str) 
         @for (text, target) in parts(text) {
             @if let Some(path) = target.strip_prefix(FIELD_PREFIX) { (field(path, text)) }
             @else if target.is_empty() { (with_code(text)) }
-            @else { (visit.anchor(target, text)) }
+            @else { span.advice { (visit.anchor(target, text)) } }
         }
     }
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { serve, text, tool } from '../mcp/server.mjs';
 import { OLD, PHONE, apply, ask, at, check, ctl, ctlText, finish, logIn, site, until } from './kit.mjs';
 
-const TENANT = 'helpdesk';
+const TENANT = 'console-explain';
 const own = (line, ...more) => ctl(`${line} --tenant ${TENANT}`, ...more);
 
 /** The tool, the predicted status, the reason of a real refusal, and the badge. */

@@ -59,6 +59,7 @@ process.kill(dev.nodes[killed - 1].pid, 'SIGKILL');
 const survivor = `--endpoint https://127.0.0.1:${port(1 + (killed % 3)) + 2}`;
 await until(() => fetch(`http://127.0.0.1:${port(killed)}/health`).then(() => false, () => true));
 
+const provisioning = page.waitForRequest((request) => request.method() === 'POST');
 await button('Provision tenant').click();
 await page.getByRole('heading', { name: 'Initech <b> is ready' }).waitFor();
 const secret = (name) => page.getByRole('group', { name }).innerText();
@@ -69,9 +70,9 @@ assert.deepEqual((await ctl(`whoami ${survivor} --key ${key}`)).roles, ['admin']
 assert.equal((await ctl(`tenant provision initech --template starter ${survivor}`)).changed, false);
 
 // The same form again creates nothing, and shows no secret.
-await page.reload();
-await page.getByText('The API key was created earlier').waitFor();
-assert.ok(!(await page.content()).includes('secret='));
+const repeated = await page.evaluate(async ([url, body]) =>
+  (await fetch(url, { method: 'POST', body: new URLSearchParams(body) })).text(), [(await provisioning).url(), (await provisioning).postData()]);
+assert.ok(repeated.includes('The API key was created earlier') && !repeated.includes('secret='));
 assert.equal((await ctl(`key list --tenant initech ${survivor}`)).length, 1);
 
 const listTools = async () => (await post(`${site}/t/initech/mcp`, 'tools/list', {}, { key })).text();

@@ -106,7 +106,7 @@ async function linkInMail() {
   assert.match((await boss.send(approval)).html, /You approved/);
   assert.match((await ann.go(plain(link))).html, /Make the call again.*Decided by.*boss.*agreed/);
   assert.equal(said(await call(table)), `dropped ${table}`);
-  assert.match((await mailed(/^Approved: ann, db__drop$/, byMail)).text, /^Approved by notices\/boss\. agreed/);
+  assert.match((await mailed(/^Approved: <i>ann<\/i>, db__drop$/, byMail)).text, /^Approved by notices\/boss\. agreed/);
   return () => boss.go(plain(at(3, `/t/${tenant}/approvals/${standing}`)));
 }
 
