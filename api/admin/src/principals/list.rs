@@ -108,9 +108,7 @@ pub(crate) async fn list(
         let keep = |_: &PrincipalId, record: &Record| search.is_empty() || is_found(&open(record));
         let (rows, token) =
             list.take_from(&core.pins, candidates(list.after.as_deref())?, keep, ToString::to_string);
-        let total =
-            if message.by_name && search.is_empty() { Some(candidates(None)?.count() as u64) } else { None };
-        (rows.into_iter().map(|(_, record)| record).collect(), token, total)
+        (rows.into_iter().map(|(_, record)| record).collect(), token, None)
     };
     let records = rows.into_iter().map(|record| to_wire(core, &list.view, record)).collect();
     Ok(pb::ListPrincipalsResponse { read: core.read_info(&list.view), records, next_page_token, total })
