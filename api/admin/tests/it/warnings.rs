@@ -290,3 +290,34 @@ async fn overridden_price_warns_the_operator_and_the_tenant() {
     assert!(found.contains("in tenant acme, price p: the tenant's own prices override it"), "{found}");
     check(&world, &[(PRICE, "it overrides the operators' price")]).await;
 }
+
+#[tokio::test]
+async fn new_callers_outside_the_rules_of_a_tool_are_reported() {
+    let rule = "inspection_rules: [{id: cards, tools: 'files__*', roles: [reader], detectors: [payment_card], action: mask}]";
+    let world = world(&[PROVIDER, rule].concat()).await;
+    let role = "roles: [{id: new, permissions: [ToolExecute(files__read)]}]\n";
+    let expected = "inspection rule cards: it covers present callers of 1 tool (files__read), but not";
+    for (text, expected) in [
+        (role.replace("new", "lead"), expected),
+        (PROVIDER.replace("a: reader", "a: reader, b: new") + role, expected),
+        (format!("{role}grants: [{{principal: bob, role: new}}]"), expected),
+        (format!("{role}grants: [{{principal: ann, role: new}}]"), ""),
+        (role.replace("new", "lead").replace("__read", "__write"), ""),
+    ] {
+        check(&world, &[(text.as_str(), expected)]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_repeated_budget_is_reported_by_name() {
+    let first = "budgets: [{id: b, description: 開発予算, measure: calls, period: total, amount: 5}]";
+    let (world, second) = (world(first).await, first.replace("id: b", "id: c"));
+    for (text, expected) in [
+        (second.replace('5', "6"), "budget \"開発予算\" (c): the budget b has the same name and scope"),
+        (second.replace("開発予算", "other"), "the same limit and scope"),
+        (second.replace('5', "5, scope: {upstream: files}"), ""),
+        (first.replace('5', "6"), ""),
+    ] {
+        check(&world, &[(text.as_str(), expected)]).await;
+    }
+}

@@ -181,7 +181,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         )
         .badge(status(principal))
         .action(edit)
-        .action(security::disable_person_button(visit, id, &principal.display_name, principal.enabled))
+        .action(security::disable_person_button(visit, id, &self::name(principal), principal.enabled))
         .add(html! { @if !principal.enabled { (disabled) } })
         .add(content)
         .reply()

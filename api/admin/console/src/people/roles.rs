@@ -9,6 +9,7 @@ use only1mcp_text::visible;
 use super::permissions;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
+use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
@@ -16,6 +17,8 @@ use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 const PERMISSIONS_PER_ROW: usize = 2;
+/// Precedes the id of an account in the name of its own role.
+const PERSONAL_NAME_PREFIX: &str = "Tools of ";
 
 pub(crate) fn role_name(role: &m::Role) -> String {
     visible(if role.name.is_empty() { &role.id } else { &role.name })
@@ -30,7 +33,7 @@ pub(super) fn links<'a>(visit: &Visit, ids: impl IntoIterator<Item = &'a String>
     html! { @for (position, id) in ids.into_iter().enumerate() { @if position > 0 { ", " } (visit.anchor(&path(id), id)) } }
 }
 
-/// Returns one page of the roles that people defined, and the built-in ones.
+/// Returns one page of the roles that people defined, and the built-in ones. Their names are for display.
 pub(crate) async fn list(
     visit: &Visit,
     search: &str,
@@ -45,7 +48,29 @@ pub(crate) async fn list(
         skip_generated: true,
         ..Default::default()
     };
-    Ok(visit.admin.roles().list_roles(request).await?.into_inner())
+    let mut found = visit.admin.roles().list_roles(request).await?.into_inner();
+    let roles = found.records.iter_mut().filter_map(|record| record.role.as_mut()).collect();
+    name_owners(visit, roles).await;
+    Ok(found)
+}
+
+/// Names personal roles after their owners, for display only.
+pub(super) async fn name_owners(visit: &Visit, roles: Vec<&mut m::Role>) {
+    let owners = roles.iter().filter_map(|role| owner(role)).collect();
+    let names = Box::pin(Names::load(visit, owners)).await;
+    for role in roles {
+        if let Some(id) = owner(role) {
+            role.name = format!("{PERSONAL_NAME_PREFIX}{}", names.text(&id));
+        }
+    }
+}
+
+/// Returns the account of a personal role. The role stores only its id, because a name must be erasable.
+fn owner(role: &m::Role) -> Option<String> {
+    role.name
+        .strip_prefix(PERSONAL_NAME_PREFIX)
+        .filter(|_| role.id.starts_with("tools-of-"))
+        .map(str::to_owned)
 }
 
 fn row(visit: &Visit, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {

@@ -1,5 +1,5 @@
 //! Finds the budgets that are used up in ways that a preview does not show: by usage from before they were set, or in the
-//! account of a caller who was not tried.
+//! account of a caller who was not tried. Also finds new budgets that repeat another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use super::review::Review;
 use super::wording::quantity;
 use crate::budgets::earlier::add_up;
 use crate::policy::lint::RecordEdit;
+use crate::policy::tenant_records::of_tenant;
 use crate::ports::Ports;
 
 /// The opening balances of budgets, by subject.
@@ -51,6 +52,26 @@ pub(super) async fn earlier_spend(
 }
 
 impl Review {
+    pub(super) fn duplicate_budget(&self, edit: &RecordEdit) -> Option<String> {
+        let (None, Some(AnyRecord::Budget(new))) = (&edit.old, &edit.new) else { return None };
+        if !self.may_read(&new.tenant, "budget") {
+            return None;
+        }
+        let limit = |one: &Budget| (one.per, one.measure, one.period, one.amount, one.hard);
+        let is_namesake = |one: &Budget| {
+            !new.description.is_empty() && one.description.eq_ignore_ascii_case(&new.description)
+        };
+        let other = of_tenant(&self.before.state.budgets, &new.tenant)
+            .filter_map(|old| self.after.budgets.get(&(old.tenant.clone(), old.id.clone())))
+            .map(|kept| &kept.value)
+            .find(|one| one.scope == new.scope && (is_namesake(one) || limit(one) == limit(new)))?;
+        let same = if is_namesake(other) { "name" } else { "limit" };
+        Some(format!(
+            "budget {}: the budget {} has the same {same} and scope, and both will apply. To change a limit, edit that budget instead",
+            new.id, other.id
+        ))
+    }
+
     pub(super) fn used_up(&self, edit: &RecordEdit, reported: &[Outage]) -> Option<String> {
         let Some(AnyRecord::Budget(budget)) = &edit.new else { return None };
         let (id, limit) = (&budget.id, LimitId::Budget(budget.id.clone()));

@@ -109,7 +109,12 @@ impl Review {
         found
     }
 
-    fn granted_roles(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> BTreeSet<RoleId> {
+    pub(super) fn granted_roles(
+        &self,
+        state: &State,
+        tenant: &TenantId,
+        principal: &PrincipalId,
+    ) -> BTreeSet<RoleId> {
         let ids = state.lookup.grants_of(tenant, principal);
         ids.filter_map(|id| Some(&state.grants.get(&(tenant.clone(), id.clone()))?.value))
             .filter(|grant| grant.expires_at.is_none_or(|end| end > self.before.now))

@@ -1,13 +1,15 @@
-//! Warns when a change of roles frees somebody from a mask, deny, inspection or recording rule on tools that they can call.
+//! Warns when a change of roles frees somebody from a mask, deny, inspection or recording rule on tools that they can call,
+//! or gives a tool to callers who are outside the rules of its present callers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::ids::{RoleId, TenantId};
-use only1mcp_domain::model::{DenySubject, Glob, Role};
+use only1mcp_domain::model::{AnyRecord, DenySubject, Glob, Role};
+use only1mcp_domain::state::State;
 
 use super::review::Review;
 use crate::policy::lint::{KnownTargets, RecordEdit, item_list};
-use crate::policy::tenant_records::{names_item, of_tenant, with_inherited};
+use crate::policy::tenant_records::{holders, names_item, of_tenant, with_inherited};
 
 type Held<'s> = BTreeMap<&'s RoleId, &'s Role>;
 
@@ -47,6 +49,10 @@ impl<'s> Rule<'s> {
     }
 }
 
+fn allows(state: &State, tenant: &TenantId, held: &Held<'_>, item: &str) -> bool {
+    held.values().any(|role| names_item(state, tenant, role, item))
+}
+
 impl Review {
     pub(super) fn lifted_rules(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> Vec<String> {
         let (before, after) = (&*self.before.state, &*self.after);
@@ -64,7 +70,7 @@ impl Review {
                 let Some(cause) = rule.lifted_by(&old, &new) else { continue };
                 let known = known.get_or_insert_with(|| KnownTargets::new(&self.core, after, tenant));
                 for item in known.items().filter(|item| rule.covers(item)) {
-                    if new.values().any(|role| names_item(after, tenant, role, &item)) {
+                    if allows(after, tenant, &new, &item) {
                         lifted.entry((rule.kind, rule.id, cause.clone())).or_default().insert(item);
                     }
                 }
@@ -72,15 +78,106 @@ impl Review {
         }
         let readable = lifted.into_iter().filter(|((kind, ..), _)| self.may_read(tenant, kind));
         let texts = readable.map(|((kind, id, cause), items)| {
-            let items = match self.may_name_items(tenant) {
-                true => item_list(after, tenant, &items),
-                false => "some tools or models".to_owned(),
-            };
+let items = self.readable_items(tenant, &items);
             format!(
                 "{kind} {id}: it no longer applies to those who {cause}, although their roles allow calls to {items}. Change the roles of the rule, or remove that access"
             )
         });
         texts.collect()
+    }
+
+    /// Reports the rules that cover an item for present callers, but not for those whom a changed role adds.
+    pub(super) fn escaped_rules(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> Vec<String> {
+        let (before, after) = (&*self.before.state, &*self.after);
+        let changed: Vec<RoleId> = edits
+            .iter()
+            .filter_map(|edit| match &edit.new {
+                Some(AnyRecord::Role(role)) => Some(role.id.clone()),
+                _ => None,
+            })
+            .collect();
+        if changed.is_empty() || !["grant", "role"].iter().all(|kind| self.may_read(tenant, kind)) {
+            return Vec::new();
+        }
+        let mut rules = self.rules_by_role(tenant);
+        // A deny rule for a role is meant to set that role apart.
+        rules
+            .retain(|rule| rule.kind != "deny" && !rule.roles.is_empty() && self.may_read(tenant, rule.kind));
+        if rules.is_empty() {
+            return Vec::new();
+        }
+        let (known, members) = (KnownTargets::new(&self.core, after, tenant), self.members(tenant, &changed));
+        let mut texts = Vec::new();
+        for rule in rules.iter().take_while(|_| self.has_time()) {
+            let mut items = BTreeSet::<String>::new();
+            for [old, new] in members.iter().take_while(|_| self.has_time()) {
+                let (old, new) = (with_inherited(before, tenant, old), with_inherited(after, tenant, new));
+                // `lifted_rules` reports those whom it bound, and an exemption is deliberate.
+                if rule.binds(&old)
+                    || rule.roles.iter().chain(rule.except_roles).any(|id| new.contains_key(id))
+                {
+                    continue;
+                }
+                items.extend(known.items().filter(|item| {
+                    rule.covers(item)
+                        && allows(after, tenant, &new, item)
+                        && !allows(before, tenant, &old, item)
+                }));
+            }
+            if items.is_empty() {
+                continue;
+            }
+            let present = self.members(tenant, rule.roles);
+            let bound: Held<'_> = present
+                .iter()
+                .map(|[old, _]| with_inherited(before, tenant, old))
+                .filter(|held| rule.binds(held))
+                .flatten()
+                .collect();
+            items.retain(|item| allows(before, tenant, &bound, item));
+            if !items.is_empty() {
+                let (kind, id, items) = (rule.kind, rule.id, self.readable_items(tenant, &items));
+                texts.push(format!(
+                    "{kind} {id}: it covers present callers of {items}, but not those who now get access. Add their role to the rule, or give them one of its roles"
+                ));
+            }
+        }
+        texts
+    }
+
+    /// Returns all roles, before and after the change, of each account and group that has one of `roles` afterwards.
+    /// A role without members counts by itself.
+    fn members(&self, tenant: &TenantId, roles: &[RoleId]) -> BTreeSet<[BTreeSet<RoleId>; 2]> {
+        let (before, after) = (&*self.before.state, &*self.after);
+        let mut found = BTreeSet::<[BTreeSet<RoleId>; 2]>::new();
+        for id in holders(after, tenant, roles).take_while(|_| self.has_time()) {
+            found.insert([before, after].map(|state| self.granted_roles(state, tenant, id)));
+        }
+        for provider in after.login_providers(tenant) {
+            let old = before.plain.providers.get(&(tenant.clone(), provider.id.clone()));
+            for group in provider.roles.keys().map(std::slice::from_ref).take_while(|_| self.has_time()) {
+                let new = provider.roles_of(after, group);
+                let is_member = with_inherited(after, tenant, &new).into_keys().any(|id| roles.contains(id));
+                if is_member {
+                    found.insert([old.map(|old| old.value.roles_of(before, group)).unwrap_or_default(), new]);
+                }
+            }
+        }
+        let held: BTreeSet<RoleId> = with_inherited(after, tenant, found.iter().flat_map(|[_, new]| new))
+            .into_keys()
+            .cloned()
+            .collect();
+        for id in roles.iter().filter(|id| !held.contains(*id)) {
+            found.insert([BTreeSet::from([id.clone()]), BTreeSet::from([id.clone()])]);
+        }
+        found
+    }
+
+    fn readable_items(&self, tenant: &TenantId, items: &BTreeSet<String>) -> String {
+        match self.may_name_items(tenant) {
+            true => item_list(&self.after, tenant, items),
+            false => "some tools or models".to_owned(),
+        }
     }
 
     /// Returns the rules that depend on the caller's roles.

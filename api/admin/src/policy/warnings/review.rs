@@ -130,7 +130,10 @@ impl Review {
             let all: Vec<&RecordEdit> =
                 own.iter().chain(shared.iter().copied().filter(|_| !tenant.is_system())).collect();
             let is_obvious = !own.is_empty() && (edits.len() == 1 || *tenant == self.call.identity.tenant);
-            let placed = |text: String| if is_obvious { text } else { format!("in tenant {tenant}, {text}") };
+            let placed = |text: String| {
+                let text = self.with_readable_subject(tenant, &text).unwrap_or(text);
+                if is_obvious { text } else { format!("in tenant {tenant}, {text}") }
+            };
             let ChangeWarnings { texts, outages } = self.stopped_calls(tenant, &all);
             found.texts.extend(texts.into_iter().map(placed));
             found.outages.extend(outages);
@@ -146,6 +149,22 @@ impl Review {
         found.texts.truncate(WARNINGS_MAX);
         found.outages.truncate(WARNINGS_MAX);
         found
+    }
+
+    /// Rewrites the `KIND ID:` that introduces a warning, with the kind in words and a budget's name.
+    fn with_readable_subject(&self, tenant: &TenantId, text: &str) -> Option<String> {
+        let (head, rest) = text.split_once(": ")?;
+        let subject = head.rsplit(", ").next()?;
+        let lead = head.strip_suffix(subject)?;
+        let (kind, id) = subject.split_once(' ').filter(|(_, id)| !id.contains(' '))?;
+        let name = RecordName { kind: kind.into(), tenant: tenant.clone(), name: id.into() };
+        let title = match self.after.record(&name).or_else(|| self.before.state.record(&name))?.value {
+            AnyRecord::Budget(budget) if !budget.description.is_empty() && self.knows(&name) => {
+                format!("\"{}\" ({id})", only1mcp_text::visible(&budget.description))
+            }
+            _ => id.to_owned(),
+        };
+        Some(format!("{lead}{} {title}: {rest}", kind.replace('_', " ")))
     }
 
     fn stopped_calls(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> ChangeWarnings {
@@ -164,6 +183,8 @@ impl Review {
         found.texts.extend(edits.iter().filter_map(|edit| self.used_up(edit, &outages)));
         found.texts.extend(self.gained_denies(tenant, edits));
         found.texts.extend(self.lifted_rules(tenant, edits));
+        found.texts.extend(self.escaped_rules(tenant, edits));
+        found.texts.extend(edits.iter().filter_map(|edit| self.duplicate_budget(edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.overridden_price(tenant, edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.missing_second_factor(tenant, edit)));
         found

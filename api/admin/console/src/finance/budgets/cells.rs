@@ -26,6 +26,11 @@ pub(super) async fn forecasts(
     Ok(Box::pin(visit.admin.repeat(attempt)).await?.accounts)
 }
 
+/// A budget's name is stored as its description.
+pub(super) fn name(budget: &pb::Budget) -> String {
+    visible(if budget.description.is_empty() { &budget.id } else { &budget.description })
+}
+
 /// Budgets by the minute or hour have none.
 pub(super) fn has_forecast(budget: &pb::Budget) -> bool {
     !matches!(budget.period(), PeriodKind::Minute | PeriodKind::Hour)

@@ -70,9 +70,10 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
         @if let Some(zone) = zone { ", by the calendar of " (zone) }
         " · " (cells::start_text(&budget))
-        @if !budget.description.is_empty() { " · " (budget.description) }
+        @if !budget.description.is_empty() { " · ID: " (budget.id) }
     };
-    let mut page = Page::new(&budget.id)
+    let name = cells::name(&budget);
+    let mut page = Page::new(&name)
         .parent("Budgets", visit.url("budgets"))
         .badge(cells::enforcement(&budget))
         .description(description)

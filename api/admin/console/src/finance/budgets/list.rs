@@ -69,7 +69,13 @@ fn row(
     names: &Names,
 ) -> [Markup; 7] {
     let url = visit.url(&format!("budgets/{}", segment(&budget.id)));
-    let name = html! { a href=(url) { (budget.id) } span.subtext { (cells::scope_text(budget, names)) " · " (cells::start_text(budget)) } };
+    let name = html! {
+        a href=(url) { bdi { (cells::name(budget)) } }
+        span.subtext {
+            (cells::scope_text(budget, names)) " · " (cells::start_text(budget))
+            @if !budget.description.is_empty() { " · ID: " (budget.id) }
+        }
+    };
     let limit = html! { (amount_text(budget, &budget.amount)) span.subtext { (cells::period_text(budget)) } };
     let Some(forecast) = forecast else {
         let reason = if cells::has_forecast(budget) { "Not used yet" } else { "Too short to forecast" };

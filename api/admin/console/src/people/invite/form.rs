@@ -90,8 +90,10 @@ impl<'p> LoginMethod<'p> {
     }
 }
 
-fn role_field(roles: &Roles) -> Field {
-    let choices = roles.choices().into_iter().map(|role| (role.id.as_str(), role_name(role)));
+async fn role_field(visit: &Visit, roles: &Roles) -> Field {
+    let mut shown: Vec<_> = roles.choices().into_iter().cloned().collect();
+    crate::people::roles::name_owners(visit, shown.iter_mut().collect()).await;
+    let choices = shown.iter().map(|role| (role.id.as_str(), role_name(role)));
     let options = [("", "Choose a role".to_owned())]
         .into_iter()
         .chain(choices)
@@ -107,7 +109,10 @@ pub(in crate::people) async fn show(visit: &Visit) -> Outcome {
 
 pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
     let role = match (visit.may(&roles_methods::CREATE_GRANT), visit.may(&roles_methods::LIST_ROLES)) {
-        (true, true) => Some(role_field(&Roles::load(visit).await?)),
+        (true, true) => {
+            let roles = Roles::load(visit).await?;
+            Some(role_field(visit, &roles).await)
+        }
         (true, false) => Some(
             Field::text("role", "Role").hint("Such as developer. Your roles do not allow you to list them."),
         ),
