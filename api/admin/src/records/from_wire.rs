@@ -7,6 +7,7 @@ use only1mcp_domain::command::Secret32;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, AttributionTarget, Detector, Grant, Tenant, Upstream};
+use only1mcp_domain::redact::REDACTED;
 use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::time::TimestampMs;
@@ -172,6 +173,15 @@ impl RecordContext<'_> {
         let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         if let Some(readable) = &readable {
             message.fill_secrets_from(readable);
+        }
+        let is_redacted = matches!(
+            &message.transport,
+            Some(m::Transport { kind: Some(m::transport::Kind::Stdio(stdio)) })
+                if stdio.args.iter().any(|arg| arg.contains(REDACTED)) && stdio.env.iter().any(|variable| variable.value.is_none())
+        );
+        if is_redacted {
+            let problem = "its arguments are redacted, because only operators may change a local process. Omit this upstream";
+            return Err(AdminError::invalid("upstream", problem));
         }
         let upstream: Upstream = wire::record("upstream", Some(message))?;
         self.complete(self.accept_references(upstream, readable.map(AnyRecord::from).as_ref())?)

@@ -293,7 +293,7 @@ async fn overridden_price_warns_the_operator_and_the_tenant() {
 
 #[tokio::test]
 async fn new_callers_outside_the_rules_of_a_tool_are_reported() {
-    let rule = "inspection_rules: [{id: cards, tools: 'files__*', roles: [reader], detectors: [payment_card], action: mask}]";
+    let rule = "inspection_rules: [{id: cards, tools: 'files__*', roles: [reader], places: [results, errors, progress], detectors: [payment_card], action: mask}]";
     let world = world(&[PROVIDER, rule].concat()).await;
     let role = "roles: [{id: new, permissions: [ToolExecute(files__read)]}]\n";
     let expected = "inspection rule cards: it covers present callers of 1 tool (files__read), but not";
@@ -320,4 +320,13 @@ async fn a_repeated_budget_is_reported_by_name() {
     ] {
         check(&world, &[(text.as_str(), expected)]).await;
     }
+}
+
+#[tokio::test]
+async fn writing_back_a_redacted_process_names_the_cause() {
+    let text =
+        "upstreams: [{id: p, transport: {stdio: {command: x, args: ['[redacted]'], env: [{name: K}]}}}]";
+    let world = world("").await;
+    let error = world.records(world.key("acme/admin")).apply(request(text)).await.unwrap_err();
+    assert!(error.message().contains("only operators may change a local process"), "{error}");
 }

@@ -78,7 +78,7 @@ impl Review {
         }
         let readable = lifted.into_iter().filter(|((kind, ..), _)| self.may_read(tenant, kind));
         let texts = readable.map(|((kind, id, cause), items)| {
-let items = self.readable_items(tenant, &items);
+            let items = self.readable_items(tenant, &items);
             format!(
                 "{kind} {id}: it no longer applies to those who {cause}, although their roles allow calls to {items}. Change the roles of the rule, or remove that access"
             )
