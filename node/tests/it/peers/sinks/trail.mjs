@@ -140,6 +140,9 @@ await apply({ sinks: [{ ...splunk, url: moved.url }, { id: 'postgres', ...postgr
 await delivered();
 assert(moved.got[0].event.audit_index > last);
 assert.match((await acme('sink show otlp')).last_error, /rejected \d+ of the events/);
+// Old months are dropped after a delivery, and the sink may have delivered its own change with the old settings.
+await apply({ roles: [{ id: 'after-retention' }] });
+await delivered();
 assert.equal(await database.sql("SELECT to_regclass('audit_log_2020_01'), count(*) > 0 FROM audit_log"), '|t');
 
 // The node's disk, and sockets without TLS, are the operators'.
