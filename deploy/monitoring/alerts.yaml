@@ -106,6 +106,13 @@ groups:
         annotations:
           summary: 'The task {{ $labels.task }} hangs on {{ $labels.instance }}'
           runbook_url: deploy/manual/operations/runbooks.md#taskhung
+      - alert: Only1mcpDerivedDataFailing
+        expr: only1mcp_derived_failing > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot update its {{ $labels.kind }}'
+          runbook_url: deploy/manual/operations/runbooks.md#deriveddatafailing
       - alert: Only1mcpLogLinesDropped
         expr: increase(only1mcp_log_lines_dropped_total[15m]) > 0
         labels: { severity: warning }

@@ -228,6 +228,20 @@ tests:
             exp_annotations:
               summary: 'b has a background task that died'
               runbook_url: deploy/manual/operations/runbooks.md#taskfailing
+  - name: DerivedDataFailing
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_derived_failing{instance="a", kind="cost_totals"}', values: 1x9 0x10 }
+      - { series: 'only1mcp_derived_failing{instance="b", kind="cost_totals"}', values: 1x20 }
+    alert_rule_test:
+      - { alertname: Only1mcpDerivedDataFailing, eval_time: 14m }
+      - alertname: Only1mcpDerivedDataFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b, kind: cost_totals }
+            exp_annotations:
+              summary: 'b cannot update its cost_totals'
+              runbook_url: deploy/manual/operations/runbooks.md#deriveddatafailing
   - name: TaskHung
     interval: 1m
     input_series:

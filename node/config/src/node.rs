@@ -95,6 +95,10 @@ pub struct NodeConfig {
     /// least 4194304.
     #[serde(default = "default_disk_low_bytes")]
     pub disk_low_bytes: u64,
+    /// The disk space for derived data, which makes queries and reports fast. By default, a quarter of the file system
+    /// of `data_dir`. With 0, only indexes and call summaries are kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub derived_bytes_max: Option<u64>,
     /// The source of the keys that encrypt the data directory.
     #[serde(default)]
     pub keys: KeysConfig,

@@ -96,7 +96,7 @@ async fn extended_dead_task_is_restarted_or_fails_the_node() {
 #[tokio::test]
 async fn extended_hung_task_is_named_and_waiting_tasks_are_not() {
     // These pause for longer than the 18 seconds that this test allows.
-    const SLOW: [&str; 3] = ["capacity", "cost_totals", "scrub"];
+    const SLOW: [&str; 2] = ["capacity", "scrub"];
     let mut node = Single::form(Host::new(27_775).await).await;
     node.host.kill();
     let log = File::create(node.host.path("node.log")).unwrap();

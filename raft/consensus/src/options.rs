@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use only1mcp_cluster::Background;
+use only1mcp_cluster::derived::Scheduler;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClusterSettings;
@@ -98,6 +99,8 @@ pub struct Options {
     pub scrub_bytes_per_second: u64,
     /// The executor for slow work. Raft itself runs on the runtime that starts it.
     pub background: Background,
+    /// Maintains the indexes, and the derived data of the layers above.
+    pub derived: Scheduler,
     /// Where old segments go. `None`: they stay on disk.
     pub archive: Option<ArchiveOptions>,
     /// The incarnation and sequence of the last batch in the node's journal, by which a rollback can be recognized.
@@ -131,6 +134,7 @@ impl Options {
             clock_guard: None,
             scrub_bytes_per_second: 0,
             background: Background::default(),
+            derived: Scheduler::default(),
             archive: None,
             journal_end: None,
         }

@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::TenantId;
@@ -53,7 +54,7 @@ pub struct LiveTraffic {
     /// A request waits for the newest events.
     pub(super) catch_up: Notify,
     /// A request lacked a summary.
-    pub(super) missed: Notify,
+    pub(super) is_missed: AtomicBool,
 }
 
 impl LiveTraffic {

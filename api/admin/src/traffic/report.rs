@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
@@ -19,14 +20,44 @@ use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::progress::{self, Backlog, STALL_TIMEOUT, Stage};
 
 const DAYS_MAX: u64 = 30;
 const TOP_DEFAULT: usize = 10;
+/// Summarizing one day can take this long on a busy node.
+const DAY_TIMEOUT: Duration = Duration::from_mins(5);
 
+/// A caller who asked for progress waits for missing hours, as long as they become fewer.
 pub(crate) async fn summarize(
     core: &Core,
     call: &AdminCall,
     message: pb::SummarizeCallsRequest,
+) -> Result<pb::SummarizeCallsResponse, AdminError> {
+    let mut response = Box::pin(add_up(core, call, &message, true)).await?;
+    let (progress, mut backlog) = (progress::Progress::current(), Backlog::new());
+    let mut lacking = u64::MAX;
+    while response.missing_hours > 0 && progress.until().is_some() {
+        let before = std::mem::replace(&mut lacking, core.ports.cluster.segments_lacking());
+        if lacking < before {
+            backlog.keep_alive();
+        }
+        let kinds = core.ports.derived.status().kinds;
+        let is_working = kinds.iter().any(|kind| kind.name == "call_summaries" && kind.failure.is_none());
+        let stall = if is_working && lacking == 0 { DAY_TIMEOUT } else { STALL_TIMEOUT };
+        if backlog.wait(Stage::Summaries, response.missing_hours.into(), stall).await.is_err() {
+            break;
+        }
+        let call = AdminCall { deadline: crate::statements::step_deadline(), ..call.clone() };
+        response = Box::pin(add_up(core, &call, &message, false)).await?;
+    }
+    Ok(response)
+}
+
+async fn add_up(
+    core: &Core,
+    call: &AdminCall,
+    message: &pb::SummarizeCallsRequest,
+    is_first: bool,
 ) -> Result<pb::SummarizeCallsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
@@ -41,14 +72,10 @@ pub(crate) async fn summarize(
         top_max @ ..=PAGE_ROWS_MAX => top_max,
         _ => return Err(AdminError::invalid("top_max", format!("at most {PAGE_ROWS_MAX}"))),
     };
-    record_read(
-        core,
-        call,
-        AuditReadKind::Query,
-        (tenant.clone(), false),
-        format!("call summary days={days}"),
-        0,
-    )?;
+    if is_first {
+        let asked = format!("call summary days={days}");
+        record_read(core, call, AuditReadKind::Query, (tenant.clone(), false), asked, 0)?;
+    }
     if view.state.purge_of(&tenant).is_some() {
         return Ok(pb::SummarizeCallsResponse { read: core.read_info(&view), ..Default::default() });
     }
@@ -82,7 +109,7 @@ pub(crate) async fn summarize(
     let mut sum = stored.period.clone();
     sum.add(live.unwrap_or_default());
     if reader.missing_hours > 0 {
-        traffic.missed.notify_one();
+        super::backfill::request(&core.ports);
     }
     Ok(pb::SummarizeCallsResponse {
         read: core.read_info(&view),

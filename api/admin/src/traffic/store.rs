@@ -24,7 +24,7 @@ const DAY_SLOT: u8 = FIRST_HOUR_SLOT + 24;
 const MANIFEST: &str = "*";
 
 /// The time that one summary covers. Units: hours or days since the Unix epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Slice {
     Hour(u64),
     Day(u64),
@@ -152,25 +152,24 @@ impl<'a> Store<'a> {
         Some(sum)
     }
 
-    /// Deletes the summaries that are too old or belong to purged tenants. Returns the slices before `hour` that have
-    /// none, the newest first.
-    pub(super) async fn sweep(&self, hour: u64) -> Result<Vec<Slice>, String> {
-        let keys = BTreeSet::from_iter(self.files.keys().await?);
-        for key in &keys {
-            if self.is_obsolete(key) {
-                self.files.remove(*key).await?;
-            }
-        }
-        let hours = (self.yesterday() * 24..hour).rev().map(Slice::Hour);
-        let mut slices: Vec<Slice> = hours.chain((self.first_day..hour / 24).rev().map(Slice::Day)).collect();
-        for slice in &slices {
-            self.remove_purged(*slice, &keys).await?;
-        }
-        slices.retain(|slice| self.has_files(*slice) && !keys.contains(&self.key(*slice, MANIFEST)));
-        Ok(slices)
+    /// Returns the slices that should be stored when `hour` has begun.
+    pub(super) fn slices_before(&self, hour: u64) -> Vec<Slice> {
+        let hours = (self.yesterday() * 24..hour).map(Slice::Hour);
+        hours
+            .chain((self.first_day..hour / 24).map(Slice::Day))
+            .filter(|slice| self.has_files(*slice))
+            .collect()
     }
 
-    async fn remove_purged(&self, slice: Slice, stored: &BTreeSet<TotalsKey>) -> Result<(), String> {
+    pub(super) fn is_among(&self, slice: Slice, stored: &BTreeSet<TotalsKey>) -> bool {
+        stored.contains(&self.key(slice, MANIFEST))
+    }
+
+    pub(super) async fn remove_purged(
+        &self,
+        slice: Slice,
+        stored: &BTreeSet<TotalsKey>,
+    ) -> Result<(), String> {
         let mut keys: Vec<TotalsKey> = self.purged.iter().map(|tenant| self.key(slice, tenant)).collect();
         keys.retain(|key| stored.contains(key));
         if keys.is_empty() {
@@ -185,15 +184,23 @@ impl<'a> Store<'a> {
         self.files.write(self.key(slice, MANIFEST), manifest.encode_to_vec()).await
     }
 
-    fn is_obsolete(&self, key: &TotalsKey) -> bool {
-        let [a, b, c, d, slot, ..] = *key;
-        let day = u64::from(u32::from_be_bytes([a, b, c, d]));
-        match slot {
-            // From before a rewind.
-            FIRST_HOUR_SLOT..=DAY_SLOT if day > self.today + 1 => true,
-            FIRST_HOUR_SLOT..DAY_SLOT => day < self.yesterday(),
-            DAY_SLOT => day < self.first_day,
-            _ => false,
+    /// Summaries of the future are from before a rewind.
+    pub(super) fn is_obsolete(&self, key: &TotalsKey) -> bool {
+        match slice_of(key) {
+            Some(Slice::Hour(hour)) => !(self.yesterday()..=self.today + 1).contains(&(hour / 24)),
+            Some(Slice::Day(day)) => !(self.first_day..=self.today + 1).contains(&day),
+            None => false,
         }
+    }
+}
+
+/// Returns `None` for a file that is no call summary.
+pub(super) fn slice_of(key: &TotalsKey) -> Option<Slice> {
+    let [a, b, c, d, slot, ..] = *key;
+    let day = u64::from(u32::from_be_bytes([a, b, c, d]));
+    match slot {
+        FIRST_HOUR_SLOT..DAY_SLOT => Some(Slice::Hour(day * 24 + u64::from(slot - FIRST_HOUR_SLOT))),
+        DAY_SLOT => Some(Slice::Day(day)),
+        _ => None,
     }
 }

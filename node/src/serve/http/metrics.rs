@@ -5,6 +5,7 @@ mod admin_port;
 mod backup;
 mod by_name;
 mod capacity;
+mod derived;
 mod directory;
 mod history;
 mod members;
@@ -265,6 +266,7 @@ impl Collector for Sources {
         self.sinks(&mut writer)?;
         process::write(self.handle.background().supervisor(), &mut writer)?;
         secrets::write(&self.secrets, &mut writer)?;
+        derived::write(&self.handle.derived().status(), &mut writer)?;
         recordings::write(&self.recorder, &mut writer)?;
         self.certificates(&mut writer)?;
         self.next_start(&mut writer)?;

@@ -2,6 +2,8 @@
 
 #![allow(clippy::panic, reason = "the tasks under test have to die")]
 
+mod derived;
+
 use std::future::pending;
 use std::sync::Arc;
 use std::task::{Context, Waker};

@@ -43,12 +43,15 @@ pub async fn run(weak: WeakHandle) {
         let (trail, background) = (handle.trail(), handle.background().clone());
         let head = *trail.head.borrow();
         handle.tree().add_unsealed(head);
-        let state = handle.state();
+        let (state, derived, closed_before) = (handle.state(), handle.derived().clone(), trail.closed());
         drop(handle);
         // Only a state that includes an event says whether a segment ends with it.
         let pause = if state.chain.index < head { STATE_PAUSE } else { IDLE_CHECK };
         let head = head.min(state.chain.index);
         let mut closed = close_due(&trail, head, &state, &background).await.map(|()| false);
+        if trail.closed() != closed_before {
+            derived.wake();
+        }
         if closed.is_ok() {
             let trail = trail.clone();
             closed = background.run(move || costs::maintain(&trail, &state)).await;

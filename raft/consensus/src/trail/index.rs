@@ -3,7 +3,7 @@
 //! An index is derived data of this node: a blob named after its segment's address. One that is missing or unusable
 //! rules nothing out, and is queued for `index_builder.rs`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::State;
@@ -11,7 +11,6 @@ use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_index::{FormatError, Indexes, Probe, Segment, SegmentIndex, Span, Step};
 use only1mcp_storage::blob::{BlobKind, read_blob};
 use only1mcp_storage::{SegmentCopy, SegmentName, Segments, StorageError};
-use tokio::time::Instant;
 
 use super::manifest::Trail;
 use crate::handle::Handle;
@@ -41,8 +40,12 @@ pub(crate) struct IndexState {
 pub(super) struct Backlog {
     /// The number of segments, from the first on, that the builder has looked at.
     pub seen: usize,
-    /// The first events of segments whose index may have to be built, each with the earliest time to try.
-    pub queued: BTreeMap<AuditIndex, Instant>,
+    /// The first events of segments whose index may have to be built.
+    pub queued: BTreeSet<AuditIndex>,
+    /// Counts the additions to `queued`.
+    pub reports: u64,
+    /// The segments for which the archive had no usable index. It is asked again only for a reader.
+    pub not_archived: BTreeSet<Digest>,
 }
 
 /// The least recently used come first.
@@ -116,7 +119,10 @@ impl IndexState {
 
     /// Has the builder check the index of a segment, unless it is already going to.
     pub(super) fn enqueue(&self, name: &SegmentName) {
-        self.backlog().queued.entry(name.first).or_insert_with(Instant::now);
+        let mut backlog = self.backlog();
+        if backlog.queued.insert(name.first) {
+            backlog.reports += 1;
+        }
     }
 
     fn load(&self, trail: &Trail, name: &SegmentName) -> Option<Arc<SegmentIndex>> {

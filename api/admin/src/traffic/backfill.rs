@@ -1,0 +1,108 @@
+//! Call summaries as a kind of derived data: the days, and the hours that were not counted as they passed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use only1mcp_cluster::derived::{Built, FileKey, Files, Kind, KindInfo, Plan, Value};
+use only1mcp_domain::command::Secret32;
+use only1mcp_totals::HOUR_MS;
+
+use super::scan::TrailScan;
+use super::store::{Slice, Store, slice_of};
+use super::summary::ByTenant;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::Ports;
+
+pub(super) struct CallSummaries(pub(super) Arc<Core>);
+
+/// Has missing summaries built, also those that need downloads from the archive.
+pub(super) fn request(ports: &Ports) {
+    ports.traffic.is_missed.store(true, Ordering::Relaxed);
+    ports.derived.replan(CallSummaries::INFO.name);
+}
+
+/// All hours come before all days, because the last day is added up from its hours.
+fn position(slice: Slice) -> u64 {
+    let (Slice::Hour(number) | Slice::Day(number)) = slice;
+    number
+}
+
+impl Kind for CallSummaries {
+    type Unit = Slice;
+    type Version = (u64, u64, usize, Option<Secret32>);
+    /// Requests do not read the trail instead.
+    const INFO: KindInfo = KindInfo {
+        name: "call_summaries",
+        code: "CALL_SUMMARIES_BEHIND",
+        value: Value::Essential,
+        position: |key| slice_of(key).map(position),
+    };
+
+    fn files(&self) -> &dyn Files {
+        &*self.0.ports.totals
+    }
+
+    fn version(&self) -> Self::Version {
+        let state = self.0.ports.cluster.view().state;
+        let first_day = Store::new(&*self.0.ports.totals, &state).first_day;
+        (self.current_hour(), first_day, state.purged_tenants().count(), state.derived_files_key())
+    }
+
+    async fn plan(&self, stored: &BTreeSet<FileKey>) -> Result<Plan<Slice>, String> {
+        let Ports { cluster, totals, traffic, .. } = &self.0.ports;
+        let (store, mut plan) = (Store::new(&**totals, &cluster.view().state), Plan::default());
+        let (is_missed, archived_until) =
+            (traffic.is_missed.load(Ordering::Relaxed), cluster.costs_archived_until());
+        for slice in store.slices_before(self.current_hour()) {
+            store.remove_purged(slice, stored).await?;
+            if store.is_among(slice, stored) {
+                plan.done += 1;
+            } else if is_missed || slice.period_ms().start > archived_until.0 {
+                plan.missing.push((position(slice), slice));
+            }
+        }
+        if is_missed && plan.missing.is_empty() {
+            traffic.is_missed.store(false, Ordering::Relaxed);
+        }
+        plan.obsolete = stored.iter().copied().filter(|key| store.is_obsolete(key)).collect();
+        Ok(plan)
+    }
+
+    async fn build(&self, slice: &Slice) -> Result<Built, String> {
+        let store = Store::new(&*self.0.ports.totals, &self.0.ports.cluster.view().state);
+        // Log time was rewound since the plan.
+        if slice.hours().end > self.current_hour() {
+            return Ok(Built::Done);
+        }
+        let sum = match *slice {
+            Slice::Day(day) if day >= store.yesterday() => store.sum_hours(day).await,
+            Slice::Day(_) | Slice::Hour(_) => None,
+        };
+        let summaries = match sum {
+            Some(sum) => sum,
+            None => summarize(&self.0, *slice).await.map_err(|error| error.to_string())?,
+        };
+        store.save(*slice, &summaries).await.map(|()| Built::Done)
+    }
+}
+
+impl CallSummaries {
+    /// Returns the hour that is counted in memory.
+    fn current_hour(&self) -> u64 {
+        let counted = self.0.ports.traffic.progress.borrow().hour;
+        counted.min(self.0.ports.cluster.view().state.log_time.0 / HOUR_MS)
+    }
+}
+
+/// Reads a slice that has ended from the trail.
+async fn summarize(core: &Core, slice: Slice) -> Result<ByTenant, AdminError> {
+    let head = core.ports.cluster.view().state.chain.index.0;
+    let (mut scan, mut summaries) = (TrailScan::start(core, slice.period_ms()).await?, ByTenant::new());
+    while let Some(batch) = scan.next(core, head).await? {
+        batch.add_to(&mut summaries);
+        tokio::task::yield_now().await;
+    }
+    Ok(summaries)
+}
