@@ -5,6 +5,9 @@ use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
 
 use crate::upstream::id_scanner::IdScanner;
 
+/// The capacity of a pipe on Linux, so that one read empties it.
+const READ_BYTES: usize = 64 << 10;
+
 pub(super) struct Lines<R> {
     reader: BufReader<R>,
     bytes_max: usize,
@@ -21,7 +24,7 @@ pub(super) enum OutputLine {
 
 impl<R: AsyncRead + Unpin> Lines<R> {
     pub(super) fn new(reader: R, bytes_max: usize) -> Self {
-        Self { reader: BufReader::new(reader), bytes_max }
+        Self { reader: BufReader::with_capacity(READ_BYTES, reader), bytes_max }
     }
 
     /// Returns the next line. `None` at the stream's end.
@@ -32,7 +35,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
             if chunk.is_empty() && line.is_empty() && too_long.is_none() {
                 return None;
             }
-            let end = chunk.iter().position(|byte| *byte == b'\n');
+            let end = memchr::memchr(b'\n', chunk);
             let part = chunk.get(..end.unwrap_or(chunk.len())).unwrap_or_default();
             match &mut too_long {
                 Some(scanner) => scanner.read(part),
@@ -48,11 +51,16 @@ impl<R: AsyncRead + Unpin> Lines<R> {
             if end.is_some() || is_last {
                 return Some(match too_long {
                     Some(scanner) => OutputLine::TooLong { answered_id: scanner.answered_id() },
-                    None => OutputLine::Text(String::from_utf8_lossy(&line).into_owned()),
+                    None => OutputLine::Text(text_of(line)),
                 });
             }
         }
     }
+}
+
+/// Copies only what is not UTF-8, to repair it.
+fn text_of(line: Vec<u8>) -> String {
+    String::from_utf8(line).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
 #[cfg(test)]
@@ -75,7 +83,8 @@ mod tests {
             lines,
             [text("12345"), OutputLine::TooLong { answered_id: None }, text(""), text("ab\r"), text("last")]
         );
-        let long = format!("{{\"result\":\"{}\",\"jsonrpc\":\"2.0\",\"id\":7}}\nb", "x".repeat(20_000));
+        let long =
+            format!("{{\"result\":\"{}\",\"jsonrpc\":\"2.0\",\"id\":7}}\nb", "x".repeat(3 * READ_BYTES));
         assert_eq!(
             all(long.as_bytes(), 5_000).await,
             [OutputLine::TooLong { answered_id: Some(7) }, text("b")]

@@ -6,6 +6,11 @@ use bytestring::ByteString;
 /// The names of the events that carry messages.
 pub(super) const MESSAGES: &[&str] = &["", "message"];
 
+/// From this length on, the rest of a line is collected in pieces. A growing buffer would copy it again and again.
+const LONG_LINE_BYTES: usize = 4 << 10;
+/// More pieces are joined early. Each may keep a larger read buffer alive.
+const PIECES_MAX: usize = 256;
+
 /// One event, with its data lines joined.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct SseEvent {
@@ -25,6 +30,9 @@ pub(crate) struct SseParser {
     buffer: BytesMut,
     /// The number of bytes at the start of `buffer` that are known to hold no line end.
     scanned: usize,
+    /// What follows `buffer` in a long line. They hold no line end.
+    pieces: Vec<Bytes>,
+    pieces_bytes: usize,
     /// The last line ended with CR. An LF that follows belongs to it.
     after_cr: bool,
     first_line: bool,
@@ -44,6 +52,8 @@ impl SseParser {
         Self {
             buffer: BytesMut::new(),
             scanned: 0,
+            pieces: Vec::new(),
+            pieces_bytes: 0,
             after_cr: false,
             first_line: true,
             current: SseEvent::default(),
@@ -57,7 +67,25 @@ impl SseParser {
     }
 
     pub(crate) fn push(&mut self, bytes: &Bytes) {
+        if self.continues_long_line(bytes) {
+            self.pieces.push(bytes.clone());
+            self.pieces_bytes += bytes.len();
+            return;
+        }
+        self.buffer.reserve(self.pieces_bytes + bytes.len());
+        self.pieces.drain(..).for_each(|piece| self.buffer.extend_from_slice(&piece));
+        self.scanned += std::mem::take(&mut self.pieces_bytes);
         self.buffer.extend_from_slice(bytes);
+    }
+
+    /// Whether `bytes` can neither end a line nor exceed a bound.
+    fn continues_long_line(&self, bytes: &[u8]) -> bool {
+        self.scanned >= LONG_LINE_BYTES
+            && self.scanned == self.buffer.len()
+            && !self.is_passed_over
+            && self.pieces.len() < PIECES_MAX
+            && self.event_bytes + self.scanned + self.pieces_bytes + bytes.len() <= self.event_bytes_max
+            && memchr::memchr2(b'\n', b'\r', bytes).is_none()
     }
 
     /// Returns the next complete event. Text after the last blank line is never an event.
@@ -202,6 +230,37 @@ mod tests {
                 }
             }
             assert_eq!(found, [Ok(data("1")), Err(TooLarge), Ok(data("2"))], "cut at {cut}");
+        }
+    }
+
+    #[test]
+    fn a_long_line_has_the_same_content_and_bound_in_any_pieces() {
+        let long: String = (0..4_000).map(|number| format!("{number} ")).collect();
+        let (text, bytes) = (format!("data: a\r\ndata: {long}\r\n\r\ndata: b\n\n"), long.len() + 13);
+        for size in [1, 7, 1_000, LONG_LINE_BYTES, text.len()] {
+            for (bytes_max, first) in [
+                (bytes, Ok(data(&format!("a\n{long}")))),
+                (bytes - 1, Err(TooLarge)),
+                (bytes / 2, Err(TooLarge)),
+            ] {
+                let (mut parser, mut found) = (SseParser::new(bytes_max), Vec::new());
+                for piece in text.as_bytes().chunks(size) {
+                    parser.push(&Bytes::copy_from_slice(piece));
+                    found.extend(std::iter::from_fn(|| parser.next().transpose()));
+                    assert!(parser.pieces.len() <= PIECES_MAX);
+                    assert!(parser.buffer.len() + parser.pieces_bytes <= bytes_max);
+                }
+                assert_eq!(found, [first, Ok(data("b"))], "pieces of {size}, at most {bytes_max}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_buffer_does_not_grow_until_a_long_line_ends() {
+        let (mut parser, piece) = (SseParser::new(1 << 20), Bytes::from(vec![b'x'; LONG_LINE_BYTES]));
+        for _ in 0..100 {
+            parser.push(&piece);
+            assert_eq!((parser.next(), parser.buffer.len()), (Ok(None), LONG_LINE_BYTES));
         }
     }
 

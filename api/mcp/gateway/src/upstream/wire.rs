@@ -10,7 +10,7 @@ use futures_util::FutureExt as _;
 use http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
 use http::{Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Limited};
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use only1mcp_domain::model::HeaderSecret;
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use tokio_util::sync::CancellationToken;
@@ -234,7 +234,7 @@ pub(super) async fn whole_body(
     bytes_max: usize,
 ) -> Result<Bytes, UpstreamError> {
     let sent_key = response.extensions_mut().remove::<SentKey>().map(Box::new);
-    let body = Limited::new(response.into_body(), bytes_max).collect().await.map_err(|error| {
+    let body = read_to_end(Limited::new(response.into_body(), bytes_max)).await.map_err(|error| {
         if error.is::<http_body_util::LengthLimitError>() {
             UpstreamError::TooLarge { bytes_max }
         } else {
@@ -242,9 +242,29 @@ pub(super) async fn whole_body(
         }
     })?;
     Ok(match sent_key {
-        Some(sent_key) => sent_key.redact_body(body.to_bytes()),
-        None => body.to_bytes(),
+        Some(sent_key) => sent_key.redact_body(body),
+        None => body,
     })
+}
+
+/// With a known length, each frame is copied as it arrives, so that the connection reuses its read buffer and the body is
+/// not in memory twice. A single frame is not copied.
+async fn read_to_end<B: Body<Data = Bytes> + Unpin>(mut body: B) -> Result<Bytes, B::Error> {
+    let Some(length) = body.size_hint().exact().and_then(|length| usize::try_from(length).ok()) else {
+        return Ok(body.collect().await?.to_bytes());
+    };
+    let mut joined = Vec::new();
+    while let Some(frame) = body.frame().await {
+        let data = frame?.into_data().unwrap_or_default();
+        if joined.is_empty() {
+            if body.is_end_stream() {
+                return Ok(data);
+            }
+            joined.reserve_exact(length);
+        }
+        joined.extend_from_slice(&data);
+    }
+    Ok(joined.into())
 }
 
 /// Copies only what is not UTF-8, to repair it.
@@ -348,7 +368,28 @@ impl SseBody {
 
 #[cfg(test)]
 mod tests {
-    use super::parse_messages;
+    use super::*;
+    use crate::json::RawObject;
+
+    #[tokio::test]
+    async fn a_body_in_several_frames_is_read_whole_or_refused() {
+        let text = format!(r#"{{"a":"{}","b":1}}"#, "x".repeat(10_000));
+        let line = RawObject::parse(text.as_str()).unwrap().to_line();
+        let first_bytes = line.clone().pieces().next().unwrap().len();
+        assert_eq!(read_to_end(Limited::new(line.clone(), text.len())).await.unwrap(), text);
+        for bytes_max in [first_bytes, text.len() - 1] {
+            assert!(read_to_end(Limited::new(line.clone(), bytes_max)).await.is_err(), "{bytes_max}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_single_frame_is_not_copied() {
+        let frame = Bytes::from_static(b"{}");
+        assert_eq!(
+            read_to_end(Limited::new(Line::from(frame.clone()), 2)).await.unwrap().as_ptr(),
+            frame.as_ptr()
+        );
+    }
 
     #[test]
     fn invalid_messages_of_a_batch_are_skipped() {
