@@ -1,10 +1,10 @@
 //! Digests and random bytes.
 
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::Digest;
-use sha3::{Digest as _, Sha3_256};
 
 pub(crate) fn digest_of(bytes: &[u8]) -> Digest {
-    Digest(Sha3_256::digest(bytes).into())
+    Sha3::digest(bytes)
 }
 
 /// `None` if the system provides no randomness.

@@ -7,6 +7,7 @@
 mod bytes;
 mod decode;
 mod fields;
+pub mod json;
 mod labeled;
 pub mod pointer;
 mod replace;

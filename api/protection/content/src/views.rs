@@ -1,6 +1,7 @@
 //! The decoded forms of a whole text, for searches that need no structure.
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::ops::Range;
 
 use crate::bytes::{Offsets, Span, shifted};
@@ -23,9 +24,15 @@ pub struct View<'v> {
     pub is_plain: bool,
     layers: &'v Layers<'v>,
     origin: Origin<'v>,
+    /// Found once for all searches of this view.
+    landmarks: OnceCell<Vec<usize>>,
 }
 
-impl View<'_> {
+impl<'v> View<'v> {
+    fn new(layers: &'v Layers<'v>, is_plain: bool, origin: Origin<'v>) -> Self {
+        Self { text: layers.text(), is_plain, layers, origin, landmarks: OnceCell::new() }
+    }
+
     pub fn to_source(&self, range: Range<usize>) -> Range<usize> {
         (self.origin)(self.layers.to_source(range))
     }
@@ -40,10 +47,11 @@ impl View<'_> {
     /// Visits the values of the labels at the offsets `labels` of this view, and those that a code of FHIR or HL7
     /// labels. It leaves out unquoted values that directly follow their label, which may be source code.
     pub fn labeled(&self, mut labels: Vec<usize>, visit: &mut dyn FnMut(&Field<'_>)) -> Result<(), Unread> {
-        codes::landmarks(self.text, &mut labels);
-        if labels.is_empty() {
+        let landmarks = self.landmarks.get_or_init(|| codes::landmarks(self.text));
+        if labels.is_empty() && landmarks.is_empty() {
             return Ok(());
         }
+        labels.extend(landmarks);
         labels.sort_unstable();
         labels.dedup();
         labels.iter_mut().for_each(|at| *at = self.layers.to_source(*at..*at).start);
@@ -59,7 +67,7 @@ pub fn views(text: &str, visit: &mut dyn FnMut(&View<'_>)) -> Result<(), Unread>
 /// Visits the content of a string with one level of escapes decoded.
 pub fn unescaped_view(text: &str, visit: &mut dyn FnMut(&View<'_>)) {
     let layers = Layers::new(text).with(escapes::decode);
-    visit(&View { text: layers.text(), is_plain: true, layers: &layers, origin: &|span| span });
+    visit(&View::new(&layers, true, &|span| span));
 }
 
 /// Returns the text with its escapes, entities and typography decoded.
@@ -121,11 +129,11 @@ fn read(
     visit: &mut dyn FnMut(&View<'_>),
 ) -> Result<(), Unread> {
     if is_short_and_plain(text) {
-        visit(&View { text, is_plain: true, layers: &Layers::new(text), origin });
+        visit(&View::new(&Layers::new(text), true, origin));
         return Ok(());
     }
     let (mut layers, mut outcome) =
-        decode(text, &mut |layers, is_plain| visit(&View { text: layers.text(), is_plain, layers, origin }));
+        decode(text, &mut |layers, is_plain| visit(&View::new(layers, is_plain, origin)));
     let mut rest = runs::<RUN_BYTES_MIN>(layers.text());
     let mut encoded: Vec<Span> = Vec::new();
     // Other prefixes hide only what spans lines.
@@ -136,7 +144,7 @@ fn read(
             .any(|run| may_continue(layers.text(), &run));
     if may_hide && let Some(layer) = prefixes::strip(layers.text()) {
         drop(rest);
-        visit(&View { text: layers.text(), is_plain: false, layers: &layers, origin });
+        visit(&View::new(&layers, false, origin));
         layers.push(layer);
         encoded = runs::<RUN_BYTES_MIN>(layers.text()).collect();
     } else {
@@ -169,9 +177,9 @@ fn read(
         nested(part.text(), &|span| shifted(part.to_source(span), word.start));
     }
     if !binary.is_empty() {
-        visit(&View { text, is_plain: false, layers: &layers, origin });
+        visit(&View::new(&layers, false, origin));
     }
     let layers = layers.with(|text| Layer::new(text, binary.into_iter()));
-    visit(&View { text: layers.text(), is_plain: true, layers: &layers, origin });
+    visit(&View::new(&layers, true, origin));
     outcome
 }

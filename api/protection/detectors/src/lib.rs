@@ -4,6 +4,7 @@
 //! [`DetectorSet`]. The built-in patterns are in `formats`.
 
 mod budgeted;
+mod clean_names;
 mod cost;
 mod error;
 mod formats;
@@ -11,6 +12,8 @@ mod mask;
 mod matches;
 mod numbers;
 mod patterns;
+mod prefix_filter;
+mod search;
 mod set;
 mod simulation;
 mod upstream_secrets;
@@ -21,5 +24,6 @@ pub use error::CompileError;
 pub use mask::{mask, placeholder};
 pub use matches::{Found, Match};
 pub use patterns::Pattern;
+pub use search::JointSearch;
 pub use set::DetectorSet;
 pub use upstream_secrets::unsearched_settings;

@@ -56,6 +56,9 @@ impl Patterns {
         is_exempt: &dyn Fn(&str, &str) -> bool,
         found: &mut Vec<Match<'s>>,
     ) {
+        if self.compiled.is_empty() {
+            return;
+        }
         let mut has_keyword = Vec::new();
         for hit in self.keywords.iter().flat_map(|keywords| keywords.find_overlapping_iter(text)) {
             has_keyword.resize(self.compiled.len(), false);

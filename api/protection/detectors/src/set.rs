@@ -1,27 +1,23 @@
 //! A compiled selection of detectors and patterns.
 
-use std::cell::LazyCell;
 use std::fmt;
-use std::ops::Range;
 use std::sync::Arc;
 
-use only1mcp_content::{Field, Unread, View, labeled_value, views};
 use only1mcp_domain::model::{Detector, Upstream};
 
-use crate::budgeted::NOT_CHECKED;
 use crate::error::CompileError;
 use crate::formats::Formats;
-use crate::matches::{Found, Match, merge};
-use crate::numbers;
+use crate::matches::{Found, Match};
 use crate::patterns::{Pattern, Patterns};
+use crate::search::{Search, run};
 use crate::upstream_secrets::UpstreamSecrets;
 
 /// Detectors and patterns that search a text together.
 pub struct DetectorSet {
-    detectors: Vec<Detector>,
-    formats: Option<&'static Formats>,
-    secrets: Option<UpstreamSecrets>,
-    patterns: Patterns,
+    pub(crate) detectors: Vec<Detector>,
+    pub(crate) formats: Option<&'static Formats>,
+    pub(crate) secrets: Option<UpstreamSecrets>,
+    pub(crate) patterns: Patterns,
 }
 
 impl DetectorSet {
@@ -64,88 +60,10 @@ impl DetectorSet {
         text: &str,
         is_exempt: &dyn Fn(&str, &str) -> bool,
     ) -> Found<'_> {
-        let mut search = Search { set: self, is_exempt, matches: Vec::new(), unsearched: Vec::new() };
-        let mut of_labels = Ok(());
-        let of_views = views(text, &mut |view| of_labels = of_labels.and(search.in_view(view)));
-        for label in [field].into_iter().chain(labels.iter().map(String::as_str)) {
-            if self.formats.is_some_and(|formats| !label.is_ascii() || formats.has_keyword(label)) {
-                labeled_value(label, text, &mut |value| search.in_field(value));
-            }
-        }
-        let Search { mut matches, mut unsearched, .. } = search;
-        if !matches.is_empty() || !unsearched.is_empty() {
-            merge(&mut matches);
-            merge(&mut unsearched);
-            matches.append(&mut unsearched);
-        }
-        Found { matches, not_checked: of_views.and(of_labels).err().map(|why| why.to_string()) }
+        let mut results =
+            run(&mut [Search::new(0, self)], field, labels, text, &|_, kind, value| is_exempt(kind, value));
+        results.pop().map(|(_, found)| found).unwrap_or_default()
     }
-}
-
-struct Search<'s, 'e> {
-    set: &'s DetectorSet,
-    is_exempt: &'e dyn Fn(&str, &str) -> bool,
-    matches: Vec<Match<'s>>,
-    unsearched: Vec<Match<'s>>,
-}
-
-impl<'s> Search<'s, '_> {
-    /// Built-in detectors read only plain views, so that most bytes are searched once. A tenant's patterns read every
-    /// view, because they may look for backslashes.
-    fn in_view(&mut self, view: &View<'_>) -> Result<(), Unread> {
-        let DetectorSet { detectors, formats, secrets, patterns } = self.set;
-        let (mut built_in, mut labels) = (Vec::new(), Vec::new());
-        if view.is_plain {
-            // First, so that a configured secret is reported as such when it also has a vendor's format.
-            if let Some(secrets) = secrets {
-                secrets.find(view.text, &mut built_in);
-            }
-            if let Some(formats) = formats {
-                formats.find(detectors, view.text.as_bytes(), &mut built_in, &mut labels);
-            }
-            numbers::find(detectors, view.text.as_bytes(), &mut built_in);
-        }
-        let mut found: Vec<Match<'s>> = built_in;
-        patterns.find(view.text, self.is_exempt, &mut found);
-        drop_inside_files(view, &mut found);
-        if !found.is_empty() {
-            self.keep(found, view.text, |range| view.to_source(range));
-        }
-        if view.is_plain && formats.is_some() {
-            view.labeled(labels, &mut |value| self.in_field(value))
-        } else {
-            Ok(())
-        }
-    }
-
-    fn in_field(&mut self, value: &Field<'_>) {
-        let Some(formats) = self.set.formats else { return };
-        let mut found = Vec::new();
-        for label in value.labels {
-            formats.find_labeled(&self.set.detectors, label, value.text, &mut found);
-        }
-        self.keep(found, value.text, |range| value.to_source(range));
-    }
-
-    fn keep(&mut self, found: Vec<Match<'s>>, text: &str, to_source: impl Fn(Range<usize>) -> Range<usize>) {
-        for Match { kind, range } in found {
-            if kind == NOT_CHECKED {
-                self.unsearched.push(Match { kind, range: to_source(range) });
-            } else if !text.get(range.clone()).is_some_and(|value| (self.is_exempt)(kind, value)) {
-                self.matches.push(Match { kind, range: to_source(range) });
-            }
-        }
-    }
-}
-
-/// A match inside a binary file is chance, and masking it would damage the file. One that includes the file's start
-/// stays, since a pattern may look for encoded files.
-fn drop_inside_files(view: &View<'_>, found: &mut Vec<Match<'_>>) {
-    let files = LazyCell::new(|| view.binary_parts());
-    found.retain(|Match { kind, range }| {
-        let file = files.get(files.partition_point(|file| file.end < range.end));
-        *kind == NOT_CHECKED || file.is_none_or(|file| range.start <= file.start)
-    });
 }
 
 impl fmt::Debug for DetectorSet {

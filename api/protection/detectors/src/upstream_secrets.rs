@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
+use aho_corasick::{AhoCorasick, AhoCorasickKind, Input, MatchKind};
 use only1mcp_content::{plain, unescape};
 use only1mcp_domain::model::{Detector, Transport, Upstream};
 use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
@@ -15,6 +15,7 @@ use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 use crate::error::CompileError;
 use crate::formats::{is_word, mentions_credential};
 use crate::matches::Match;
+use crate::prefix_filter::PrefixFilter;
 
 /// Shorter values occur in ordinary text.
 const SECRET_BYTES_MIN: usize = 8;
@@ -22,6 +23,8 @@ const SECRET_BYTES_MIN: usize = 8;
 const PASSPHRASE_BYTES_MIN: usize = 20;
 /// The least length of a URL's path segment that is taken for a key.
 const PATH_KEY_BYTES_MIN: usize = 20;
+/// Up to this many secrets, the automaton has a faster filter of its own.
+const FEW_SECRETS: usize = 64;
 /// These mean a credential in `AUTHCODE`, but not in `AUTHOR`.
 const STEMS: [&str; 8] = ["auth", "cookie", "credential", "key", "pass", "pwd", "secret", "token"];
 
@@ -58,7 +61,10 @@ pub fn unsearched_settings(upstream: &Upstream) -> Vec<(&str, CredentialName)> {
         .collect()
 }
 
-pub(crate) struct UpstreamSecrets(AhoCorasick);
+pub(crate) struct UpstreamSecrets {
+    automaton: AhoCorasick,
+    filter: Option<PrefixFilter>,
+}
 
 impl UpstreamSecrets {
     /// Returns `None` if the upstreams have no credentials.
@@ -78,12 +84,19 @@ impl UpstreamSecrets {
             .kind(Some(AhoCorasickKind::ContiguousNFA))
             .match_kind(MatchKind::LeftmostLongest)
             .build(&all)?;
-        Ok(Some(Self(automaton)))
+        let filter = (all.len() > FEW_SECRETS).then(|| PrefixFilter::new(all.iter().map(String::as_bytes)));
+        Ok(Some(Self { automaton, filter: filter.flatten() }))
     }
 
     pub(crate) fn find(&self, text: &str, found: &mut Vec<Match<'static>>) {
-        let kind = Detector::UpstreamSecret.name();
-        found.extend(self.0.find_iter(text).map(|hit| Match { kind, range: hit.range() }));
+        let mut next = 0;
+        while let Some(rest) = text.as_bytes().get(next..).filter(|rest| rest.len() >= SECRET_BYTES_MIN)
+            && let Some(skipped) = self.filter.as_ref().map_or(Some(0), |filter| filter.find(rest))
+            && let Some(hit) = self.automaton.find(Input::new(text).range(next + skipped..))
+        {
+            found.push(Match { kind: Detector::UpstreamSecret.name(), range: hit.range() });
+            next = hit.end();
+        }
     }
 }
 

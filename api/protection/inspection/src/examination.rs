@@ -5,7 +5,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_detectors::{Found, mask};
+use only1mcp_detectors::{Found, JointSearch, mask};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::inspection::{Finding, Objection};
@@ -14,6 +14,7 @@ use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
 use crate::cause::{Cause, refuses};
 use crate::duplicates::has_duplicate_member;
+use crate::exemptions::Exemptions;
 use crate::partial_json::PartialJson;
 use crate::pointer::{bounded, without_names};
 use crate::scanner::{IsExempt, Scanner};
@@ -36,7 +37,7 @@ pub struct Examination {
     /// The first enforcing rule that could not do its check, and why.
     pub failed: Option<(RecordId, String)>,
     /// Those in force for the call.
-    pub exemptions: crate::Exemptions,
+    pub exemptions: Exemptions,
     /// Patterns are also tried on each string of a text that is a JSON object.
     pub reads_nested_json: bool,
     /// The protocol's ids, types and tool names. Entity recognition takes some of them for people or URLs.
@@ -46,7 +47,7 @@ pub struct Examination {
 }
 
 impl Examination {
-    pub fn new(exemptions: crate::Exemptions) -> Self {
+    pub fn new(exemptions: Exemptions) -> Self {
         Self { exemptions, ..Self::default() }
     }
 
@@ -121,16 +122,31 @@ impl Examination {
             return;
         }
         let (before, mut found_names) = (self.changed.take(), BTreeSet::new());
+        let mut detectors = JointSearch::new(
+            (0..).zip(&searching).filter_map(|(at, scanner)| Some((at, scanner.detectors()?))),
+        );
+        let has_patterns = searching.iter().any(|scanner| scanner.patterns().next().is_some());
         let mut visit = |value: Value<'_>| {
-            let mut masked = Vec::new();
-            for scanner in &searching {
-                let has_matched = Cell::new(false);
-                let is_exempt: IsExempt<'_> = &|kind, text| {
-                    has_matched.set(true);
-                    self.exemptions.covers(&scanner.rule, place, kind, value.pointer, Some(text))
-                };
+            let (mut masked, has_matched) = (Vec::new(), Cell::new(false));
+            let covers = |exemptions: &Exemptions, scanner: &Scanner, kind: &str, text: &str| {
+                has_matched.set(true);
+                exemptions.covers(&scanner.rule, place, kind, value.pointer, Some(text))
+            };
+            let detected = detectors.run(value.field, value.labels, value.text, &|at, kind, text| {
+                searching.get(at).is_some_and(|scanner| {
+                    self.exemptions.has_any(&scanner.rule) && covers(&self.exemptions, scanner, kind, text)
+                })
+            });
+            let needs_patterns = has_patterns && value.part == Part::Text;
+            if detected.is_empty() && !has_matched.get() && value.unread.is_none() && !needs_patterns {
+                return None;
+            }
+            let mut detected = detected.into_iter().peekable();
+            for (at, scanner) in searching.iter().enumerate() {
+                let is_exempt: IsExempt<'_> = &|kind, text| covers(&self.exemptions, scanner, kind, text);
+                let (_, own) = detected.next_if(|(key, _)| *key == at).unwrap_or_default();
                 let Found { matches: mut found, not_checked } =
-                    scanner.find(value, self.exemptions.has_any(&scanner.rule).then_some(is_exempt));
+                    scanner.complete(value, self.exemptions.has_any(&scanner.rule).then_some(is_exempt), own);
                 if self.reads_nested_json && value.part == Part::Text {
                     scanner.find_in_strings(PartialJson::Start, value.text, is_exempt, &mut found);
                 }

@@ -133,14 +133,19 @@ impl Scanner {
         }
     }
 
-    /// Returns the matches in `value`. A pattern has at most one, unless the rule masks.
-    pub(crate) fn find(&self, value: Value<'_>, is_exempt: Option<IsExempt<'_>>) -> Found<'_> {
-        let Ok(Compiled { patterns, detectors }) = &self.compiled else { return Found::default() };
-        let Value { field, labels, text, part, .. } = value;
-        let mut found = detectors
-            .as_ref()
-            .map(|set| set.search_except(field, labels, text, is_exempt.unwrap_or(&|_, _| false)))
-            .unwrap_or_default();
+    pub(crate) fn detectors(&self) -> Option<&DetectorSet> {
+        self.compiled.as_ref().ok()?.detectors.as_ref()
+    }
+
+    /// Completes what the detectors have `found` in `value`. A pattern has at most one match, unless the rule masks.
+    pub(crate) fn complete<'s>(
+        &'s self,
+        value: Value<'_>,
+        is_exempt: Option<IsExempt<'_>>,
+        mut found: Found<'s>,
+    ) -> Found<'s> {
+        let Ok(Compiled { patterns, .. }) = &self.compiled else { return found };
+        let Value { text, part, .. } = value;
         if let Some(why) = value.unread.filter(|_| !self.rule.detectors.is_empty()) {
             found.not_checked = Some(why.to_string());
         }

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use only1mcp_content::json::string_end;
 use only1mcp_content::{
     Base64, Unread, indirect_labels, is_binary, is_encoded_data, is_generic_name, unescape,
 };
@@ -120,7 +121,7 @@ impl<'j> Walk<'j, '_> {
                 let mut renamed = BTreeMap::new();
                 while self.peek()? != b'}' {
                     let start = self.at;
-                    let name = decoded(self.string()?);
+                    let name = self.string()?;
                     push_member(&mut self.pointer, &name);
                     self.name(start..self.at, &name, &mut renamed)?;
                     self.value(&name, depth_left.checked_sub(1)?)?;
@@ -138,7 +139,7 @@ impl<'j> Walk<'j, '_> {
                 self.at += 1;
             }
             b'"' => {
-                let text = decoded(self.string()?);
+                let text = self.string()?;
                 self.text(start..self.at, field, &text)?;
             }
             _ => {
@@ -154,18 +155,12 @@ impl<'j> Walk<'j, '_> {
         Some(())
     }
 
-    /// Passes the string that begins here. Returns its content, and whether that has escapes.
-    fn string(&mut self) -> Option<(&'j str, bool)> {
-        let rest = self.json.get(self.at..)?.strip_prefix('"')?;
-        let (bytes, mut len, mut has_escapes) = (rest.as_bytes(), 0, false);
-        loop {
-            len += memchr::memchr2(b'"', b'\\', bytes.get(len..)?)?;
-            if bytes.get(len) == Some(&b'"') {
-                self.at += len + 2;
-                return Some((rest.get(..len)?, has_escapes));
-            }
-            (len, has_escapes) = (len + 2, true);
-        }
+    /// Passes the string that begins here, and returns its decoded content.
+    fn string(&mut self) -> Option<Cow<'j, str>> {
+        let open = self.at;
+        self.at = string_end(self.json, open)?;
+        let content = self.json.get(open + 1..self.at - 1)?;
+        Some(unescape(content).map_or(content.into(), Cow::Owned))
     }
 
     fn is_skipped(&self) -> bool {
@@ -254,10 +249,6 @@ impl<'j> Walk<'j, '_> {
         }
         Some(())
     }
-}
-
-fn decoded((content, has_escapes): (&str, bool)) -> Cow<'_, str> {
-    has_escapes.then(|| unescape(content)).flatten().map_or(content.into(), Cow::Owned)
 }
 
 #[cfg(test)]

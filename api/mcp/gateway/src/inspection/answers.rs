@@ -1,11 +1,11 @@
 //! Applies inspection rules to JSON-RPC messages, and words the errors for withheld answers.
 
+use bytestring::ByteString;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Objection;
 use only1mcp_domain::model::Place;
 use only1mcp_pipeline::{CallHandle, CallInspection, Withheld};
 use serde_json::json;
-use serde_json::value::RawValue;
 
 use super::envelope::{extensions, with_extensions};
 use crate::json::{Message, RawObject, RpcError, code};
@@ -71,10 +71,12 @@ pub(crate) async fn check_error_text(call: &CallHandle, text: &mut String) {
 
 /// Returns `message` with a masked member; `None` if that is not a valid object.
 pub(crate) fn with_member(message: &RawObject, member: &str, json: String) -> Option<RawObject> {
+    let (json, mut message) = (ByteString::from(json), message.clone());
     // Masked names can collide, and the gateway reads the members at the top.
-    RawObject::parse(json.as_str()).ok()?;
-    let json = RawValue::from_string(json).ok()?;
-    Some(message.clone().with(member, json))
+    let members = RawObject::parse(json.clone()).ok()?;
+    message.set_json(member, json.slice_ref(json.trim_ascii()));
+    message.read_as(member, members);
+    Some(message)
 }
 
 impl From<Withheld> for RpcError {

@@ -1,24 +1,18 @@
 //! Measures the nesting of JSON text, so that no parser recurses too deeply.
 
+use only1mcp_content::json::string_end;
+
 /// Whether `text` is nested deeper than `depth_max`. Counts brackets outside strings, and leaves it to the parser
 /// whether the text is valid JSON.
 pub(crate) fn too_deep(text: &str, depth_max: usize) -> bool {
     if memchr::memchr2_iter(b'{', b'[', text.as_bytes()).nth(depth_max).is_none() {
         return false;
     }
-    let (mut depth, mut in_string, mut escaped) = (0usize, false, false);
-    for byte in text.bytes() {
-        if in_string {
-            match byte {
-                _ if escaped => escaped = false,
-                b'\\' => escaped = true,
-                b'"' => in_string = false,
-                _ => {}
-            }
-            continue;
-        }
+    let (mut depth, mut next) = (0usize, 0);
+    while let Some(byte) = text.as_bytes().get(next) {
+        next += 1;
         match byte {
-            b'"' => in_string = true,
+            b'"' => next = string_end(text, next - 1).unwrap_or(text.len()),
             b'{' | b'[' => {
                 depth += 1;
                 if depth > depth_max {

@@ -83,9 +83,9 @@ impl LineWriter {
         Self { before: VecDeque::new(), text: Vec::with_capacity(bytes.min(SHARED_BYTES_MIN)) }
     }
 
-    pub(super) fn share(&mut self, value: &ByteString) {
+    pub(super) fn share(&mut self, value: &ByteString, may_have_breaks: bool) {
         let value = value.as_bytes();
-        if value.len() < SHARED_BYTES_MIN || has_breaks(value) {
+        if value.len() < SHARED_BYTES_MIN || (may_have_breaks && has_breaks(value)) {
             self.text.extend_from_slice(value);
         } else {
             let text = self.take_text();

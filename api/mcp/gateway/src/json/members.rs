@@ -1,17 +1,13 @@
-//! Splits the text of an object into its members, in one pass and without a copy. serde_json reads the values;
-//! punctuation, plain numbers and strings without escapes are read here, because serde does not say where in the text an
-//! object lies.
+//! Splits the text of an object into its members, in one pass and without a copy.
 
 use bytestring::ByteString;
-use serde::Deserialize as _;
-use serde_json::value::RawValue;
+use only1mcp_content::json::valid_prefix;
 
 use crate::json::object::{Member, RawObject};
+use crate::json::outline::Outline;
 
 /// The members of a message that are split in the same pass.
 const INNER: [&str; 2] = ["params", "result"];
-/// Beyond this length, serde_json finds the end of a string faster.
-const SHORT_STRING_BYTES: usize = 64;
 /// Up to this many members, comparing all pairs is faster than sorting.
 const FEW_MEMBERS: usize = 8;
 
@@ -27,21 +23,6 @@ pub(super) fn split(text: &ByteString) -> Result<RawObject, BadObject> {
     let object =
         if reader.rest().starts_with('{') { reader.object(&INNER)? } else { reader.value().map(|_| None)? };
     if reader.rest().is_empty() { object.ok_or(BadObject::Shape) } else { Err(BadObject::Syntax) }
-}
-
-/// Returns the string with which `json` begins, with its quotes, if it is short and has no escapes.
-fn short_string(json: &str) -> Option<&str> {
-    let content = json.as_bytes().strip_prefix(b"\"")?;
-    let end =
-        content.iter().take(SHORT_STRING_BYTES).position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
-    json.get(..end + 2).filter(|_| content.get(end) == Some(&b'"'))
-}
-
-/// Returns the digits with which `json` begins, if they are a whole number before a comma or a closing brace.
-fn plain_number(json: &str) -> Option<&str> {
-    let end = json.bytes().position(|byte| !byte.is_ascii_digit()).filter(|end| *end > 0)?;
-    let (number, rest) = json.split_at_checked(end)?;
-    (rest.starts_with([',', '}']) && (end == 1 || !number.starts_with('0'))).then_some(number)
 }
 
 struct MemberParser<'t> {
@@ -63,20 +44,16 @@ impl<'t> MemberParser<'t> {
         Ok(())
     }
 
-    fn value(&mut self) -> Result<&'t str, BadObject> {
-        let rest = self.rest();
-        let parse = || <&RawValue>::deserialize(&mut serde_json::Deserializer::from_str(rest)).ok();
-        let value = short_string(rest)
-            .or_else(|| plain_number(rest))
-            .or_else(|| parse().map(RawValue::get))
-            .ok_or(BadObject::Syntax)?;
+    fn value(&mut self) -> Result<(&'t str, Outline), BadObject> {
+        let mut outline = Outline::default();
+        let value = valid_prefix(self.rest(), &mut |seen| outline.add(seen)).ok_or(BadObject::Syntax)?;
         self.rest = self.rest.get(value.len()..).ok_or(BadObject::Syntax)?;
-        Ok(value)
+        Ok((value, outline))
     }
 
     /// `None` for a name whose escapes give no text.
     fn name(&mut self) -> Result<Option<ByteString>, BadObject> {
-        let quoted = self.value()?;
+        let (quoted, _) = self.value()?;
         let plain =
             quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).ok_or(BadObject::Syntax)?;
         if plain.contains('\\') {
@@ -99,9 +76,10 @@ impl<'t> MemberParser<'t> {
             self.sign(':')?;
             let from = self.rest();
             let is_inner = from.starts_with('{') && inner.contains(&&*name);
-            let object = if is_inner { self.object(&[])? } else { self.value().map(|_| None)? };
+            let (object, outline) =
+                if is_inner { (self.object(&[])?, Outline::UNKNOWN) } else { (None, self.value()?.1) };
             let text = from.get(..from.len() - self.rest.len()).ok_or(BadObject::Syntax)?;
-            members.push(Member { name, text: self.text.slice_ref(text), object });
+            members.push(Member { name, text: self.text.slice_ref(text), object, outline });
         }
         Ok((is_readable && has_distinct_names(&members)).then_some(RawObject { members }))
     }
@@ -121,6 +99,7 @@ fn has_distinct_names(members: &[Member]) -> bool {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use serde_json::value::RawValue;
 
     use super::*;
 

@@ -8,6 +8,7 @@ mod line;
 mod members;
 mod message;
 mod object;
+mod outline;
 mod send_state;
 
 pub(crate) use depth::too_deep;

@@ -6,6 +6,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use crate::json::line::{Line, LineWriter};
 use crate::json::members::{BadObject, split};
+use crate::json::outline::Outline;
 
 /// An object with unique member names. An object that names a member twice is refused, because the gateway and an
 /// upstream could read it differently. Its members, and its clones, share the text that it was read from.
@@ -21,6 +22,7 @@ pub(super) struct Member {
     pub(super) text: ByteString,
     /// The members of `text`, if they were parsed along with it.
     pub(super) object: Option<RawObject>,
+    pub(super) outline: Outline,
 }
 
 impl RawObject {
@@ -44,6 +46,10 @@ impl RawObject {
     /// Returns the same without a copy, and for longer.
     pub(crate) fn shared(&self, name: &str) -> Option<ByteString> {
         self.member(name).map(|member| member.text.clone())
+    }
+
+    pub(crate) fn outline(&self, name: &str) -> Outline {
+        self.member(name).map(|member| member.outline).unwrap_or_default()
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&RawValue> {
@@ -128,8 +134,10 @@ impl RawObject {
     /// Does the same for text that the caller has written as valid JSON.
     pub(crate) fn set_json(&mut self, name: &str, text: ByteString) {
         match self.members.iter_mut().find(|member| &*member.name == name) {
-            Some(member) => (member.text, member.object) = (text, None),
-            None => self.members.push(Member { name: name.into(), text, object: None }),
+            Some(member) => (member.text, member.object, member.outline) = (text, None, Outline::UNKNOWN),
+            None => {
+                self.members.push(Member { name: name.into(), text, object: None, outline: Outline::UNKNOWN })
+            }
         }
     }
 
@@ -174,7 +182,7 @@ impl RawObject {
             out.text.push(b':');
             match replaced.filter(|(name, _)| *name == &*member.name) {
                 Some((_, inner)) => inner.write(out, None),
-                None => out.share(&member.text),
+                None => out.share(&member.text, member.outline.may_have_line_breaks),
             }
         }
         out.text.push(b'}');

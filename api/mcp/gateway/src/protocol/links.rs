@@ -85,7 +85,7 @@ pub(crate) fn expose_each(
 /// Changes URIs in content blocks. `results` says whether a block may hold a tool's result, which has blocks of its
 /// own. Those blocks hold no further results.
 fn content(upstream: &UpstreamId, object: &mut RawObject, results: bool) -> bool {
-    if !object.source("content").is_some_and(may_name_resources) {
+    if !object.outline("content").may_name_resources {
         return false;
     }
     let Some(value) = object.get("content") else { return false };
@@ -104,12 +104,6 @@ fn content(upstream: &UpstreamId, object: &mut RawObject, results: bool) -> bool
     let Some(exposed) = block(upstream, value, results) else { return false };
     object.set("content", exposed);
     true
-}
-
-/// Whether content has to be parsed. Whatever is changed here lies in a member `uri` or `_meta`, whose name may also be
-/// written with escapes.
-fn may_name_resources(content: &str) -> bool {
-    ["\"uri\"", "\"_meta\"", "\\u00"].iter().any(|sign| content.contains(sign))
 }
 
 /// Returns the changed block. `None` if it stays unchanged, which avoids copying an image.

@@ -47,19 +47,23 @@ pub(crate) fn task_tokens(result: &RawObject) -> u64 {
 }
 
 fn members_tokens(result: &RawObject, inner: Option<&RawObject>) -> u64 {
-    let blocks = |json: &str| content_tokens(without_frame(json), &*BINARY_MEMBERS);
+    let blocks = |name: &str, json: &str| {
+        let members: &[Finder<'_>] =
+            if result.outline(name).may_have_binary { &*BINARY_MEMBERS } else { &[] };
+        content_tokens(without_frame(json), members)
+    };
     let content = result.source("content").unwrap_or_default();
-    let of_content = blocks(content);
+    let of_content = blocks("content", content);
     let tokens = result.sources().map(|(name, json)| match (name, inner) {
         ("_meta", _) => 0,
         ("content", _) => of_content,
-        ("contents" | "messages", _) => blocks(json),
+        ("contents" | "messages", _) => blocks(name, json),
         ("result", Some(inner)) => result_tokens(inner),
         ("structuredContent" | "toolResult", _) => {
             if content.len().min(json.len()) < SEARCHED_BYTES_MIN {
                 estimate_tokens(json).saturating_sub(of_content)
             } else if repeats(json, content) {
-                blocks(json).saturating_sub(of_content)
+                blocks(name, json).saturating_sub(of_content)
             } else {
                 estimate_tokens(json)
             }

@@ -1,7 +1,7 @@
 //! Removes a request's credentials from an upstream's errors, which reach callers, logs, health details and recordings.
 
 use std::borrow::Cow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use bytestring::ByteString;
@@ -18,6 +18,9 @@ const ORDINARY_LENGTH: usize = 15;
 /// Up to this length, a key in one case and without digits is a placeholder, such as `sk-no-key-required`.
 const PLACEHOLDER_BYTES_MAX: usize = 23;
 const RECENT_TOKENS_MAX: usize = 4;
+
+/// The end of `"error"` and of `"isError"`.
+static ERROR_END: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("rror\""));
 
 /// The last tokens that a connection sent, newest first. An error may arrive on a stream that was opened with another
 /// token than its request, as with HTTP+SSE after a refresh.
@@ -62,6 +65,10 @@ impl SentKey {
     }
 
     pub fn redact_body(&self, body: Bytes) -> Bytes {
+        // Spares a large result the validation below.
+        if !self.has_failed && !mentions_error(&body) {
+            return body;
+        }
         let redacted = match str::from_utf8(&body) {
             Ok(text) => self.redacted(text),
             Err(_) => self.redacted(&String::from_utf8_lossy(&body)),
@@ -75,7 +82,7 @@ impl SentKey {
 
     /// Returns `None` if there is nothing to remove.
     pub(super) fn redacted(&self, text: &str) -> Option<String> {
-        if !self.has_failed && !mentions_error(text) {
+        if !self.has_failed && !mentions_error(text.as_bytes()) {
             return None;
         }
         let mut tokens = self.recent.as_ref().map(|recent| recent.lock().clone()).unwrap_or_default();
@@ -116,13 +123,14 @@ impl KeyFinder {
 }
 
 /// Looks for `"error"` and `"isError": true` in one pass, because successful responses are scanned too.
-fn mentions_error(text: &str) -> bool {
-    const END: &str = "rror\"";
-    memchr::memmem::find_iter(text.as_bytes(), END).any(|at| {
-        let (before, after) =
-            (text.get(..at).unwrap_or_default(), text.get(at + END.len()..).unwrap_or_default());
-        before.ends_with("\"e")
-            || (before.ends_with("\"isE") && after.trim_start_matches([':', ' ']).starts_with("true"))
+fn mentions_error(text: &[u8]) -> bool {
+    ERROR_END.find_iter(text).any(|at| {
+        let (before, after) = (
+            text.get(..at).unwrap_or_default(),
+            text.get(at + ERROR_END.needle().len()..).unwrap_or_default(),
+        );
+        let value = after.iter().skip_while(|byte| matches!(byte, b':' | b' '));
+        before.ends_with(b"\"e") || (before.ends_with(b"\"isE") && value.take(4).eq(b"true"))
     })
 }
 

@@ -2,20 +2,54 @@
 //!
 //! The text need not be a document, so truncated JSON and string literals in source code are covered too.
 
+use std::sync::LazyLock;
+
 use super::layer::Layer;
-use crate::bytes::{Offsets, Span};
+use crate::bytes::{Offsets, Span, bits};
+
+const BLOCK: usize = 64;
+/// The meaning of each byte after a backslash; zero if the escape is longer or invalid.
+static SHORT: LazyLock<[u8; 256]> = LazyLock::new(|| {
+    let meaning = |byte: usize| u8::try_from(escape(&[b'\\', u8::try_from(byte).ok()?])?.1).ok();
+    std::array::from_fn(|byte| meaning(byte).unwrap_or(0))
+});
 
 /// Returns the text with one level of escapes decoded, or `None` if it has none. Invalid escapes stay as they are.
 pub fn unescape(text: &str) -> Option<String> {
-    let mut all = escapes(text).peekable();
-    all.peek()?;
-    let (mut decoded, mut copied) = (String::with_capacity(text.len()), 0);
-    for (span, character) in all {
-        decoded.push_str(text.get(copied..span.start)?);
-        decoded.push(character);
-        copied = span.end;
+    escapes(text).next()?;
+    let (mut decoded, mut at, short) = (Vec::with_capacity(text.len() + BLOCK), 0, &*SHORT);
+    while at < text.len() {
+        let (base, end) = (at, text.len().min(at + BLOCK));
+        let mut backslashes = bits(text.tail(base), |byte| byte == b'\\');
+        while backslashes != 0 {
+            let start = base + backslashes.trailing_zeros() as usize;
+            backslashes &= backslashes - 1;
+            let Some(length) = start.checked_sub(at) else { continue };
+            append(&mut decoded, text.tail(at), length);
+            if let Some(byte @ 1..) = short.get(usize::from(text.at(start + 1))) {
+                decoded.push(*byte);
+                at = start + 2;
+            } else {
+                let (length, character) = escape(text.tail(start)).unwrap_or((1, '\\'));
+                decoded.extend(character.encode_utf8(&mut [0; 4]).bytes());
+                at = start + length;
+            }
+        }
+        append(&mut decoded, text.tail(at), end.saturating_sub(at));
+        at = at.max(end);
     }
-    Some(decoded + text.get(copied..)?)
+    String::from_utf8(decoded).ok()
+}
+
+/// Appends at most a block. Copying all of it needs neither a call nor a branch on the length.
+#[inline(always)]
+fn append(decoded: &mut Vec<u8>, bytes: &[u8], length: usize) {
+    let end = decoded.len() + length;
+    match bytes.first_chunk::<BLOCK>() {
+        Some(block) => decoded.extend_from_slice(block),
+        None => decoded.extend_from_slice(bytes),
+    }
+    decoded.truncate(end);
 }
 
 pub(crate) fn decode(text: &str) -> Option<Layer> {

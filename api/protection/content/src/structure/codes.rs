@@ -15,10 +15,11 @@ const SSN_OID: &str = "2.16.840.1.113883.4.1";
 static LANDMARKS: LazyLock<[Finder<'static>; 3]> =
     LazyLock::new(|| ["coding", "PID|", SSN_OID].map(Finder::new));
 
-/// Adds the offsets near which a code may label a value.
-pub(crate) fn landmarks(text: &str, offsets: &mut Vec<usize>) {
+/// Returns the offsets near which a code may label a value.
+pub(crate) fn landmarks(text: &str) -> Vec<usize> {
+    let mut offsets = Vec::new();
     if text.len() <= SSN_OID.len() {
-        return;
+        return offsets;
     }
     for finder in LANDMARKS.iter() {
         let starts_name = |at: &usize| {
@@ -27,6 +28,7 @@ pub(crate) fn landmarks(text: &str, offsets: &mut Vec<usize>) {
         };
         offsets.extend(finder.find_iter(text.as_bytes()).filter(starts_name));
     }
+    offsets
 }
 
 /// Source: HL7 table 0203, identifier type.

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
 mod bounds;
+mod json;
 mod pointers;
 mod pointers_released;
 mod reading;

@@ -11,7 +11,7 @@ const PAIRS: usize = 4;
 const STEP: usize = 5;
 
 #[derive(Clone, Copy)]
-pub(super) struct Hit {
+pub(crate) struct Hit {
     /// The keyword's position in the list.
     pub(super) index: usize,
     pub(super) start: usize,

@@ -15,4 +15,4 @@ mod search;
 mod secrets;
 
 pub(crate) use samples::{is_word, mentions_credential};
-pub(crate) use search::Formats;
+pub(crate) use search::{Formats, Progress};

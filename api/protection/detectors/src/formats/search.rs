@@ -29,6 +29,32 @@ pub(crate) struct Formats {
     owners: Vec<usize>,
 }
 
+/// The search of one text for some detectors.
+#[derive(Default)]
+pub(crate) struct Progress {
+    found: Vec<Match<'static>>,
+    labels: Vec<usize>,
+    /// No pattern runs again over text that it has matched.
+    matched_until: Option<[usize; FORMAT_COUNT]>,
+    assigned_until: usize,
+}
+
+impl Progress {
+    /// Adds the matches to `found`, and returns the offsets of labels that no value follows. The next text can begin.
+    pub(crate) fn finish(&mut self, found: &mut Vec<Match<'static>>) -> Vec<usize> {
+        if !self.found.is_empty() {
+            let [header, assignment] =
+                [Detector::AuthorizationHeader, Detector::AssignedSecret].map(Detector::name);
+            // Of two matches of one value the first keeps its kind, which should be the more specific.
+            self.found.sort_by_key(|one| (one.kind == assignment, one.kind == header));
+            found.extend(std::mem::take(&mut self.found));
+        }
+        self.matched_until = None;
+        self.assigned_until = 0;
+        std::mem::take(&mut self.labels)
+    }
+}
+
 fn all() -> impl Iterator<Item = &'static Format> {
     secrets::FORMATS.iter().chain(personal::FORMATS).chain(credentials::FORMATS)
 }
@@ -108,36 +134,23 @@ impl Formats {
         }
     }
 
-    /// Adds the matches to `found`, and the offsets of labels that no value follows to `labels`.
-    pub(crate) fn find(
-        &self,
-        detectors: &[Detector],
-        text: &[u8],
-        found: &mut Vec<Match<'static>>,
-        labels: &mut Vec<usize>,
-    ) {
-        // No pattern runs again over text that it has matched.
-        let (mut matched_until, mut assigned_until) = (None, 0);
-        let known = found.len();
-        let [header, assignment] =
-            [Detector::AuthorizationHeader, Detector::AssignedSecret].map(Detector::name);
-        self.keywords.find(text, &mut |hit| {
-            if hit.index < self.owners.len() {
-                let matched_until = matched_until.get_or_insert([0; FORMAT_COUNT]);
-                self.find_format(detectors, text, hit, matched_until, found, labels);
-            } else if hit.start >= assigned_until && detectors.contains(&Detector::AssignedSecret) {
-                let value = assigned::at(text, hit.start, &mut assigned_until, labels);
-                let successor = value.as_ref().and_then(|old| assigned::successor(text, old));
-                found.extend(
-                    value.into_iter().chain(successor).map(|range| Match { kind: assignment, range }),
-                );
-            }
-        });
-        // Of two matches of one value the first keeps its kind, which should be the more specific.
-        found
-            .get_mut(known..)
-            .unwrap_or_default()
-            .sort_by_key(|one| (one.kind == assignment, one.kind == header));
+    /// Visits the keywords of all detectors in order.
+    pub(crate) fn find_keywords(&self, text: &[u8], visit: &mut dyn FnMut(Hit)) {
+        self.keywords.find(text, visit);
+    }
+
+    /// Reads what stands at a keyword, if it is one of these detectors.
+    pub(crate) fn read_at(&self, detectors: &[Detector], text: &[u8], hit: Hit, progress: &mut Progress) {
+        let Progress { found, labels, matched_until, assigned_until } = progress;
+        if hit.index < self.owners.len() {
+            let matched_until = matched_until.get_or_insert([0; FORMAT_COUNT]);
+            self.find_format(detectors, text, hit, matched_until, found, labels);
+        } else if hit.start >= *assigned_until && detectors.contains(&Detector::AssignedSecret) {
+            let value = assigned::at(text, hit.start, assigned_until, labels);
+            let successor = value.as_ref().and_then(|old| assigned::successor(text, old));
+            let kind = Detector::AssignedSecret.name();
+            found.extend(value.into_iter().chain(successor).map(|range| Match { kind, range }));
+        }
     }
 
     fn find_format(

@@ -14,12 +14,12 @@ const NUMBER_BYTES_MIN: usize = 14;
 
 pub(crate) fn find(detectors: &[Detector], text: &[u8], found: &mut Vec<Match<'static>>) {
     let has_digit = || text.iter().fold(false, |any, byte| any | byte.is_ascii_digit());
-    if text.len() < NUMBER_BYTES_MIN || (text.len() < 4 * BLOCK && !has_digit()) {
+    if text.len() < NUMBER_BYTES_MIN {
         return;
     }
     let (wants_cards, wants_ibans) =
         (detectors.contains(&Detector::PaymentCard), detectors.contains(&Detector::Iban));
-    if !wants_cards && !wants_ibans {
+    if (!wants_cards && !wants_ibans) || (text.len() < 4 * BLOCK && !has_digit()) {
         return;
     }
     let mut next = 0;

@@ -5,6 +5,7 @@ mod budget;
 mod credentials;
 mod forms;
 mod irregular;
+mod joint;
 mod json;
 mod patterns;
 mod personal;

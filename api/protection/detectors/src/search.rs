@@ -1,0 +1,195 @@
+//! Searches a value with several sets. It is decoded and searched for keywords once, and each set finds what it would alone.
+
+use std::cell::{Cell, LazyCell};
+use std::ops::Range;
+
+use only1mcp_content::{Field, Unread, View, labeled_value, views};
+
+use crate::budgeted::NOT_CHECKED;
+use crate::clean_names::CleanNames;
+use crate::formats::{Formats, Progress};
+use crate::matches::{Found, Match, merge};
+use crate::numbers;
+use crate::set::DetectorSet;
+
+/// Takes the key of a set, and the kind and decoded value of a match.
+type IsExempt<'e> = &'e dyn Fn(usize, &str, &str) -> bool;
+
+/// Sets that search the same values.
+pub struct JointSearch<'s> {
+    searches: Vec<Search<'s>>,
+    clean: CleanNames,
+}
+
+impl<'s> JointSearch<'s> {
+    /// Each set comes with a key, under which its results are reported.
+    pub fn new(sets: impl IntoIterator<Item = (usize, &'s DetectorSet)>) -> Self {
+        let searches = sets.into_iter().map(|(key, set)| Search::new(key, set)).collect();
+        Self { searches, clean: CleanNames::new() }
+    }
+
+    /// Returns the result of [`DetectorSet::search_except`] for each set that has something to report, in order.
+    pub fn run(
+        &mut self,
+        field: &str,
+        labels: &[String],
+        text: &str,
+        is_exempt: IsExempt<'_>,
+    ) -> Vec<(usize, Found<'s>)> {
+        if !field.is_empty() || !labels.is_empty() {
+            let field = if self.clean.contains(field) { "" } else { field };
+            return run(&mut self.searches, field, labels, text, is_exempt);
+        }
+        if self.clean.contains(text) {
+            return Vec::new();
+        }
+        // What is exempt here may not be exempt elsewhere.
+        let has_matched = Cell::new(false);
+        let results = run(&mut self.searches, field, labels, text, &|key, kind, value| {
+            has_matched.set(true);
+            is_exempt(key, kind, value)
+        });
+        if results.is_empty() && !has_matched.get() && !may_label(formats_of(&self.searches), text) {
+            self.clean.insert(text);
+        }
+        results
+    }
+}
+
+/// All sets that have formats have the same.
+fn formats_of(searches: &[Search<'_>]) -> Option<&'static Formats> {
+    searches.iter().find_map(|search| search.set.formats)
+}
+
+fn may_label(formats: Option<&Formats>, name: &str) -> bool {
+    !name.is_empty() && formats.is_some_and(|formats| !name.is_ascii() || formats.has_keyword(name))
+}
+
+pub(crate) fn run<'s>(
+    searches: &mut [Search<'s>],
+    field: &str,
+    labels: &[String],
+    text: &str,
+    is_exempt: IsExempt<'_>,
+) -> Vec<(usize, Found<'s>)> {
+    if searches.is_empty() {
+        return Vec::new();
+    }
+    let formats = formats_of(searches);
+    let of_views = views(text, &mut |view| {
+        if let Some(formats) = formats.filter(|_| view.is_plain) {
+            formats.find_keywords(view.text.as_bytes(), &mut |hit| {
+                for Search { set, progress, .. } in &mut *searches {
+                    formats.read_at(&set.detectors, view.text.as_bytes(), hit, progress);
+                }
+            });
+        }
+        searches.iter_mut().for_each(|search| search.in_view(view, is_exempt));
+    });
+    for label in [field].into_iter().chain(labels.iter().map(String::as_str)) {
+        if may_label(formats, label) {
+            labeled_value(label, text, &mut |value| {
+                searches.iter_mut().for_each(|search| search.in_field(value, is_exempt));
+            });
+        }
+    }
+    searches.iter_mut().filter_map(|search| Some((search.key, search.finish(of_views)?))).collect()
+}
+
+pub(crate) struct Search<'s> {
+    key: usize,
+    set: &'s DetectorSet,
+    /// Of the current view.
+    progress: Progress,
+    matches: Vec<Match<'s>>,
+    unsearched: Vec<Match<'s>>,
+    of_labels: Result<(), Unread>,
+}
+
+impl<'s> Search<'s> {
+    pub(crate) fn new(key: usize, set: &'s DetectorSet) -> Self {
+        Self {
+            key,
+            set,
+            progress: Progress::default(),
+            matches: Vec::new(),
+            unsearched: Vec::new(),
+            of_labels: Ok(()),
+        }
+    }
+
+    /// Takes the result for a value, so that the next one can begin.
+    fn finish(&mut self, of_views: Result<(), Unread>) -> Option<Found<'s>> {
+        let unread = of_views.and(std::mem::replace(&mut self.of_labels, Ok(()))).err();
+        if self.matches.is_empty() && self.unsearched.is_empty() && unread.is_none() {
+            return None;
+        }
+        merge(&mut self.matches);
+        merge(&mut self.unsearched);
+        self.matches.append(&mut self.unsearched);
+        Some(Found {
+            matches: std::mem::take(&mut self.matches),
+            not_checked: unread.map(|why| why.to_string()),
+        })
+    }
+
+    /// Built-in detectors read only plain views, so that most bytes are searched once. A tenant's patterns read every
+    /// view, because they may look for backslashes.
+    fn in_view(&mut self, view: &View<'_>, is_exempt: IsExempt<'_>) {
+        let DetectorSet { detectors, formats, secrets, patterns } = self.set;
+        let (mut built_in, mut labels) = (Vec::new(), Vec::new());
+        if view.is_plain {
+            // First, so that a configured secret is reported as such when it also has a vendor's format.
+            if let Some(secrets) = secrets {
+                secrets.find(view.text, &mut built_in);
+            }
+            labels = self.progress.finish(&mut built_in);
+            numbers::find(detectors, view.text.as_bytes(), &mut built_in);
+        }
+        let mut found: Vec<Match<'s>> = built_in;
+        patterns.find(view.text, &|kind, value| is_exempt(self.key, kind, value), &mut found);
+        if !found.is_empty() {
+            drop_inside_files(view, &mut found);
+            self.keep(found, view.text, is_exempt, |range| view.to_source(range));
+        }
+        if view.is_plain && formats.is_some() {
+            let outcome = view.labeled(labels, &mut |value| self.in_field(value, is_exempt));
+            self.of_labels = self.of_labels.and(outcome);
+        }
+    }
+
+    fn in_field(&mut self, value: &Field<'_>, is_exempt: IsExempt<'_>) {
+        let Some(formats) = self.set.formats else { return };
+        let mut found = Vec::new();
+        for label in value.labels {
+            formats.find_labeled(&self.set.detectors, label, value.text, &mut found);
+        }
+        self.keep(found, value.text, is_exempt, |range| value.to_source(range));
+    }
+
+    fn keep(
+        &mut self,
+        found: Vec<Match<'s>>,
+        text: &str,
+        is_exempt: IsExempt<'_>,
+        to_source: impl Fn(Range<usize>) -> Range<usize>,
+    ) {
+        for Match { kind, range } in found {
+            if kind == NOT_CHECKED {
+                self.unsearched.push(Match { kind, range: to_source(range) });
+            } else if !text.get(range.clone()).is_some_and(|value| is_exempt(self.key, kind, value)) {
+                self.matches.push(Match { kind, range: to_source(range) });
+            }
+        }
+    }
+}
+
+/// A match inside a binary file is chance, and masking it would damage the file. One that includes the file's start
+/// stays, since a pattern may look for encoded files.
+fn drop_inside_files(view: &View<'_>, found: &mut Vec<Match<'_>>) {
+    let files = LazyCell::new(|| view.binary_parts());
+    found.retain(|Match { kind, range }| {
+        let file = files.get(files.partition_point(|file| file.end < range.end));
+        *kind == NOT_CHECKED || file.is_none_or(|file| range.start <= file.start)
+    });
+}
