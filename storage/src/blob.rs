@@ -1,4 +1,5 @@
-//! Blobs: small files that are stored beside the audit segments, and written and read whole.
+//! Blobs: small files that are stored beside the audit segments, and written whole. Those of `chunked_blob.rs` can
+//! be read in parts.
 //!
 //! They share the segments' store, so they are encrypted and re-encrypted in the same way. The first eight bytes of a
 //! blob's address name its kind. A file is the payload, then the CRC-32 of address and payload (little-endian).
@@ -20,7 +21,8 @@ pub enum BlobKind {
     Costs,
     /// The time bounds and filters of one audit segment. It can be rebuilt from the segment.
     Index,
-    /// The cost totals of one day. They can be rebuilt from the cost records.
+    /// Any other derived file: cost totals, call summaries and columns. They share a kind, because older versions never
+    /// delete a blob whose kind they do not know.
     Totals,
     /// The recorded content of calls. Other members have copies.
     Recordings,
@@ -58,7 +60,7 @@ impl BlobKind {
     }
 }
 
-fn checksum(address: &Digest, payload: &[&[u8]]) -> [u8; 4] {
+pub(crate) fn checksum(address: &Digest, payload: &[&[u8]]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&address.0);
     payload.iter().for_each(|piece| hasher.update(piece));
@@ -99,9 +101,10 @@ pub fn read_blob(
             bytes.truncate(payload.len());
             Ok(Some(bytes))
         }
-        _ => Err(StorageError::Corrupt {
-            what: format!("blob {address}"),
-            detail: "its checksum does not match".into(),
-        }),
+        _ => Err(damaged(address, "its checksum does not match")),
     }
+}
+
+pub(crate) fn damaged(address: &Digest, detail: impl Into<String>) -> StorageError {
+    StorageError::Corrupt { what: format!("blob {address}"), detail: detail.into() }
 }

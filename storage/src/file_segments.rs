@@ -11,6 +11,7 @@ use only1mcp_domain::ids::Digest;
 use crate::atomic_file;
 use crate::error::StorageError;
 use crate::files::sync_directory;
+use crate::open_file::OpenFile;
 use crate::pending_writes::StoreKind;
 use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
 
@@ -56,10 +57,35 @@ fn none_if_missing<T>(
     }
 }
 
+struct DiskFile {
+    file: File,
+    path: PathBuf,
+    bytes: u64,
+}
+
+impl DiskFile {
+    fn open(path: PathBuf) -> Result<Option<Self>, StorageError> {
+        let Some(file) = none_if_missing(File::open(&path), "open", &path)? else { return Ok(None) };
+        let bytes = file.metadata().map_err(|e| StorageError::io("read", &path, e))?.len();
+        Ok(Some(Self { file, path, bytes }))
+    }
+}
+
+impl OpenFile for DiskFile {
+    fn size(&self) -> u64 {
+        self.bytes
+    }
+
+    fn read(&self, offset: u64, length: usize) -> Result<Vec<u8>, StorageError> {
+        // The buffer is sized by the file, not by the request.
+        let left = usize::try_from(self.bytes.saturating_sub(offset)).unwrap_or(usize::MAX);
+        read_at_most(&self.file, offset, length.min(left))
+            .map_err(|e| StorageError::io("read", &self.path, e))
+    }
+}
+
 fn read_at_most(file: &File, offset: u64, length: usize) -> io::Result<Vec<u8>> {
-    // The buffer is sized by the file, not by the request.
-    let left = file.metadata()?.len().saturating_sub(offset);
-    let mut out = vec![0; usize::try_from(left).unwrap_or(usize::MAX).min(length)];
+    let mut out = vec![0; length];
     let mut filled = 0;
     while let Some(rest) = out.get_mut(filled..).filter(|rest| !rest.is_empty()) {
         let at = offset.saturating_add(u64::try_from(filled).unwrap_or(u64::MAX));
@@ -87,10 +113,14 @@ impl Segments for FileSegments {
         offset: u64,
         length: usize,
     ) -> Result<Vec<u8>, StorageError> {
-        let path = self.path(address, copy);
-        let file =
-            none_if_missing(File::open(&path), "open", &path)?.ok_or_else(|| missing_segment(address))?;
-        read_at_most(&file, offset, length).map_err(|e| StorageError::io("read", &path, e))
+        DiskFile::open(self.path(address, copy))?
+            .ok_or_else(|| missing_segment(address))?
+            .read(offset, length)
+    }
+
+    fn open_file(&self, address: &Digest) -> Result<Option<Box<dyn OpenFile>>, StorageError> {
+        let Some(file) = DiskFile::open(self.path(address, SegmentCopy::Whole))? else { return Ok(None) };
+        Ok(Some(Box::new(file)))
     }
 
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {

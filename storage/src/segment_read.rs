@@ -12,6 +12,9 @@ use crate::segment_format::{
 };
 use crate::segments::{SegmentCopy, Segments, len64};
 
+/// Returns bytes of a segment from an offset, preferably as many as asked for.
+type ReadAt<'a> = &'a dyn Fn(u64, usize) -> Result<Vec<u8>, StorageError>;
+
 /// Reads a segment's records in order.
 pub(crate) struct Records {
     address: Digest,
@@ -37,13 +40,13 @@ impl Records {
     }
 
     /// Reads until at least `wanted` unread bytes are in the buffer.
-    fn fill(&mut self, files: &dyn Segments, wanted: usize) -> Result<(), StorageError> {
+    fn fill(&mut self, read_at: ReadAt<'_>, wanted: usize) -> Result<(), StorageError> {
         while self.buffer.len().saturating_sub(self.taken) < wanted {
             self.buffer.drain(..self.taken);
             self.taken = 0;
             let left = usize::try_from(self.end.saturating_sub(self.offset)).unwrap_or(usize::MAX);
             let length = left.min(self.step_bytes.max(wanted));
-            let read = files.read(&self.address, self.copy, self.offset, length)?;
+            let read = read_at(self.offset, length)?;
             if read.is_empty() {
                 return Err(corrupt(&self.address, "a record is truncated"));
             }
@@ -59,15 +62,20 @@ impl Records {
 
     /// Returns the next record; `None` at the end.
     pub fn next(&mut self, files: &dyn Segments) -> Result<Option<Record<'_>>, StorageError> {
+        let (address, copy) = (self.address, self.copy);
+        self.next_from(&|offset, length| files.read(&address, copy, offset, length))
+    }
+
+    pub fn next_from(&mut self, read_at: ReadAt<'_>) -> Result<Option<Record<'_>>, StorageError> {
         let at = self.position();
         if at >= self.end {
             return Ok(None);
         }
         let address = self.address;
         let damaged = || corrupt(&address, format!("the record at {at} does not match its checksum"));
-        self.fill(files, RECORD_HEAD_BYTES)?;
+        self.fill(read_at, RECORD_HEAD_BYTES)?;
         let length = self.buffer.get(self.taken..).and_then(Record::length).ok_or_else(damaged)?;
-        self.fill(files, length)?;
+        self.fill(read_at, length)?;
         let record = self.buffer.get(self.taken..).and_then(Record::parse).ok_or_else(damaged)?;
         self.taken = self.taken.saturating_add(length);
         Ok(Some(record))
@@ -79,13 +87,18 @@ pub(crate) fn read_header(
     address: &Digest,
     copy: SegmentCopy,
 ) -> Result<Header, StorageError> {
-    let size = files.size(address, copy)?;
-    let header = Header::decode(address, &files.read(address, copy, 0, HEADER_BYTES)?)?;
+    let size = files.size(address, copy)?.unwrap_or(0);
+    checked_header(address, &files.read(address, copy, 0, HEADER_BYTES)?, size)
+}
+
+/// Parses the header of a file that has `size` bytes.
+pub(crate) fn checked_header(address: &Digest, bytes: &[u8], size: u64) -> Result<Header, StorageError> {
+    let header = Header::decode(address, bytes)?;
     if header.address != *address {
         return Err(corrupt(address, "its header has another address"));
     }
-    if size != Some(header.file_bytes()) {
-        return Err(corrupt(address, format!("its file has {} bytes", size.unwrap_or(0))));
+    if size != header.file_bytes() {
+        return Err(corrupt(address, format!("its file has {size} bytes")));
     }
     Ok(header)
 }

@@ -8,6 +8,7 @@ use only1mcp_domain::ids::Digest;
 
 use crate::compression::{FRAME_BYTES, codec};
 use crate::error::{StorageError, data_keys_unavailable};
+use crate::open_file::{LoadedFile, OpenFile};
 use crate::segment_format::corrupt;
 
 /// One of the two files that an address may have.
@@ -44,6 +45,19 @@ pub trait Segments: Send + Sync + 'static {
     /// Returns whether a whole copy exists, intact or not. Nothing of it is read.
     fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
         Ok(self.size(address, SegmentCopy::Whole)?.is_some())
+    }
+
+    /// Returns the size of the whole copy on the disk; `None` when it does not exist. Nothing of it is read.
+    fn stored_bytes(&self, address: &Digest) -> Result<Option<u64>, StorageError> {
+        self.size(address, SegmentCopy::Whole)
+    }
+
+    /// Opens the whole copy; `None` when it does not exist. By default it is read into memory.
+    fn open_file(&self, address: &Digest) -> Result<Option<Box<dyn OpenFile>>, StorageError> {
+        if !self.exists(address)? {
+            return Ok(None);
+        }
+        Ok(Some(Box::new(LoadedFile(self.read(address, SegmentCopy::Whole, 0, usize::MAX)?))))
     }
 
     /// Returns at most `length` bytes from `offset`; fewer only at the end.
@@ -123,6 +137,14 @@ impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
 
     fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
         (**self).exists(address)
+    }
+
+    fn stored_bytes(&self, address: &Digest) -> Result<Option<u64>, StorageError> {
+        (**self).stored_bytes(address)
+    }
+
+    fn open_file(&self, address: &Digest) -> Result<Option<Box<dyn OpenFile>>, StorageError> {
+        (**self).open_file(address)
     }
 
     fn read(

@@ -7,8 +7,12 @@
 //!
 //! The second form is for bytes that contain audit records: see `streams.rs`.
 
+use std::cell::Cell;
+
+use zstd::bulk::Decompressor;
+
 use super::split::split;
-use super::streams::Streams;
+use super::streams::{Hashes, Streams};
 use crate::error::StorageError;
 use crate::segments::len64;
 
@@ -17,12 +21,23 @@ const RECORDS: u8 = 2;
 /// Higher levels take several times as long on audit events, and save less than 1%.
 const LEVEL: i32 = 2;
 
+thread_local! {
+    /// Creating one queries the CPU's features, which is slow in a virtual machine.
+    static DECOMPRESSOR: Cell<Option<Decompressor<'static>>> = const { Cell::new(None) };
+}
+
+fn failed(error: std::io::Error) -> StorageError {
+    StorageError::io("compress", "a frame", error)
+}
+
+/// Compresses bytes without searching them for audit records.
+pub(super) fn compress_plain(bytes: &[u8]) -> Result<Vec<u8>, StorageError> {
+    Ok([[PLAIN].as_slice(), &zstd::bulk::compress(bytes, LEVEL).map_err(failed)?].concat())
+}
+
 pub(crate) fn compress(bytes: &[u8]) -> Result<Vec<u8>, StorageError> {
-    let failed = |error| StorageError::io("compress", "a frame", error);
+    let Some(Streams { text, binary, .. }) = split(bytes) else { return compress_plain(bytes) };
     let mut zstd = zstd::bulk::Compressor::new(LEVEL).map_err(failed)?;
-    let Some(Streams { text, binary, .. }) = split(bytes) else {
-        return Ok([[PLAIN].as_slice(), &zstd.compress(bytes).map_err(failed)?].concat());
-    };
     let first = zstd.compress(&text).map_err(failed)?;
     let second = zstd.compress(&binary).map_err(failed)?;
     let lengths = [&text, &binary, &first].map(|bytes| len64(bytes).to_le_bytes());
@@ -31,8 +46,18 @@ pub(crate) fn compress(bytes: &[u8]) -> Result<Vec<u8>, StorageError> {
 
 /// Returns `None` unless `compressed` holds exactly `length` bytes. Memory use is bounded by a multiple of `length`.
 pub(crate) fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
-    let mut zstd = zstd::bulk::Decompressor::new().ok()?;
-    let mut exactly = |bytes, length| zstd.decompress(bytes, length).ok().filter(|out| out.len() == length);
+    decompress_with(compressed, length, Hashes::Computed)
+}
+
+/// Decompresses one Zstandard frame of exactly `length` bytes.
+fn exactly(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
+    let mut zstd = DECOMPRESSOR.take().or_else(|| Decompressor::new().ok())?;
+    let out = zstd.decompress(compressed, length).ok()?;
+    DECOMPRESSOR.set(Some(zstd));
+    (out.len() == length).then_some(out)
+}
+
+pub(super) fn decompress_with(compressed: &[u8], length: usize, hashes: Hashes) -> Option<Vec<u8>> {
     match compressed.split_first()? {
         (&PLAIN, rest) => exactly(rest, length),
         (&RECORDS, mut rest) => {
@@ -44,7 +69,7 @@ pub(crate) fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
                 return None;
             }
             let (first, second) = rest.split_at_checked(first_bytes)?;
-            Streams::new(exactly(first, text_bytes)?, exactly(second, binary_bytes)?).join(length)
+            Streams::new(exactly(first, text_bytes)?, exactly(second, binary_bytes)?).join(length, hashes)
         }
         _ => None,
     }
@@ -120,7 +145,7 @@ mod tests {
 
         #[test]
         fn invalid_streams_never_give_another_length(text in value(), binary in value(), length in 0..300_usize) {
-            let joined = Streams::new(text, binary).join(length);
+            let joined = Streams::new(text, binary).join(length, Hashes::Computed);
             prop_assert!(joined.is_none_or(|out| out.len() == length));
         }
     }

@@ -64,6 +64,18 @@ pub(super) fn checksum(position: &[u8], bytes: &[u8]) -> [u8; 4] {
     hasher.finalize().to_le_bytes()
 }
 
+/// Returns the payload of a body that is not encrypted.
+pub(super) fn checked_payload<'b>(
+    address: &Digest,
+    offset: u64,
+    body: &'b [u8],
+) -> Result<&'b [u8], StorageError> {
+    match body.split_last_chunk() {
+        Some((payload, crc)) if *crc == checksum(&position(address, offset), payload) => Ok(payload),
+        _ => Err(corrupt(address, "a frame does not match its checksum")),
+    }
+}
+
 /// The lengths of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Head {
@@ -126,6 +138,21 @@ pub(super) struct Table {
 impl Table {
     pub fn new() -> Self {
         Self { frames: Vec::new(), size: 0, stored_end: HEADER_BYTES as u64 }
+    }
+
+    /// Reads the table of a whole copy with `stored_bytes`. `open` authenticates its body and returns the payload.
+    pub fn read(
+        address: &Digest,
+        stored_bytes: u64,
+        read: impl Fn(u64, usize) -> Result<Vec<u8>, StorageError>,
+        open: impl FnOnce(Vec<u8>) -> Result<Vec<u8>, StorageError>,
+    ) -> Result<Self, StorageError> {
+        let damaged = || corrupt(address, "its frame table is damaged or missing");
+        let head = read(stored_bytes.saturating_sub(HEAD_BYTES as u64), HEAD_BYTES)?;
+        let head = Head::decode(&position(address, TABLE_OFFSET), &head).ok_or_else(damaged)?;
+        let start = stored_bytes.checked_sub(head.stored_bytes()).ok_or_else(damaged)?;
+        let payload = open(read(start, head.body_bytes())?)?;
+        Self::decode(&payload).filter(|table| table.stored_end == start).ok_or_else(damaged)
     }
 
     /// Adds the next frame; `None` if no frame can have that length.

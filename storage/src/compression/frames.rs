@@ -8,7 +8,10 @@ use only1mcp_domain::ids::Digest;
 
 use super::cache::FrameCache;
 use super::codec;
-use super::format::{FRAME_BYTES, Frame, HEAD_BYTES, Head, TABLE_OFFSET, Table, checksum, header, position};
+use super::format::{
+    FRAME_BYTES, Frame, HEAD_BYTES, Head, TABLE_OFFSET, Table, checked_payload, checksum, header, position,
+};
+use crate::blob::BlobKind;
 use crate::encryption::{Encryptor, Kind, SEALED_BYTES, Stream, data_key_of};
 use crate::error::StorageError;
 use crate::panic_safety::lock;
@@ -67,8 +70,10 @@ impl FrameStore {
         // Every read of a segment begins with its head, so that gets a small frame of its own.
         let first = if part.table.size == 0 { head_bytes(bytes) } else { 0 };
         let (first, rest) = bytes.split_at_checked(first).unwrap_or((&[], bytes));
+        let compress =
+            if BlobKind::of(&part.address).is_some() { codec::compress_plain } else { codec::compress };
         for piece in first.chunks(FRAME_BYTES).chain(rest.chunks(FRAME_BYTES)) {
-            self.append_payload(part, piece.len(), &codec::compress(piece)?)?;
+            self.append_payload(part, piece.len(), &compress(piece)?)?;
         }
         Ok(())
     }
@@ -105,13 +110,8 @@ impl FrameStore {
 
     /// Reads the table of a whole copy with `stored_bytes`.
     pub fn read_table(&self, address: &Digest, stored_bytes: u64) -> Result<Table, StorageError> {
-        let damaged = || corrupt(address, "its frame table is damaged or missing");
         let read = |at, length| self.files.read(address, SegmentCopy::Whole, at, length);
-        let head = read(stored_bytes.saturating_sub(HEAD_BYTES as u64), HEAD_BYTES)?;
-        let head = Head::decode(&position(address, TABLE_OFFSET), &head).ok_or_else(damaged)?;
-        let start = stored_bytes.checked_sub(head.stored_bytes()).ok_or_else(damaged)?;
-        let payload = self.open(address, TABLE_OFFSET, &read(start, head.body_bytes())?)?;
-        Table::decode(&payload).filter(|table| table.stored_end == start).ok_or_else(damaged)
+        Table::read(address, stored_bytes, read, |body| self.open(address, TABLE_OFFSET, &body))
     }
 
     /// Returns at most `length` uncompressed bytes from `offset`.
@@ -189,13 +189,9 @@ impl FrameStore {
 
     /// Authenticates a body and returns its payload.
     fn open(&self, address: &Digest, offset: u64, body: &[u8]) -> Result<Vec<u8>, StorageError> {
-        let position = position(address, offset);
-        if let Some(encryptor) = &self.encryptor {
-            return encryptor.open(Kind::CompressedFrame, &position, body);
-        }
-        match body.split_last_chunk() {
-            Some((payload, crc)) if *crc == checksum(&position, payload) => Ok(payload.to_vec()),
-            _ => Err(corrupt(address, "a frame does not match its checksum")),
+        match &self.encryptor {
+            Some(encryptor) => encryptor.open(Kind::CompressedFrame, &position(address, offset), body),
+            None => checked_payload(address, offset, body).map(<[u8]>::to_vec),
         }
     }
 

@@ -12,8 +12,10 @@ use only1mcp_domain::ids::Digest;
 
 use super::format::{FRAME_BYTES, HEADER_BYTES, Table, is_compressed};
 use super::frames::{FrameStore, Part};
+use super::reader::CompressedFile;
 use crate::encryption::{EncryptedSegments, Encryptor};
 use crate::error::StorageError;
+use crate::open_file::OpenFile;
 use crate::panic_safety::lock;
 use crate::segment_format::corrupt;
 use crate::segments::{CompressedFrame, SegmentCopy, Segments, missing_segment, wrong_offset};
@@ -223,6 +225,26 @@ impl Segments for CompressedSegments {
 
     fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
         self.frames.files.exists(address)
+    }
+
+    fn stored_bytes(&self, address: &Digest) -> Result<Option<u64>, StorageError> {
+        self.frames.files.stored_bytes(address)
+    }
+
+    fn open_file(&self, address: &Digest) -> Result<Option<Box<dyn OpenFile>>, StorageError> {
+        let mut locked = None;
+        loop {
+            let Some(stored) = self.frames.files.open_file(address)? else { return Ok(None) };
+            if is_compressed(address, &stored.read(0, HEADER_BYTES)?)? {
+                let file = CompressedFile::open(*address, stored, self.frames.encryptor.clone())?;
+                return Ok(Some(Box::new(file)));
+            }
+            if locked.is_some() {
+                return self.uncompressed.open_file(address);
+            }
+            // An uncompressed file may be converted at any time, so its format counts only under the lock.
+            locked = Some(self.lock(address)?);
+        }
     }
 
     fn read(

@@ -37,6 +37,14 @@ const REPEATED_HEX: u8 = 7;
 /// The most binary bytes that one instruction restores.
 const RUN_BYTES_MAX: usize = u8::MAX as usize;
 
+/// Whether restored records get the chain's hashes, which take one SHA3 permutation each.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Hashes {
+    Computed,
+    /// Those that are not stored are zero, and the checksums of their records fit that.
+    Omitted,
+}
+
 #[derive(Default)]
 pub(super) struct Streams {
     pub text: Vec<u8>,
@@ -45,9 +53,13 @@ pub(super) struct Streams {
     runs: HashMap<[u8; 16], u32>,
 }
 
-fn next_head(previous: ChainHead, digest: Digest) -> ChainHead {
+fn next_head(previous: ChainHead, digest: Digest, hashes: Hashes) -> ChainHead {
     let index = AuditIndex(previous.index.0.wrapping_add(1));
-    ChainHead { index, hash: link(previous.hash, index, digest) }
+    let hash = match hashes {
+        Hashes::Computed => link(previous.hash, index, digest),
+        Hashes::Omitted => Digest::default(),
+    };
+    ChainHead { index, hash }
 }
 
 impl Streams {
@@ -103,7 +115,9 @@ impl Streams {
     /// Begins a record, whose canonical bytes must be added next. Index and hash are left out only if they follow from
     /// the record before.
     pub fn begin_record(&mut self, record: &Record<'_>, previous: Option<ChainHead>) {
-        if previous.is_some_and(|previous| next_head(previous, record.digest) == record.head()) {
+        if previous
+            .is_some_and(|previous| next_head(previous, record.digest, Hashes::Computed) == record.head())
+        {
             self.text.extend_from_slice(&[ESCAPE, NEXT_RECORD]);
             self.binary.extend_from_slice(&record.digest.0);
         } else {
@@ -119,7 +133,7 @@ impl Streams {
     }
 
     /// Restores the original bytes; `None` if the streams are invalid or do not give `length` bytes.
-    pub fn join(&self, length: usize) -> Option<Vec<u8>> {
+    pub fn join(&self, length: usize, hashes: Hashes) -> Option<Vec<u8>> {
         let (mut text, mut binary) = (self.text.as_slice(), self.binary.as_slice());
         let mut out = Vec::with_capacity(length);
         // The offset in `out` of the record that has not ended yet, and the chain's head after it.
@@ -149,7 +163,7 @@ impl Streams {
                         (digest, ChainHead { index, hash: Digest(take(&mut binary)?) })
                     } else {
                         let digest = Digest(take(&mut binary)?);
-                        (digest, next_head(previous?, digest))
+                        (digest, next_head(previous?, digest, hashes))
                     };
                     open = Some((out.len(), head));
                     out.extend_from_slice(&[0; RECORD_HEAD_BYTES]);

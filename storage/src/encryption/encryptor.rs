@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, Weak};
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::{hkdf, hmac};
@@ -319,38 +319,38 @@ impl Encryptor {
     /// Decrypts a piece.
     /// Errors: `Corrupt`, without any detail of the content.
     pub(crate) fn open(&self, kind: Kind, position: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
-        let corrupt = |detail: String| StorageError::Corrupt { what: format!("sealed {kind:?}"), detail };
-        let head = CiphertextHeader::of(sealed)
-            .ok_or_else(|| corrupt("it is not encrypted, or is truncated".into()))?;
-        let derived_key = self.derived_key(&head)?.ok_or_else(|| {
-            corrupt(format!("its data key {} is not in this node's key ring", head.data_key))
-        })?;
-        let (clear, body) =
-            sealed.split_at_checked(HEAD_BYTES).ok_or_else(|| corrupt("it is truncated".into()))?;
-        let aad = associated(clear, &self.ring, kind, position);
+        let head = header(kind, sealed)?;
+        let key = self.derived_key(kind, &head)?;
+        let (clear, body) = sealed.split_at_checked(HEAD_BYTES).unwrap_or_default();
         let mut plain = body.to_vec();
-        let length = derived_key
-            .open_in_place(nonce(head.counter), Aad::from(aad.as_slice()), &mut plain)
-            .map_err(|_| corrupt("it was changed, moved, or encrypted by another node".into()))?
-            .len();
+        let length =
+            decrypt(&key, kind, head.counter, &associated(clear, &self.ring, kind, position), &mut plain)?
+                .len();
         plain.truncate(length);
         Ok(plain)
     }
 
-    fn derived_key(&self, head: &CiphertextHeader) -> Result<Option<Arc<LessSafeKey>>, StorageError> {
+    /// Derives the key of a piece.
+    fn key_of(&self, kind: Kind, head: &CiphertextHeader) -> Result<LessSafeKey, StorageError> {
+        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        let id = head.data_key;
+        let unknown = || undecryptable(kind, format!("its data key {id} is not in this node's key ring"));
+        derive(keys.data.get(&id).ok_or_else(unknown)?, &head.salt, &self.ring)
+    }
+
+    /// Returns the key of a piece, from the cache if possible.
+    fn derived_key(&self, kind: Kind, head: &CiphertextHeader) -> Result<Arc<LessSafeKey>, StorageError> {
         let name = (head.data_key, head.salt);
         let mut derived_keys = self.derived_keys.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(key) = derived_keys.get(&name) {
-            return Ok(Some(Arc::clone(key)));
+            return Ok(Arc::clone(key));
         }
-        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
-        let Some(data_key) = keys.data.get(&head.data_key) else { return Ok(None) };
-        let key = Arc::new(derive(data_key, &head.salt, &self.ring)?);
+        let key = Arc::new(self.key_of(kind, head)?);
         if derived_keys.len() >= DERIVED_KEYS_MAX {
             derived_keys.clear();
         }
         derived_keys.insert(name, Arc::clone(&key));
-        Ok(Some(key))
+        Ok(key)
     }
 
     /// Returns a pseudonym for `name`, which reveals nothing about it. It is always the same within one data directory.
@@ -370,6 +370,61 @@ impl Encryptor {
         context.update(bytes);
         context.sign().as_ref().first_chunk::<32>().copied().unwrap_or_default()
     }
+}
+
+/// Decrypts the pieces of one file in place. It keeps their key, so a scan of many files neither locks nor evicts the
+/// cached keys that rows and the log need.
+pub(crate) struct FileDecryptor {
+    encryptor: Arc<Encryptor>,
+    first_key: OnceLock<(KeyName, LessSafeKey)>,
+}
+
+impl FileDecryptor {
+    pub fn new(encryptor: Arc<Encryptor>) -> Self {
+        Self { encryptor, first_key: OnceLock::new() }
+    }
+
+    /// Errors: as [`Encryptor::open`].
+    pub fn open<'b>(
+        &self,
+        kind: Kind,
+        position: &[u8],
+        sealed: &'b mut [u8],
+    ) -> Result<&'b [u8], StorageError> {
+        let head = header(kind, sealed)?;
+        let name = (head.data_key, head.salt);
+        let (clear, body) = sealed.split_at_mut_checked(HEAD_BYTES).unwrap_or_default();
+        let aad = associated(clear, &self.encryptor.ring, kind, position);
+        if let Some((_, key)) = self.first_key.get().filter(|(known, _)| *known == name) {
+            return decrypt(key, kind, head.counter, &aad, body);
+        }
+        // A file has several keys only if its transfer was resumed.
+        let key = self.encryptor.key_of(kind, &head)?;
+        let plain = decrypt(&key, kind, head.counter, &aad, body)?;
+        self.first_key.get_or_init(|| (name, key));
+        Ok(plain)
+    }
+}
+
+fn header(kind: Kind, sealed: &[u8]) -> Result<CiphertextHeader, StorageError> {
+    CiphertextHeader::of(sealed).ok_or_else(|| undecryptable(kind, "it is not encrypted, or is truncated"))
+}
+
+fn decrypt<'b>(
+    key: &LessSafeKey,
+    kind: Kind,
+    counter: u64,
+    aad: &[u8],
+    body: &'b mut [u8],
+) -> Result<&'b [u8], StorageError> {
+    match key.open_in_place(nonce(counter), Aad::from(aad), body) {
+        Ok(plain) => Ok(plain),
+        Err(_) => Err(undecryptable(kind, "it was changed, moved, or encrypted by another node")),
+    }
+}
+
+fn undecryptable(kind: Kind, detail: impl Into<String>) -> StorageError {
+    StorageError::Corrupt { what: format!("sealed {kind:?}"), detail: detail.into() }
 }
 
 fn no_key(id: u32) -> StorageError {

@@ -1,4 +1,4 @@
-//! Cost totals in memory.
+//! Derived files in memory.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -6,7 +6,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
-use only1mcp_admin::ports::{TotalsKey, TotalsPort};
+use only1mcp_admin::ports::{ChunkedFile, TotalsKey, TotalsPort};
+use only1mcp_cluster::derived::Files;
+use prost::Message;
+
+#[derive(Message)]
+struct Chunks {
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    chunks: Vec<Vec<u8>>,
+}
 
 #[derive(Default)]
 pub struct MemoryTotals {
@@ -32,6 +40,27 @@ impl TotalsPort for MemoryTotals {
 
     fn write(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, Result<(), String>> {
         self.with(|stored| drop(stored.insert(key, payload)))
+    }
+
+    fn open(&self, key: TotalsKey) -> Result<Option<Box<dyn ChunkedFile>>, String> {
+        let Some(bytes) = self.read(key).now_or_never().unwrap()? else { return Ok(None) };
+        Ok(Some(Box::new(Chunks::decode(bytes.as_slice()).map_err(|error| error.to_string())?.chunks)))
+    }
+
+    fn write_chunks(&self, key: TotalsKey, chunks: Vec<Vec<u8>>) -> BoxFuture<'_, Result<(), String>> {
+        self.write(key, Chunks { chunks }.encode_to_vec())
+    }
+}
+
+impl Files for MemoryTotals {
+    fn sizes(&self, keys: Vec<TotalsKey>) -> BoxFuture<'_, Result<Vec<u64>, String>> {
+        self.with(|stored| {
+            keys.iter().map(|key| stored.get(key).map_or(0, |bytes| bytes.len() as u64)).collect()
+        })
+    }
+
+    fn is_intact(&self, _: TotalsKey) -> BoxFuture<'_, Result<bool, String>> {
+        self.with(|_| true)
     }
 
     fn keys(&self) -> BoxFuture<'_, Result<Vec<TotalsKey>, String>> {
