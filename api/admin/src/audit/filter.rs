@@ -1,5 +1,8 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
+use std::borrow::Cow;
+use std::ops::Deref;
+
 use only1mcp_domain::audit::{
     AuditEvent, CONTEXT_FIELDS, ChainedEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS,
     QUERY_FIELDS,
@@ -11,6 +14,7 @@ use only1mcp_proto::admin as pb;
 
 use super::Trail;
 use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
+use super::row_filter::{Related, RowFilter, is_item, parse_condition};
 use crate::audit_event::decrypted;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -22,7 +26,9 @@ use crate::subjects::{Context, open_event, open_principal};
 /// The fields in which words are searched, beside the details.
 const SEARCHED_FIELDS: [&str; 5] = ["action", "item", "reason", "before_state", "after_state"];
 /// These and the event's hash match as a whole, or by a part of at least [`ID_PART_BYTES`].
-const ID_FIELDS: [&str; 7] = ["call", "decision", "request_id", "session_id", "actor", "impersonator", "via"];
+const ID_FIELDS: [&str; 5] = ["request_id", "session_id", "actor", "impersonator", "via"];
+/// These match in the same way. They are stored in binary, and formatted only for a word that could occur in them.
+const HEX_ID_FIELDS: [&str; 2] = ["call", "decision"];
 /// A shorter word would occur in random ids by chance.
 const ID_PART_BYTES: usize = 12;
 
@@ -37,8 +43,9 @@ pub(super) enum Match {
 
 pub(super) struct Filter {
     pub(super) trail: Trail,
-    /// Covers every event that matches.
+    /// These two cover every event that matches.
     pub(super) probe: Probe,
+    pub(super) rows: RowFilter,
     principal: String,
     kind: Option<EventKind>,
     outcome: Option<EventOutcome>,
@@ -46,6 +53,8 @@ pub(super) struct Filter {
     from_ms: u64,
     to_ms: u64,
     fields: FieldFilter,
+    /// Those of `fields` that are not on personal data, each with its field's name.
+    plain_fields: Vec<(String, FieldFilter)>,
     /// In lower case.
     words: Vec<String>,
     join_calls: bool,
@@ -81,18 +90,27 @@ impl Filter {
             .map_err(|problem| AdminError::invalid("filter.fields", problem))?;
         let trail = Trail::parse(call, &filter.tenant)?;
         let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
+        let by_admission = filter.join_calls || includes_call_outcomes(kind, outcome);
         let mut selector = trail.selector().fields(&fields).actor_and_item(
             Some(filter.principal.as_str()).filter(|id| !id.is_empty()),
             Some(filter.item.as_str()).filter(|item| !item.is_empty() && !item.ends_with('*')),
-            filter.join_calls || includes_call_outcomes(kind, outcome),
+            by_admission,
         );
-        if let Some(kind) = kind {
-            selector = selector.field("kind", kind.name());
+        let related = if by_admission { Related::Admissions } else { Related::Nothing };
+        let mut rows =
+            RowFilter::new(trail.clone(), related).principal_and_item(&filter.principal, &filter.item);
+        for (field, value) in [("kind", &filter.kind), ("outcome", &filter.outcome)] {
+            if !value.is_empty() {
+                (selector, rows) = (selector.field(field, value), rows.field(field, value));
+            }
         }
-        if let Some(outcome) = outcome {
-            selector = selector.field("outcome", outcome.name());
-        }
+        let plain_fields = fields
+            .iter()
+            .filter(|(field, _)| !PERSONAL_FIELDS.contains(&field.as_str()))
+            .filter_map(|(field, patterns)| Some((field.clone(), parse_condition(field, patterns)?)));
         Ok(Self {
+            rows: fields.iter().fold(rows, |rows, (field, patterns)| rows.field(field, patterns)),
+            plain_fields: plain_fields.collect(),
             probe: Probe::from(selector).during(filter.from_ms, to_ms),
             fields: conditions,
             searches_context: CONTEXT_FIELDS.iter().any(|name| fields.contains_key(*name)),
@@ -121,6 +139,21 @@ impl Filter {
             core.authorize_need(call, view, &tenant, &RequiredAuthority::InTenant(Context::PERMISSION))?;
         }
         Ok(Context::of(core, call, view, &tenant))
+    }
+
+    /// Rules out what it can without copying or decrypting the event's texts. [`Self::matches`] decides about the rest.
+    pub(super) fn may_match(&self, chained: &ChainedEvent, event: &AuditEvent<&str>) -> bool {
+        let may_hold = |(field, condition): &(String, FieldFilter)| {
+            let value = event.field(field);
+            condition.holds(|_| Cow::Borrowed(&*value)) || erasable::is_in(&value)
+        };
+        let may_have_words = || {
+            let text = searched_text(event);
+            erasable::is_in(&text) || self.has_words(&text, chained, event)
+        };
+        self.matches_other_fields(event)
+            && self.plain_fields.iter().all(may_hold)
+            && (self.words.is_empty() || may_have_words())
     }
 
     /// Decides whether the event matches. If the filter names a kind or an outcome, the event that records a
@@ -172,7 +205,7 @@ impl Filter {
     }
 
     /// Compares all fields of the filter except principal and item.
-    fn matches_other_fields(&self, event: &AuditEvent) -> bool {
+    fn matches_other_fields<T>(&self, event: &AuditEvent<T>) -> bool {
         self.trail.includes(&event.tenant)
             && self.kind.is_none_or(|kind| kind == event.kind)
             && self.outcome.is_none_or(|outcome| outcome == event.outcome)
@@ -180,7 +213,7 @@ impl Filter {
     }
 
     /// Whether no event after this one can match, since log time never goes back.
-    pub(super) fn is_past(&self, event: &AuditEvent, reverse: bool) -> bool {
+    pub(super) fn is_past(&self, event: &AuditEvent<&str>, reverse: bool) -> bool {
         if reverse { event.log_time.0 < self.from_ms } else { event.log_time.0 >= self.to_ms }
     }
 
@@ -200,22 +233,30 @@ impl Filter {
                 if own.is_empty() { self.field_of_actor(core, &state, event, name).into() } else { own };
             if name == "email" { value.to_lowercase().into() } else { value }
         };
-        let has_words = || {
-            let named = SEARCHED_FIELDS.map(|name| event.field(name)).join(" ");
-            let text = event.details.iter().fold(named, |text, (_, value)| text + " " + value).to_lowercase();
-            let is_id = |word: &String| {
-                let mut ids = ID_FIELDS.iter().map(|name| event.field(name));
-                match word.len() >= ID_PART_BYTES {
-                    true => {
-                        ids.any(|id| id.to_ascii_lowercase().contains(word))
-                            || chained.hash.to_string().contains(word)
-                    }
-                    false => ids.any(|id| id.eq_ignore_ascii_case(word)),
+        self.fields.holds(field)
+            && (self.words.is_empty() || self.has_words(&searched_text(event), chained, event))
+    }
+
+    fn has_words(
+        &self,
+        text: &str,
+        chained: &ChainedEvent,
+        event: &AuditEvent<impl Deref<Target = str>>,
+    ) -> bool {
+        let text = text.to_lowercase();
+        let is_id = |word: &String| {
+            let is_hex = word.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let names = ID_FIELDS.iter().chain(HEX_ID_FIELDS.iter().filter(|_| is_hex));
+            let mut ids = names.map(|name| event.field(name));
+            match word.len() >= ID_PART_BYTES {
+                true => {
+                    ids.any(|id| id.len() >= word.len() && id.to_ascii_lowercase().contains(word))
+                        || (is_hex && chained.hash.to_string().contains(word))
                 }
-            };
-            self.words.iter().all(|word| text.contains(word) || is_id(word))
+                false => ids.any(|id| id.eq_ignore_ascii_case(word)),
+            }
         };
-        self.fields.holds(field) && (self.words.is_empty() || has_words())
+        self.words.iter().all(|word| text.contains(word) || is_id(word))
     }
 
     /// An event that describes no person has the name and the address that its actor has now.
@@ -232,12 +273,14 @@ impl Filter {
     }
 
     fn matches_actor_and_item(&self, actor: &str, resource: &str) -> bool {
-        let item = match self.item.strip_suffix('*') {
-            Some(beginning) => resource.starts_with(beginning),
-            None => self.item.is_empty() || resource == self.item,
-        };
-        item && (self.principal.is_empty() || actor == self.principal)
+        is_item(&self.item, resource) && (self.principal.is_empty() || actor == self.principal)
     }
+}
+
+fn searched_text(event: &AuditEvent<impl Deref<Target = str>>) -> String {
+    let named = SEARCHED_FIELDS.map(|name| event.field(name));
+    let texts = named.iter().map(|text| &**text).chain(event.details.iter().map(|(_, value)| &**value));
+    texts.collect::<Vec<&str>>().join(" ")
 }
 
 /// Whether outcomes of calls match by the call's principal and item. Without a kind or an outcome in the filter they do

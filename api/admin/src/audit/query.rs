@@ -11,8 +11,9 @@ use tokio::time::{Duration, Instant};
 use super::admission_search::{AdmissionSearch, PausedSearch};
 use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
-use super::{Candidates, scan, scan_matching};
-use crate::audit_event::{decode_in_order, full_record};
+use super::search::Search;
+use super::{Candidates, scan};
+use crate::audit_event::{decode_event_borrowed, decode_in_order, full_record};
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -61,6 +62,7 @@ pub(crate) async fn query(
     };
     let mut search =
         AdmissionSearch::new(read_to.map(|read_to| PausedSearch { event: left.start(reverse), read_to }));
+    let mut candidates = Search::new(&filter.probe, &filter.rows);
     let mut paused_at = None;
     let mut records = Vec::new();
     let (mut looked_at, mut bytes) = (0, 0);
@@ -71,17 +73,26 @@ pub(crate) async fn query(
         _ => looked_at == 0 || Instant::now() < until,
     };
     while !left.is_empty() && !full && may_continue(looked_at) {
-        let Candidates { events, skip_cost } = scan_matching(core, &filter.probe, &mut left, reverse).await?;
+        let Candidates { events, skip_cost } = candidates.next(core, &mut left, reverse).await?;
         looked_at += skip_cost;
+        let state = core.ports.cluster.view().state;
         // Unreadable events are in the node's log, and `VerifyAudit` names them.
-        let events: Vec<_> = events.iter().map(|sealed| (sealed, decode_in_order(core, sealed))).collect();
+        let events: Vec<_> = events
+            .iter()
+            .map(|sealed| {
+                let event = decode_event_borrowed(sealed);
+                (sealed, event.map(|event| state.clock.rewinds.redated(sealed.index, event)))
+            })
+            .collect();
         events.iter().for_each(|(sealed, event)| search.note(sealed, event.as_ref()));
         for (sealed, event) in &events {
-            if let Some(event) = event {
-                if filter.is_past(event, reverse) {
-                    left = Span::EMPTY;
-                    break;
-                }
+            if event.as_ref().is_some_and(|event| filter.is_past(event, reverse)) {
+                left = Span::EMPTY;
+                break;
+            }
+            if event.as_ref().is_some_and(|event| filter.may_match(sealed, event))
+                && let Some(event) = &decode_in_order(core, sealed)
+            {
                 match filter.matches(core, &mut search, (sealed, event)).await? {
                     Match::Yes(origin) => {
                         let record = pb::AuditRecord { origin, ..full_record(core, sealed, event, context) };
@@ -90,6 +101,12 @@ pub(crate) async fn query(
                     }
                     Match::No => {}
                     Match::Undecided(paused) => {
+                        // The next page must begin with this event, even if others were skipped before it.
+                        left = if reverse {
+                            Span { to: paused.event, ..left }
+                        } else {
+                            Span { from: paused.event, ..left }
+                        };
                         (paused_at, full) = (Some(paused.read_to), true);
                         break;
                     }

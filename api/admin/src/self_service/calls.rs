@@ -1,6 +1,7 @@
 //! The caller's own calls, read from the audit trail. They hold only what the gateway already answered the caller.
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use only1mcp_domain::activity::{AuditReadKind, CALL_ACTIONS, is_call_action};
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome};
@@ -10,8 +11,10 @@ use only1mcp_proto::admin as pb;
 
 use super::scope::scoped_key;
 use crate::audit::read_record::record_read;
-use crate::audit::{Candidates, scan_matching};
-use crate::audit_event::{decode_event, read_event};
+use crate::audit::row_filter::{Related, RowFilter};
+use crate::audit::search::Search;
+use crate::audit::{Candidates, Trail, scan_matching};
+use crate::audit_event::{decode_event_borrowed, read_event};
 use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::error::AdminError;
@@ -84,9 +87,14 @@ impl CallSearch<'_> {
         let selector = selector.actor_and_item(Some(self.identity.principal.as_str()), None, false);
         let selector = if self.refused_only { selector.field("outcome", "denied") } else { selector };
         let probe = Probe::from(selector).during(self.from_ms, u64::MAX);
+        let rows = RowFilter::new(Trail::Of(self.identity.tenant.clone()), Related::Completions)
+            .principal_and_item(self.identity.principal.as_str(), "");
+        let rows = self.via.iter().fold(rows, |rows, via| rows.field("via", via));
+        let rows = if self.refused_only { rows.field("outcome", "denied") } else { rows };
+        let mut search = Search::new(&probe, &rows);
         let mut looked_at = 0;
         while !left.is_empty() && looked_at < LOOKED_AT_MAX {
-            let Candidates { events, skip_cost } = scan_matching(core, &probe, &mut left, true).await?;
+            let Candidates { events, skip_cost } = search.next(core, &mut left, true).await?;
             looked_at += skip_cost + events.len();
             for sealed in &events {
                 left = left.after(sealed.index.0, true);
@@ -125,7 +133,7 @@ impl CallSearch<'_> {
             let Candidates { events, skip_cost } =
                 scan_matching(core, &selector.into(), &mut left, false).await?;
             looked_at += skip_cost + events.len();
-            events.iter().filter_map(decode_event).for_each(|event| self.note_result(&event));
+            events.iter().filter_map(decode_event_borrowed).for_each(|event| self.note_result(&event));
             left = events.last().map_or(left, |last| left.after(last.index.0, false));
         }
         Ok(())
@@ -141,9 +149,9 @@ impl CallSearch<'_> {
             && (!self.refused_only || event.outcome == EventOutcome::Denied)
     }
 
-    fn note_result(&mut self, event: &AuditEvent) {
-        if let Some(id) = event.call.filter(|_| event.action == COMPLETION) {
-            let (outcome, reason) = (event.outcome, event.reason.clone());
+    fn note_result(&mut self, event: &AuditEvent<impl Deref<Target = str>>) {
+        if let Some(id) = event.call.filter(|_| &*event.action == COMPLETION) {
+            let (outcome, reason) = (event.outcome, String::from(&*event.reason));
             self.results
                 .insert(id, CallResult { outcome, reason, duration_ms: number(event, "duration_ms") });
         }
@@ -183,6 +191,6 @@ fn own_call(index: u64, event: &AuditEvent) -> pb::OwnCall {
     }
 }
 
-fn number(event: &AuditEvent, detail: &str) -> Option<u64> {
-    event.details.iter().find(|(name, _)| name == detail)?.1.parse().ok()
+fn number(event: &AuditEvent<impl Deref<Target = str>>, detail: &str) -> Option<u64> {
+    event.detail(detail)?.parse().ok()
 }
