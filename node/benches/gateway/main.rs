@@ -1,5 +1,5 @@
-//! Benchmark of the gateway's overhead: `tools/call` to a local echo server, direct, through nginx, through one node,
-//! and through three.
+//! Benchmark of the gateway's overhead. First a realistic `tools/call` through nginx and one node; then a minimal one to
+//! an echo server: direct, through nginx, through one node, and through three.
 //!
 //! `cargo xtask bench gateway -- --help` has the flags. Clients, echo server and gateway share the cores of this
 //! machine, so the ratios mean more than the absolute numbers.
@@ -23,6 +23,7 @@ mod nginx;
 mod paired;
 mod perf;
 mod production;
+mod realistic;
 mod relay;
 mod rows;
 mod sizes;
@@ -46,7 +47,15 @@ const BEFORE: &str = ", before";
 /// A node allows a principal 256 sessions, and a production client has two: with a key and with a token.
 const PRODUCTION_CLIENTS_MAX: usize = 128;
 
-const FLAGS: [(&str, &str, &str); 9] = [
+const FLAGS: [(&str, &str, &str); 13] = [
+    ("--only", "PART", "realistic or echo (both)"),
+    ("--rows", "LIST", "realistic: of 2kb, 50kb, 1mb and 1mb-uninspected (all)"),
+    ("--programs", "LIST", "realistic: the absolute paths of builds, which are compared with the first"),
+    (
+        "--perf",
+        "FILE",
+        "realistic: write a `perf` profile of the last build in one row to this absolute path",
+    ),
     ("--idle", "N", "the idle sessions whose memory is measured (100000); 0 leaves out all large cases"),
     (
         "--beside",
@@ -58,7 +67,7 @@ const FLAGS: [(&str, &str, &str); 9] = [
     ("--rounds", "N", "measure each cluster N times, in turns with the others, and show the median (1)"),
     ("--production", "LIST", "the numbers of clients with TLS, tokens, a sink and so on (1,32); 0 for none"),
     ("--nodes", "LIST", "the sizes of clusters (1,3)"),
-    ("--clients", "LIST", "the numbers of clients (1,32,128)"),
+    ("--clients", "LIST", "the numbers of clients (realistic: 32; echo: 1,32,128)"),
     (
         "--stages",
         "LIST",
@@ -74,7 +83,7 @@ async fn main() -> ExitCode {
         relay::serve(upstream, Path::new(file)).unwrap();
         return ExitCode::SUCCESS;
     }
-    let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
+    let about = "bench gateway: a realistic tools/call beside nginx, then a minimal one to an echo server";
     let mut run = Run {
         args: Args::parse(about, &FLAGS),
         rows: Vec::new(),
@@ -84,6 +93,29 @@ async fn main() -> ExitCode {
     if run.production_clients().iter().any(|clients| *clients > PRODUCTION_CLIENTS_MAX) {
         eprintln!("error: --production takes at most {PRODUCTION_CLIENTS_MAX} clients");
         return ExitCode::from(2);
+    }
+    let only = run.args.own.get("--only").map(String::as_str);
+    let plan = match only {
+        Some("echo") => Ok(None),
+        Some("realistic") | None => {
+            realistic::Plan::new(&run.args, run.numbers("--clients", "32"), run.numbers("--rounds", "1")[0])
+                .map(Some)
+        }
+        Some(_) => Err("--only takes realistic or echo".to_owned()),
+    };
+    match plan {
+        Ok(Some(plan)) => tokio::select! {
+            () = plan.run() => {}
+            () = only1mcp_node::serve::signals::ended() => return ExitCode::FAILURE,
+        },
+        Ok(None) => {}
+        Err(problem) => {
+            eprintln!("error: {problem}");
+            return ExitCode::from(2);
+        }
+    }
+    if only == Some("realistic") {
+        return ExitCode::SUCCESS;
     }
     let directory = temp_dir();
     tokio::select! {

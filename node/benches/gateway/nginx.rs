@@ -17,13 +17,28 @@ impl Nginx {
         Self::start_with(directory, upstream, "").await
     }
 
-    /// Starts nginx with more `directives` for its only location.
+    /// Starts nginx with more `directives` for its only server.
     pub async fn start_with(directory: &Path, upstream: SocketAddr, directives: &str) -> Self {
+        Self::launch(directory, upstream, "http", directives).await
+    }
+
+    /// Does the same with TLS 1.3 on both sides, by `cert.pem` and `key.pem` in `directory`.
+    pub async fn start_with_tls(directory: &Path, upstream: SocketAddr, directives: &str) -> Self {
+        let dir = directory.display();
+        let directives = format!(
+            "ssl_protocols TLSv1.3; ssl_certificate {dir}/cert.pem; ssl_certificate_key {dir}/key.pem;
+        proxy_ssl_protocols TLSv1.3; proxy_ssl_verify on; proxy_ssl_name localhost;
+        proxy_ssl_trusted_certificate {dir}/cert.pem; {directives}"
+        );
+        Self::launch(directory, upstream, "https", &directives).await
+    }
+
+    async fn launch(directory: &Path, upstream: SocketAddr, scheme: &str, directives: &str) -> Self {
         let dir = directory.join("nginx");
         std::fs::create_dir_all(&dir).unwrap();
         let address = SocketAddr::from(([127, 0, 0, 1], pick_ports(1)));
         let config = dir.join("nginx.conf");
-        std::fs::write(&config, text(&dir, address, upstream, directives)).unwrap();
+        std::fs::write(&config, text(&dir, address, upstream, scheme, directives)).unwrap();
         let log = std::fs::File::create(dir.join("stderr.log")).unwrap();
         let process = Guard::start(
             Command::new(program("nginx"))
@@ -55,7 +70,8 @@ impl Nginx {
     }
 }
 
-fn text(dir: &Path, address: SocketAddr, upstream: SocketAddr, directives: &str) -> String {
+fn text(dir: &Path, address: SocketAddr, upstream: SocketAddr, scheme: &str, directives: &str) -> String {
+    let ssl = if scheme == "https" { " ssl" } else { "" };
     let dir = dir.display();
     format!(
         "daemon off;
@@ -81,12 +97,12 @@ http {{
         keepalive_timeout 600s;
     }}
     server {{
-        listen {address};
+        listen {address}{ssl};
+        {directives}
         location / {{
-            proxy_pass http://echo;
+            proxy_pass {scheme}://echo;
             proxy_http_version 1.1; proxy_max_temp_file_size 0;
             proxy_set_header Connection \"\";
-            {directives}
         }}
     }}
 }}

@@ -129,7 +129,7 @@ async fn attach_sink(cluster: &Cluster, directory: &Path) -> Arc<AtomicUsize> {
 }
 
 /// Writes a self-signed certificate for `localhost` and its key, and returns a server and a client that use them.
-fn certificate(directory: &Path) -> (TlsAcceptor, TlsConnector) {
+pub fn certificate(directory: &Path) -> (TlsAcceptor, TlsConnector) {
     let issued = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     std::fs::write(directory.join("cert.pem"), issued.cert.pem()).unwrap();
     std::fs::write(directory.join("key.pem"), issued.signing_key.serialize_pem()).unwrap();

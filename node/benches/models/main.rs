@@ -1,7 +1,8 @@
 //! Measures what a node adds to a streamed chat completion, beside nginx and LiteLLM's proxy: time to the first token, CPU
 //! time, and memory per open stream. The node has a price and a hard budget, and seals each call.
 //!
-//! `cargo xtask bench models [-- --programs FILE,FILE | --rows LIST | --peers LIST]`. It needs Linux with user namespaces.
+//! `cargo xtask bench models [-- --programs FILE,FILE | --rows LIST | --peers LIST]`. LiteLLM and the row `memory`
+//! need Linux with user namespaces.
 
 #![allow(
     clippy::unwrap_used,
@@ -60,15 +61,16 @@ const TIMED_ROWS: [(&str, Pace, usize, u64); 5] = [
 
 fn main() {
     let args = Args::parse(ABOUT, &FLAGS);
-    let confined = namespace::enter();
+    let rows = selected(&args, "--rows", TIMED_ROWS.iter().map(|row| row.0).chain(["memory"]).collect());
+    let peers = selected(&args, "--peers", vec!["nginx", "litellm", "none"]);
+    // Entering also raises the limit on open files. The training of a release needs neither, and may run in a container.
+    let confined = (peers.contains(&"litellm") || rows.contains(&"memory")).then(namespace::enter);
     // Client and provider share one thread, which leaves the other cores to the proxy.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(Box::pin(run(&args, &confined)));
+    runtime.block_on(Box::pin(run(&args, &rows, &peers, confined.as_ref())));
 }
 
-async fn run(args: &Args, confined: &LoopbackOnly) {
-    let rows = selected(args, "--rows", TIMED_ROWS.iter().map(|row| row.0).chain(["memory"]).collect());
-    let peers = selected(args, "--peers", vec!["nginx", "litellm", "none"]);
+async fn run(args: &Args, rows: &[&str], peers: &[&str], confined: Option<&LoopbackOnly>) {
     let prompt_kb = number(args, "--prompt-kb", 100);
     let streams = number(args, "--streams", if args.measured.as_secs() == 0 { 100 } else { 2_000 });
     if cfg!(debug_assertions) {
@@ -88,7 +90,7 @@ async fn run(args: &Args, confined: &LoopbackOnly) {
         );
     }
     if peers.contains(&"litellm") {
-        routes.push(Route::litellm(confined, directory.path(), provider.address).await);
+        routes.push(Route::litellm(confined.unwrap(), directory.path(), provider.address).await);
     }
 
     for (name, pace, factor, delay_ms) in TIMED_ROWS.into_iter().filter(|row| rows.contains(&row.0)) {

@@ -1,4 +1,4 @@
-//! Profile-guided optimization: an instrumented build serves the gateway benchmark, and its counts guide the final build.
+//! Profile-guided optimization: an instrumented build serves tool calls and model streams, and its counts guide the final build.
 //!
 //! No two training runs count the same, so the profile is part of the release, and reproducing a release starts from it.
 
@@ -15,28 +15,39 @@ use super::tree::{self, Tree};
 use crate::run::{Cmd, say};
 use crate::{peers, workspace};
 
-const BENCHMARK: &str = "gateway";
-/// One and many clients on one and three nodes, with TLS, login tokens, a sink, lists and large results.
-const WORKLOAD: &str = "--seconds 2 --nodes 1,3 --clients 1,32 --production 1,32 --idle 1000 --stages 0";
+/// Benchmarks and their flags, which the binary's path follows. Small results get the most time: otherwise the counts of
+/// loops over bytes would make the code that runs once for each call look cold.
+const WORKLOADS: [(&str, &str); 4] = [
+    ("gateway", "--only realistic --rows 2kb --seconds 8 --clients 1,32 --program"),
+    ("gateway", "--only realistic --rows 50kb,1mb,1mb-uninspected --seconds 2 --clients 4 --program"),
+    // Replication, API keys, a sink and lists.
+    (
+        "gateway",
+        "--only echo --seconds 2 --nodes 3 --clients 1,32 --production 32 --idle 1000 --stages 0 --program",
+    ),
+    ("models", "--rows paced,burst --peers none --seconds 8 --programs"),
+];
 /// The first bytes of a merged profile. Source: LLVM, "Instrumentation Profile Format".
 const MAGIC: [u8; 8] = *b"\xfflprofi\x81";
 
 /// Builds and trains an instrumented binary. Returns the path of its profile.
 pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
     let profdata = peers::ensure_profdata()?;
-    peers::ensure_for_bench(BENCHMARK)?;
+    peers::ensure_for_bench("gateway")?;
     let counts = crates.target.join("dist-counts");
     let binary = compile::product(release, crates, Pgo::Instrument(&counts))?;
     // Build scripts and macros are instrumented too.
     tree::remove(&counts)?;
-    say("training the instrumented binary, which takes about two minutes");
+    say("training the instrumented binary, which takes a few minutes");
     // The debug build of `cargo xtask test` is fast enough to generate the load.
-    Cmd::new(workspace::cargo())
-        .args(["test", "--workspace", "--locked", "--bench", BENCHMARK, "--", "--program"])
-        .args([&binary])
-        .args(WORKLOAD.split(' '))
-        .env("ONLY1MCP_PEERS", peers::directory()?)
-        .must()?;
+    for (benchmark, flags) in WORKLOADS {
+        Cmd::new(workspace::cargo())
+            .args(["test", "--workspace", "--locked", "--bench", benchmark, "--"])
+            .args(flags.split(' '))
+            .args([&binary])
+            .env("ONLY1MCP_PEERS", peers::directory()?)
+            .must()?;
+    }
     // Outside the release's working directory, so that a failure in a later step does not cost the training.
     let profile = crates.target.join("dist-trained.profdata");
     merge(&profdata, &counts, &profile)?;

@@ -44,7 +44,7 @@ pub struct DistArgs {
     /// Packs this build of the checkout instead of making one.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
-    /// Trains an instrumented build on the gateway benchmark and optimizes the binary by its profile, which becomes a
+    /// Trains an instrumented build on tool and model calls and optimizes the binary by its profile, which becomes a
     /// file of the release. Takes twice as long.
     #[arg(long, conflicts_with_all = ["binary", "pgo_profile"])]
     pgo: bool,
