@@ -221,13 +221,17 @@ pub async fn ended_sessions_leave_no_streams_requests_or_processes(cluster: &Clu
     }
 }
 
-/// The child processes of `pid`.
+/// The child processes of `pid`, except those for SQL queries.
 fn children(pid: u32) -> Vec<u32> {
     let processes = std::fs::read_dir("/proc").unwrap().filter_map(|entry| {
         let child: u32 = entry.ok()?.file_name().to_str()?.parse().ok()?;
         let stat = std::fs::read_to_string(format!("/proc/{child}/stat")).ok()?;
         let parent: u32 = stat.rsplit(") ").next()?.split(' ').nth(1)?.parse().ok()?;
-        (parent == pid).then_some(child)
+        let is_engine = || {
+            std::fs::read_to_string(format!("/proc/{child}/cmdline"))
+                .is_ok_and(|line| line.contains("sql-engine"))
+        };
+        (parent == pid && !is_engine()).then_some(child)
     });
     processes.collect()
 }

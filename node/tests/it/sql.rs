@@ -1,6 +1,7 @@
 //! `ctl sql` on a real node, with the engine in its own process.
 
 use only1mcp_domain::limits::{SQL_MEMORY_BYTES_MAX, SQL_ROW_BYTES_MAX};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually};
@@ -67,6 +68,7 @@ async fn queries_run_on_a_node() {
     step!(steps, queries_of_the_specification_find_the_calls(&cluster));
     step!(steps, queries_are_authorized_and_audited(&cluster));
     step!(steps, process_is_confined_and_ends_with_its_query(&cluster));
+    step!(steps, spare_process_serves_one_query_and_is_replaced(&cluster));
     step!(steps, memory_and_size_are_limited(&cluster));
     step!(steps, personal_columns_follow_erasure(&cluster));
 }
@@ -114,16 +116,48 @@ fn engines(cluster: &Cluster) -> Vec<std::path::PathBuf> {
         .collect()
 }
 
+fn limits(process: &std::path::Path) -> String {
+    let limits = std::fs::read_to_string(process.join("limits")).unwrap_or_default();
+    limits.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Waits until the only engine process is a confined one without a query, other than `previous`.
+async fn spare(cluster: &Cluster, previous: Option<&std::path::PathBuf>) -> std::path::PathBuf {
+    eventually("only a new spare process is left", async || match engines(cluster).as_slice() {
+        [only] if Some(only) != previous => {
+            ["Max cpu time unlimited", "Max open files 0 0"].iter().all(|limit| limits(only).contains(limit))
+        }
+        _ => false,
+    })
+    .await;
+    engines(cluster).remove(0)
+}
+
+async fn spare_process_serves_one_query_and_is_replaced(cluster: &Cluster) {
+    let kill = |process: &std::path::Path| {
+        let id = process.file_name().unwrap().to_str().unwrap().parse().unwrap();
+        kill_process(Pid::from_raw(id).unwrap(), Signal::KILL).unwrap();
+    };
+    let first = spare(cluster, None).await;
+    assert_eq!(sql(cluster, "SELECT 1 AS n").await, json!([{"n": 1}]));
+    let second = spare(cluster, Some(&first)).await;
+    kill(&second);
+    let third = spare(cluster, Some(&second)).await;
+    kill(&third);
+    eventually("it has ended", async || !engines(cluster).contains(&third)).await;
+    assert_eq!(sql(cluster, "SELECT 2 AS n").await, json!([{"n": 2}]));
+}
+
 async fn process_is_confined_and_ends_with_its_query(cluster: &Cluster) {
     let expected = [
+        "Max cpu time 602 603".to_owned(),
         "Max open files 0 0".to_owned(),
         "Max file size 0 0".to_owned(),
         "Max core file size 0 0".to_owned(),
         format!("Max data size {SQL_MEMORY_BYTES_MAX} {SQL_MEMORY_BYTES_MAX}"),
     ];
     let is_confined = |process: &std::path::PathBuf| {
-        let limits = std::fs::read_to_string(process.join("limits")).unwrap_or_default();
-        let limits = limits.split_whitespace().collect::<Vec<_>>().join(" ");
+        let limits = limits(process);
         // Entering the sandbox sets both.
         let status = std::fs::read_to_string(process.join("status")).unwrap_or_default();
         let is_sandboxed = status.contains("NoNewPrivs:\t1") && status.contains("CapPrm:\t0000000000000000");
@@ -136,7 +170,7 @@ async fn process_is_confined_and_ends_with_its_query(cluster: &Cluster) {
         () = eventually("the process is confined", async || engines(cluster).iter().any(is_confined)) => {}
     }
     assert_fails(cluster, "admin", &[ENDLESS, "--timeout", "400ms"], "SQL_TIMEOUT").await;
-    eventually("both processes have ended", async || engines(cluster).is_empty()).await;
+    spare(cluster, None).await;
 }
 
 async fn memory_and_size_are_limited(cluster: &Cluster) {

@@ -4,22 +4,23 @@ use std::num::NonZero;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, LazyLock};
 
-use futures_util::{Stream, StreamExt as _, stream};
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, Stream, StreamExt as _, stream};
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
-use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
 
 use super::{read_error, retention};
 use crate::error::AdminError;
 use crate::ports::ClusterPort;
+use crate::progress::when_fetched;
+use crate::read_ahead::Readers;
 
 /// Half of the CPUs, so that calls keep the others, but at least two.
 static THREADS: LazyLock<usize> =
     LazyLock::new(|| (std::thread::available_parallelism().map_or(1, NonZero::get) / 2).clamp(2, 8));
 /// Shared by all requests of the process. INVARIANT: P7
-static WORKERS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*THREADS));
+static WORKERS: LazyLock<Readers> = LazyLock::new(|| Readers::new(*THREADS));
 
 /// Returns the results of `work` for each batch of `range`, in order. `work` gets the newest state and the stored events
 /// of the batch, without the payloads that this state has dropped. Batches end at multiples of `batch_events`, which
@@ -30,26 +31,32 @@ pub(crate) fn process<T: Send + 'static>(
     batch_events: u64,
     work: impl Fn(&State, Vec<ChainedEvent>) -> Result<T, AdminError> + Send + Sync + 'static,
 ) -> impl Stream<Item = Result<T, AdminError>> + Send + Unpin + 'static {
-    let work = Arc::new(work);
-    // Each batch is a task, so that it frees its worker even while nobody takes results.
+    let work: Work<T> = Arc::new(work);
     let tasks = split(range, batch_events).map(move |batch| {
         let (cluster, work) = (cluster.clone(), work.clone());
-        tokio::spawn(async move {
-            let _worker = WORKERS.acquire().await;
-            let runtime = Handle::current();
-            let blocking = tokio::task::spawn_blocking(move || {
-                // The port reads, decrypts and decompresses on the thread that polls it.
-                let mut events = runtime.block_on(read(&*cluster, batch))?;
-                let state = cluster.view().state;
-                retention::hide_dropped(&state, &mut events);
-                work(&state, events)
-            });
-            blocking.await
-        })
+        async move { when_fetched(&*cluster, || run(cluster.clone(), batch.clone(), work.clone())).await }
+            .boxed()
     });
+    stream::iter(tasks).buffered(2 * *THREADS).boxed()
+}
+
+type Work<T> = Arc<dyn Fn(&State, Vec<ChainedEvent>) -> Result<T, AdminError> + Send + Sync>;
+
+/// Each batch is a task, so that it frees its worker even while nobody takes results.
+fn run<T: Send + 'static>(
+    cluster: Arc<dyn ClusterPort>,
+    batch: RangeInclusive<u64>,
+    work: Work<T>,
+) -> BoxFuture<'static, Result<T, AdminError>> {
+    let task = WORKERS.start(Box::pin(async move {
+        // The port reads, decrypts and decompresses on the thread that polls it.
+        let mut events = read(&*cluster, batch).await?;
+        let state = cluster.view().state;
+        retention::hide_dropped(&state, &mut events);
+        work(&state, events)
+    }));
     let failed = || Err(AdminError::Internal { detail: "a part of the audit trail was not processed" });
-    let results = stream::iter(tasks).buffered(2 * *THREADS);
-    results.map(move |joined| joined.flatten().unwrap_or_else(|_| failed())).boxed()
+    task.map(move |joined| joined.unwrap_or_else(|_| failed())).boxed()
 }
 
 fn split(range: RangeInclusive<u64>, batch_events: u64) -> impl Iterator<Item = RangeInclusive<u64>> + Send {

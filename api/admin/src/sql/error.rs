@@ -74,9 +74,10 @@ impl From<Failure> for SqlError {
     }
 }
 
-impl From<EngineExit> for SqlError {
-    fn from(exit: EngineExit) -> Self {
+impl SqlError {
+    pub(super) fn of_exit(exit: EngineExit, limit_ms: u64) -> Self {
         match exit {
+            EngineExit::OutOfTime => Self::Timeout { limit_ms },
             EngineExit::OutOfMemory => Self::Memory,
             EngineExit::NodeMemoryLow => Self::NodeMemoryLow,
             EngineExit::StackOverflow => Self::Invalid("the query is nested too deeply".to_owned()),

@@ -7,7 +7,6 @@ use only1mcp_proto::admin as pb;
 use only1mcp_tables::protocol::ResultRow;
 use only1mcp_tables::{TABLES, Table};
 use pb::run_query_response::{Footer, Header, Part, Rows};
-use tokio::time::timeout_at;
 
 use super::error::SqlError;
 use super::query::{OwnCosts, Query, RunningQuery};
@@ -27,9 +26,9 @@ pub(crate) async fn run(
     // The time limit also covers a caller who reads slowly, because the query keeps its slot meanwhile.
     let (deadline, limit_ms) = (running.deadline, running.limit_ms);
     Ok(stream(1, move |outlet| async move {
-        timeout_at(deadline, send(&core, running, &outlet))
-            .await
-            .map_err(|_| SqlError::Timeout { limit_ms })?
+        let progress = running.progress.clone();
+        let sent = progress.timeout_at(deadline, Box::pin(send(&core, running, &outlet))).await;
+        sent.ok_or(SqlError::Timeout { limit_ms })?
     }))
 }
 

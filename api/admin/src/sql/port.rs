@@ -7,7 +7,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Starts confined processes that run the SQL engine, one for each query.
 pub trait SqlPort: Send + Sync + 'static {
-    /// Starts a process that ends by itself soon after it has computed for `time_limit`.
+    /// Returns an unused process that ends by itself soon after it has computed for `time_limit`.
     fn start(&self, time_limit: Duration) -> std::io::Result<EngineProcess>;
 }
 
@@ -23,6 +23,8 @@ pub struct EngineProcess {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EngineExit {
     OutOfMemory,
+    /// It reached its limit of CPU time.
+    OutOfTime,
     /// The node ended it to stay within its own memory limit.
     NodeMemoryLow,
     StackOverflow,

@@ -9,7 +9,7 @@ use only1mcp_domain::limits;
 use only1mcp_tables::protocol::{self, Event, FromEngine, NextBatch, ResultColumn, ResultRow, Start};
 use prost::Message;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::access::{Access, describe};
 use super::error::SqlError;
@@ -20,6 +20,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::progress::Progress;
 
 pub(super) const PROTOCOL_ERROR: AdminError =
     AdminError::Internal { detail: "the SQL engine sent an invalid message" };
@@ -47,6 +48,7 @@ pub(crate) struct RunningQuery {
     pub(super) deadline: Instant,
     pub(super) limit_ms: u64,
     pub(super) access: Access,
+    pub(super) progress: Progress,
     core: Arc<Core>,
     process: EngineProcess,
     scans: BTreeMap<u32, TableScan>,
@@ -94,8 +96,8 @@ impl RunningQuery {
             access.allow_own_costs(&core, &view);
         }
         let engine = core.ports.sql.as_ref().ok_or(SqlError::NotBuilt)?;
-        let slot = timeout_at(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
-        let slot = slot.map_err(|_| SqlError::Busy { limit_ms })?;
+        let slot = core.watched.queue(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
+        let slot = slot.ok_or(SqlError::Busy { limit_ms })?;
         let process = engine.start(Duration::from_millis(limit_ms));
         let process = process.map_err(|error| match error.kind() {
             std::io::ErrorKind::OutOfMemory => SqlError::NodeMemoryLow,
@@ -110,6 +112,7 @@ impl RunningQuery {
             limit_ms,
             core,
             access,
+            progress: Progress::current(),
             process,
             scans,
             rows: 0,
@@ -145,7 +148,9 @@ impl RunningQuery {
 
     async fn next_output(&mut self, start: Option<Start>) -> Result<Output, AdminError> {
         let (deadline, limit_ms) = (self.deadline, self.limit_ms);
-        timeout_at(deadline, Box::pin(self.serve(start))).await.map_err(|_| SqlError::Timeout { limit_ms })?
+        let progress = self.progress.clone();
+        let served = progress.scope(Box::pin(self.serve(start)));
+        progress.timeout_at(deadline, served).await.ok_or(SqlError::Timeout { limit_ms })?
     }
 
     /// Answers the engine until it reports something about the result.
@@ -179,7 +184,6 @@ impl RunningQuery {
         let frame = protocol::frame(&NextBatch { batch });
         self.send(frame).await?;
         if !has_ended {
-            scan.read_ahead(&self.core, &self.view, &self.access).await;
             self.scans.insert(id, scan);
         }
         Ok(())
@@ -206,6 +210,6 @@ impl RunningQuery {
 
     /// Returns why the process closed its pipes.
     async fn ended(&mut self) -> AdminError {
-        SqlError::from(self.process.exit.as_mut().await).into()
+        SqlError::of_exit(self.process.exit.as_mut().await, self.limit_ms).into()
     }
 }

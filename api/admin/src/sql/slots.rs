@@ -8,12 +8,16 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{SQL_QUERIES_MAX, SQL_TENANT_QUERIES_MAX};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use crate::read_ahead::Readers;
+
 pub struct SqlSlots {
     node: Arc<Semaphore>,
     /// The tenants whose queries run or wait.
     tenants: Mutex<BTreeMap<TenantId, Arc<Semaphore>>>,
-    /// Rows are read in the node's own process, so reading gets a quarter of the CPUs.
+    /// Rows are read in the node's own process, so the sequential steps of scans get a quarter of the CPUs.
     pub(super) readers: Semaphore,
+    /// Half of the CPUs read the units that those steps wait for.
+    pub(crate) unit_readers: Readers,
 }
 
 /// Is held while a query runs.
@@ -24,8 +28,14 @@ pub(super) struct Slot {
 impl Default for SqlSlots {
     fn default() -> Self {
         let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
-        let readers = Semaphore::new(cpus.div_ceil(4));
-        Self { node: Arc::new(Semaphore::new(SQL_QUERIES_MAX)), tenants: Mutex::default(), readers }
+        let (readers, unit_readers) =
+            (Semaphore::new(cpus.div_ceil(4)), Readers::new((cpus / 2).clamp(1, 8)));
+        Self {
+            node: Arc::new(Semaphore::new(SQL_QUERIES_MAX)),
+            tenants: Mutex::default(),
+            readers,
+            unit_readers,
+        }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Reads the rows of one scan. Only the tenant's rows and the authorized columns ever reach the engine.
 
 use std::ops::Bound;
-use std::time::Duration;
 
 use imbl::OrdMap;
+use only1mcp_domain::erasable;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Principal;
 use only1mcp_domain::state::Versioned;
@@ -13,22 +13,21 @@ use only1mcp_tables::{Batch, BatchBuilder, Malformed, Row, Table};
 use only1mcp_totals::CostHistory;
 
 use super::access::Access;
-use super::events::{CallScan, EventScan};
+use super::costs::CostReader;
+use super::events::EventScan;
 use super::query::PROTOCOL_ERROR;
+use super::trail::TrailScan;
 use crate::core::Core;
-use crate::costs::session;
 use crate::costs::source::PortSource;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::progress::{FetchWait, Progress};
 use crate::subjects::open_principal;
 use crate::upstreams::visible_upstreams;
 use crate::wire::{self, TextId};
 
 /// The records of the state in one batch.
 const PAGE_RECORDS: usize = 2_000;
-/// A scan waits this often, and this long each time, for a file that is being downloaded.
-const FETCH_WAITS_MAX: u32 = 100;
-const FETCH_WAIT: Duration = Duration::from_millis(200);
 
 impl From<Malformed> for AdminError {
     fn from(_: Malformed) -> Self {
@@ -42,17 +41,14 @@ pub(super) struct TableScan {
     /// The positions of the columns in the table.
     positions: Vec<usize>,
     source: Source,
-    /// A batch that was read before the engine asked for it.
-    ahead: Option<Batch>,
     reveals_sessions: bool,
 }
 
 enum Source {
-    Costs(Box<CostScan>),
+    Costs(Box<CostReader>),
     Events(Box<EventScan>),
-    Findings(Box<EventScan>),
     DeliveredTokens(Box<EventScan>),
-    Calls(Box<CallScan>),
+    Trail(Box<TrailScan>),
     /// Each of these holds the id of the last record that was read.
     Principals(Option<String>),
     Grants(Option<String>),
@@ -74,26 +70,28 @@ impl TableScan {
                 let source = PortSource { ports: &core.ports, deadline: None };
                 let history = CostHistory::new(&source, &view.state, tenant);
                 let costs = CostScan::new(&history, &scan, only_principal)?;
-                Source::Costs(Box::new(costs.since(access.costs_since(view))))
+                Source::Costs(Box::new(CostReader::new(core, costs.since(access.costs_since(view)))))
+            }
+            (_, None) if let Some(trail) = TrailScan::new(core, tenant, head, &scan) => {
+                Source::Trail(Box::new(trail))
             }
             ("audit_log", None) => {
                 let mut events = Box::new(EventScan::new(tenant, head, &scan));
                 events.omits_patients = access.omits_patients(view);
                 Source::Events(events)
             }
-            ("findings", None) => Source::Findings(Box::new(EventScan::new(tenant, head, &scan))),
             ("delivered_tokens", None) => {
                 Source::DeliveredTokens(Box::new(EventScan::of_delivered_tokens(tenant, head, &scan)))
             }
-            ("calls", None) => Source::Calls(Box::new(CallScan::new(tenant, head, &scan))),
             ("principals", None) => Source::Principals(None),
             ("grants", None) => Source::Grants(None),
             ("upstreams", None) => Source::Upstreams(None),
             _ => return Err(PROTOCOL_ERROR),
         };
         access.record_scan(core, table)?;
+        Progress::current().expect_until(scan.to_ms.min(view.now.0));
         let positions = scan.columns.iter().filter_map(|column| table.position(column)).collect();
-        Ok(Self { table, columns: scan.columns, positions, source, ahead: None, reveals_sessions: true })
+        Ok(Self { table, columns: scan.columns, positions, source, reveals_sessions: true })
     }
 
     /// For copies that an erasure cannot reach.
@@ -112,45 +110,35 @@ impl TableScan {
         view: &View,
         access: &Access,
     ) -> Result<Option<Batch>, AdminError> {
-        let mut waits = 0;
+        let mut wait = FetchWait::default();
         loop {
             // Also lets the query's deadline fire if no read ever waits.
             tokio::task::yield_now().await;
             let reader = core.ports.sql_slots.readers.acquire().await;
             access.authorize(core, self.table, &self.columns)?;
-            let read = match self.ahead.take() {
-                Some(batch) => Ok(Some(batch)),
-                None => self.read(core, view, &access.tenant).await,
-            };
+            let read = self.read(core, view, &access.tenant).await;
             drop(reader);
             match read {
                 Ok(Some(batch)) if batch.rows == 0 => {}
-                Err(AdminError::AuditFetching { .. }) if waits < FETCH_WAITS_MAX => {
-                    waits += 1;
-                    tokio::time::sleep(FETCH_WAIT).await;
+                Ok(batch) => {
+                    return batch.map(|batch| self.reveal_sessions(core, &access.tenant, batch)).transpose();
                 }
-                other => return Ok(other?.map(|batch| self.reveal_sessions(core, &access.tenant, batch))),
+                Err(error) => wait.after(&*core.ports.cluster, error).await?,
             }
         }
     }
 
     /// Session ids are decrypted last, so that no stored part holds them.
-    fn reveal_sessions(&self, core: &Core, tenant: &TenantId, mut batch: Batch) -> Batch {
+    fn reveal_sessions(&self, core: &Core, tenant: &TenantId, mut batch: Batch) -> Result<Batch, AdminError> {
         for (column, vector) in self.columns.iter().zip(&mut batch.vectors) {
             if self.reveals_sessions && column == "agent_session" {
-                vector.dictionary.iter_mut().for_each(|key| session::reveal(core, tenant, key));
+                let newest = core.ports.cluster.view().state;
+                vector.replace_texts(|key| {
+                    erasable::is_in(key).then(|| core.ports.personal.reveal(&newest, tenant, key))
+                })?;
             }
         }
-        batch
-    }
-
-    /// Reads the next part of the cost records while the engine processes the last one. A failure shows when the read is
-    /// repeated. Other tables do not read ahead, because they may hold personal data that is erased meanwhile.
-    pub(super) async fn read_ahead(&mut self, core: &Core, view: &View, access: &Access) {
-        if matches!(self.source, Source::Costs(_)) {
-            let _reader = core.ports.sql_slots.readers.acquire().await;
-            self.ahead = self.read(core, view, &access.tenant).await.ok().flatten();
-        }
+        Ok(batch)
     }
 
     /// Does a bounded amount of work, so the batch may be empty. After an error it can be repeated.
@@ -162,14 +150,10 @@ impl TableScan {
     ) -> Result<Option<Batch>, AdminError> {
         let (state, columns) = (&view.state, self.positions.as_slice());
         match &mut self.source {
-            Source::Costs(scan) => {
-                let source = PortSource { ports: &core.ports, deadline: None };
-                Box::pin(scan.next(&CostHistory::new(&source, state, tenant))).await
-            }
+            Source::Costs(scan) => scan.next(core, state, tenant).await,
             Source::Events(scan) => scan.next(core, columns).await,
-            Source::Findings(scan) => scan.next_findings(core, columns).await,
             Source::DeliveredTokens(scan) => scan.next_delivered_tokens(core, columns).await,
-            Source::Calls(scan) => scan.next(core, columns).await,
+            Source::Trail(scan) => scan.next(core).await,
             Source::Principals(last) => {
                 let newest = core.ports.cluster.view().state;
                 page(&state.principals, tenant, last, columns, |record| {

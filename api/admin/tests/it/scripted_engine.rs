@@ -88,9 +88,9 @@ async fn run(mut pipe: Pipe) -> io::Result<()> {
 fn rows(batch: &Batch) -> Rows {
     let count = batch.rows as usize;
     let texts = |vector: &Vector| {
-        let text = |number: i128| {
-            vector.dictionary.get(number as usize).cloned().unwrap_or_else(|| number.to_string())
-        };
+        let texts = vector.dictionary.texts().unwrap();
+        let text =
+            |number: i128| texts.get(number as usize).map_or_else(|| number.to_string(), ToString::to_string);
         vector.map(count, |number| number.map(text)).unwrap()
     };
     let columns: Vec<_> = batch.vectors.iter().map(texts).collect();

@@ -7,11 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::process::{Child, Command};
 
+use crate::watch::START_BYTES;
+
 /// The node's stdio servers and SQL engines. [`Children::watch`] keeps them within its memory.
 #[derive(Debug, Default)]
 pub struct Children {
     started: Mutex<BTreeMap<u32, Weak<ChildStatus>>>,
-    pub(crate) is_memory_low: AtomicBool,
+    room_bytes: Mutex<Option<u64>>,
 }
 
 #[derive(Debug)]
@@ -33,7 +35,7 @@ impl Children {
     /// Starts a process. Keep its status until it is reaped: without one it counts as an orphan.
     /// Errors: [`io::ErrorKind::OutOfMemory`] while memory is low, and those of the system.
     pub fn start(&self, name: String, command: &mut Command) -> io::Result<(Child, Arc<ChildStatus>)> {
-        if self.is_memory_low.load(Ordering::Relaxed) {
+        if self.room_bytes() < START_BYTES {
             REFUSED.fetch_add(1, Ordering::Relaxed);
             return Err(io::ErrorKind::OutOfMemory.into());
         }
@@ -42,6 +44,15 @@ impl Children {
         let status = Arc::new(ChildStatus { name, is_evicted: AtomicBool::new(false) });
         started.extend(child.id().map(|id| (id, Arc::downgrade(&status))));
         Ok((child, status))
+    }
+
+    /// Returns the memory that children may still take, which is unlimited unless it was measured.
+    pub fn room_bytes(&self) -> u64 {
+        self.room_bytes.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn set_room(&self, bytes: u64) {
+        *self.room_bytes.lock().unwrap_or_else(PoisonError::into_inner) = Some(bytes);
     }
 
     /// Waits for a start in progress. Until then, that child shares the node's memory and blocks one of its threads.

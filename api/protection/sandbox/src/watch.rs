@@ -18,7 +18,7 @@ use crate::layout::is_home_name;
 pub const WATCH_THREAD: &str = "child-watch";
 const MIB: u64 = 1 << 20;
 /// With less than this left, no process starts: it would displace one that is in use.
-const START_BYTES: u64 = 64 * MIB;
+pub(crate) const START_BYTES: u64 = 64 * MIB;
 /// Faster than several CPUs fill memory.
 const GROWTH_BYTES_PER_MS: u64 = 8 * MIB;
 const SHORTEST_INTERVAL_MS: u64 = 10;
@@ -80,7 +80,7 @@ impl Watch<'_> {
     /// Returns the time until the next check. Units: milliseconds.
     fn check_memory(&self) -> u64 {
         let (shared, budget) = (self.shared_room(), self.budget_room());
-        self.children.is_memory_low.store(shared.min(budget) < START_BYTES, Ordering::Relaxed);
+        self.children.set_room(shared.min(budget));
         if shared.min(budget) == 0 {
             return if self.make_room() { SHORTEST_INTERVAL_MS } else { LONGEST_INTERVAL_MS };
         }
@@ -138,7 +138,7 @@ impl Watch<'_> {
             families.values().flatten().filter(|id| paused.insert(**id)).for_each(|id| self.tree.pause(*id));
             let room = self.shared_room().min(self.budget_room());
             if room > 0 {
-                self.children.is_memory_low.store(room < START_BYTES, Ordering::Relaxed);
+                self.children.set_room(room);
                 break true;
             }
             let size = |id: &u32| self.tree.resident_bytes(*id).max(self.tree.memory_file_bytes(*id));

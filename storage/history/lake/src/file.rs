@@ -16,6 +16,8 @@ use crate::schema::message;
 /// A file ends with the batch that reaches either size. They limit the memory of a run.
 const FILE_ROWS: u64 = 500_000;
 const FILE_TEXT_BYTES: usize = 32 << 20;
+/// What a text takes besides its bytes while it is encoded.
+const TEXT_OVERHEAD_BYTES: usize = 24;
 
 pub struct ParquetFile {
     table: &'static Table,
@@ -31,8 +33,9 @@ impl ParquetFile {
 
     /// Adds rows, which must have the table's [exported columns](crate::exported_columns).
     pub fn push(&mut self, batch: Batch) {
-        let texts = batch.vectors.iter().flat_map(|vector| &vector.dictionary);
-        self.text_bytes += texts.map(|text| size_of::<String>() + text.len()).sum::<usize>();
+        let dictionaries = batch.vectors.iter().map(|vector| &vector.dictionary);
+        self.text_bytes +=
+            dictionaries.map(|texts| TEXT_OVERHEAD_BYTES * texts.len() + texts.joined().len()).sum::<usize>();
         self.rows += batch.rows;
         self.batches.push(batch);
     }
@@ -80,7 +83,8 @@ fn write_vector(writer: &mut ColumnWriter<'_>, vector: &Vector, rows: usize) -> 
             write(writer, &numbers, |number| Some(number.to_be_bytes().to_vec().into()))
         }
         ColumnWriter::ByteArrayColumnWriter(writer) => {
-            let texts: Vec<ByteArray> = vector.dictionary.iter().map(|text| text.as_str().into()).collect();
+            let texts = vector.dictionary.texts().map_err(|_| malformed())?;
+            let texts: Vec<ByteArray> = texts.into_iter().map(ByteArray::from).collect();
             write(writer, &numbers, |number| texts.get(usize::try_from(number).ok()?).cloned())
         }
         _ => Err(malformed()),

@@ -3,18 +3,21 @@
 use std::sync::Arc;
 
 use datafusion::arrow::array::{
-    ArrayRef, BooleanArray, Decimal128Array, Int64Array, RecordBatch, RecordBatchOptions, StringViewArray,
-    TimestampMicrosecondArray, UInt32Array,
+    ArrayRef, BooleanArray, Decimal128Array, Int64Array, RecordBatch, RecordBatchOptions, StringArray,
+    StringViewArray, TimestampMicrosecondArray,
 };
-use datafusion::arrow::buffer::NullBuffer;
+use datafusion::arrow::buffer::{Buffer, NullBuffer, OffsetBuffer};
 use datafusion::arrow::compute::take;
 use datafusion::arrow::datatypes::{DataType, Field, SchemaRef};
 use datafusion::common::{exec_datafusion_err, exec_err};
 use datafusion::error::{DataFusionError, Result};
-use only1mcp_tables::{Batch, MONEY_DIGITS, Malformed, Type, Vector};
+use only1mcp_tables::{Batch, Dictionary, MONEY_DIGITS, Malformed, Type, Vector};
 
 use crate::values::Kind;
 use crate::values::time::{LAST_US, MILLISECOND_US};
+
+/// Arrow needs no buffer for texts up to this size, and compares arrays without one faster.
+const INLINE_TEXT_BYTES: usize = 12;
 
 pub(crate) fn field(name: &str, kind: Type) -> Field {
     Field::new(name, Kind::from(kind).data_type(), true)
@@ -35,15 +38,17 @@ fn malformed(error: Malformed) -> DataFusionError {
 fn array(field: &Field, vector: &Vector, rows: usize) -> Result<ArrayRef> {
     let is_present = vector.has_nulls.then(|| vector.map(rows, |number| number.is_some()));
     let nulls = is_present.transpose().map_err(malformed)?.map(NullBuffer::from);
+    let nulls = nulls.filter(|nulls| nulls.null_count() > 0);
+    let integers = |convert: fn(i128) -> Option<i64>| {
+        vector.narrow_integers(rows).map_or_else(|| numbers(field, vector, rows, convert), Ok)
+    };
     Ok(match field.data_type() {
         DataType::Utf8View => {
-            let positions = numbers(field, vector, rows, |number| u32::try_from(number).ok())?;
-            let dictionary = StringViewArray::from_iter_values(&vector.dictionary);
-            take(&dictionary, &UInt32Array::new(positions.into(), nulls), None)?
+            let positions = integers(|number| number.try_into().ok())?;
+            take(&texts(&vector.dictionary)?, &Int64Array::new(positions.into(), nulls), None)?
         }
         DataType::Int64 => {
-            let values = numbers(field, vector, rows, |number| i64::try_from(number).ok())?;
-            Arc::new(Int64Array::new(values.into(), nulls))
+            Arc::new(Int64Array::new(integers(|number| number.try_into().ok())?.into(), nulls))
         }
         DataType::Decimal128(..) => {
             const TOO_LARGE: u128 = 10_u128.pow(MONEY_DIGITS as u32);
@@ -53,9 +58,9 @@ fn array(field: &Field, vector: &Vector, rows: usize) -> Result<ArrayRef> {
         }
         DataType::Timestamp(..) => {
             // An expiry may lie after the year 9999, where these timestamps end.
-            let micros =
-                |ms| Some(i64::try_from(ms).unwrap_or(i64::MAX).saturating_mul(MILLISECOND_US).min(LAST_US));
-            Arc::new(TimestampMicrosecondArray::new(numbers(field, vector, rows, micros)?.into(), nulls))
+            let mut times = integers(|ms| Some(ms.try_into().unwrap_or(i64::MAX)))?;
+            times.iter_mut().for_each(|time| *time = time.saturating_mul(MILLISECOND_US).min(LAST_US));
+            Arc::new(TimestampMicrosecondArray::new(times.into(), nulls))
         }
         DataType::Boolean => Arc::new(BooleanArray::new(
             numbers(field, vector, rows, |number| Some(number != 0))?.into(),
@@ -63,6 +68,16 @@ fn array(field: &Field, vector: &Vector, rows: usize) -> Result<ArrayRef> {
         )),
         other => return exec_err!("a table cannot have a column of type {other}"),
     })
+}
+
+/// Copies the buffer, so that an array that is kept does not hold the whole message, which no limit would count.
+fn texts(dictionary: &Dictionary) -> Result<StringViewArray> {
+    let lengths = dictionary.lengths();
+    if lengths.iter().all(|length| *length <= INLINE_TEXT_BYTES) {
+        return Ok(StringViewArray::from_iter_values(dictionary.texts().map_err(malformed)?));
+    }
+    let buffer = Buffer::from_vec(dictionary.joined().to_vec());
+    Ok(StringViewArray::from(&StringArray::try_new(OffsetBuffer::from_lengths(lengths), buffer, None)?))
 }
 
 /// Converts each number; NULL becomes the default.

@@ -1,20 +1,27 @@
-//! The pipes to the node. Reads and writes block, because the engine has one thread and nothing else to do meanwhile.
+//! The pipes to the node. Reads and writes block the calling thread.
 
 use std::io::{self, Read, Write};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use only1mcp_tables::protocol::{Event, FromEngine, frame};
+use only1mcp_tables::protocol::{Event, FromEngine, NextBatch, Start, frame};
 
 pub(crate) struct Channel {
     input: Mutex<Box<dyn Read + Send>>,
     output: Mutex<Box<dyn Write + Send>>,
     scans: AtomicU32,
+    /// Whether the plan allows prefetching, and no scan is doing it.
+    pub(crate) may_prefetch: AtomicBool,
 }
 
 impl Channel {
     pub(crate) fn new(input: Box<dyn Read + Send>, output: Box<dyn Write + Send>) -> Self {
-        Self { input: Mutex::new(input), output: Mutex::new(output), scans: AtomicU32::new(0) }
+        Self {
+            input: Mutex::new(input),
+            output: Mutex::new(output),
+            scans: AtomicU32::new(0),
+            may_prefetch: AtomicBool::new(false),
+        }
     }
 
     pub(crate) fn new_scan_id(&self) -> u32 {
@@ -27,8 +34,18 @@ impl Channel {
         output.flush()
     }
 
-    pub(crate) fn receive<M: prost::Message + Default>(&self) -> io::Result<M> {
+    pub(crate) fn start(&self) -> io::Result<Start> {
+        self.receive(None)
+    }
+
+    pub(crate) fn next_batch(&self, scan: u32) -> io::Result<NextBatch> {
+        self.receive(Some(Event::Next(scan)))
+    }
+
+    /// The input is locked before the request is sent, so that no other thread takes the response.
+    fn receive<M: prost::Message + Default>(&self, request: Option<Event>) -> io::Result<M> {
         let mut input = self.input.lock().unwrap_or_else(PoisonError::into_inner);
+        request.map_or(Ok(()), |request| self.send(request))?;
         let mut length = [0; 4];
         input.read_exact(&mut length)?;
         let mut bytes = vec![0; u32::from_le_bytes(length) as usize];

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use datafusion::arrow::array::RecordBatch;
 
@@ -13,7 +14,7 @@ use only1mcp_tables::protocol::{Cell, Event, Failure, FailureKind, ROWS_BYTES, R
 
 use crate::cells::Cells;
 use crate::channel::Channel;
-use crate::{planner, session, statement, summaries};
+use crate::{planner, prefetch, session, statement, summaries};
 
 /// Reads a query from `input`, runs it, and writes its result or its failure to `output`. Sorts, joins and aggregations
 /// may use `memory_bytes` together, and a row of the result may have `row_bytes_max`.
@@ -25,9 +26,11 @@ pub fn run(
     row_bytes_max: usize,
 ) -> io::Result<()> {
     let channel = Arc::new(Channel::new(input, output));
-    let start: Start = channel.receive()?;
+    let start = channel.start()?;
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     let result = runtime.block_on(Box::pin(execute(&channel, &start, memory_bytes, row_bytes_max)));
+    // Ends the scans that tasks still hold.
+    drop(runtime);
     channel.send(result.map_or_else(Event::Failed, Event::Done))
 }
 
@@ -45,6 +48,7 @@ async fn execute(
         Ok((header, state.create_physical_plan(&plan).await.or_else(planner::explain)?, state.task_ctx()))
     };
     let (header, plan, context) = planning.await.map_err(|error| failure(FailureKind::Invalid, &error))?;
+    channel.may_prefetch.store(prefetch::suits(&plan), Ordering::Relaxed);
     let failed = |error| failure(FailureKind::Execution, &error);
     let mut batches = execute_stream(plan, context).map_err(failed)?;
     // The header follows the first batch, so that most failures come before any output.

@@ -19,6 +19,7 @@ use only1mcp_tables::{COST_RECORDS, Table, Type};
 use crate::arrays;
 use crate::channel::Channel;
 use crate::conditions::{Period, equality};
+use crate::prefetch::Prefetch;
 
 #[derive(Debug)]
 pub(crate) struct NodeTable {
@@ -115,7 +116,7 @@ impl PartitionStream for ScanSource {
             unopened,
             is_open: false,
         };
-        let batches = futures_util::stream::iter(std::iter::from_fn(move || reader.read().transpose()));
+        let batches = futures_util::stream::iter(Prefetch::new(self.channel.clone(), move || reader.read()));
         Box::pin(RecordBatchStreamAdapter::new(self.schema.clone(), batches))
     }
 }
@@ -138,8 +139,7 @@ impl ScanReader {
         if !self.is_open {
             return Ok(None);
         }
-        self.channel.send(Event::Next(self.id))?;
-        let NextBatch { batch } = self.channel.receive()?;
+        let NextBatch { batch } = self.channel.next_batch(self.id)?;
         self.is_open = batch.is_some();
         batch.map(|batch| arrays::record_batch(&self.schema, &batch)).transpose()
     }
