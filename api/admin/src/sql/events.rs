@@ -1,6 +1,6 @@
-//! Reads the tables that are made of audit events. Its indexes skip what the scan's conditions rule out.
+//! Reads rows from the audit events themselves: `delivered_tokens`, and `audit_log` if a scan names a column that the
+//! column files lack. The indexes skip what the scan's conditions rule out.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use only1mcp_domain::agent::AGENT_DETAIL;
@@ -8,17 +8,12 @@ use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource};
 use only1mcp_domain::data_access::omit_patients;
 use only1mcp_domain::ids::{CallId, TenantId};
-use only1mcp_domain::inspection::Finding;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::SlotPart;
 use only1mcp_domain::tokens::DELIVERED_ACTION;
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_tables::protocol::Scan;
-use only1mcp_tables::{
-    AUDIT_LOG, AuditRow, Batch, BatchBuilder, CallRow, Completion, DeliveredRow, FindingRow, Row,
-};
+use only1mcp_tables::{AUDIT_LOG, AuditRow, Batch, BatchBuilder, CALLS, Completion, DeliveredRow, Row};
 
-use super::error::SqlError;
 use crate::audit::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
 use crate::audit_event::{decode_in_order, decrypted};
@@ -26,13 +21,25 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Opened;
 
-/// Returns a selector for the tenant's events, narrowed by the scan's conditions on the caller and the call.
-fn selector(tenant: &TenantId, scan: &Scan, actor: Option<&str>) -> Selector {
-    let selector = Selector::tenants([tenant]).actor_and_item(actor, None, true);
-    match scan.equals.get("call_id").filter(|id| CallId::parse_hex(id).is_some()) {
-        Some(id) => selector.field("call", id),
-        None => selector,
+/// Covers the events that a scan needs, by its period and its conditions on the caller, the call and the kind.
+pub(super) fn probe(tenant: &TenantId, scan: &Scan) -> Probe {
+    let user = scan.equals.get("user_id").filter(|user| !user.contains('/'));
+    let actor = scan.equals.get("actor_id").or(user).map(String::as_str);
+    let mut selector = Selector::tenants([tenant]).actor_and_item(actor, None, true);
+    if let Some(id) = scan.equals.get("call_id").filter(|id| CallId::parse_hex(id).is_some()) {
+        selector = selector.field("call", id);
     }
+    if scan.table == CALLS.name {
+        // A call may complete after the period.
+        return Probe::from(selector.field("kind", "AccessGranted|DataAccess"))
+            .during(scan.from_ms, u64::MAX);
+    }
+    for kind in
+        ["action", "event_type"].into_iter().filter_map(|name| EventKind::parse(scan.equals.get(name)?))
+    {
+        selector = selector.field("kind", kind.name());
+    }
+    Probe::from(selector).during(scan.from_ms, scan.to_ms)
 }
 
 pub(super) struct EventScan {
@@ -48,17 +55,10 @@ pub(super) struct EventScan {
 
 impl EventScan {
     pub(super) fn new(tenant: &TenantId, head: u64, scan: &Scan) -> Self {
-        let mut selector = selector(tenant, scan, scan.equals.get("actor_id").map(String::as_str));
-        let kinds = ["action", "event_type"]
-            .into_iter()
-            .filter_map(|column| EventKind::parse(scan.equals.get(column)?));
-        for kind in kinds {
-            selector = selector.field("kind", kind.name());
-        }
         Self {
             tenant: tenant.clone(),
             period_ms: scan.from_ms..scan.to_ms,
-            probe: Probe::from(selector).during(scan.from_ms, scan.to_ms),
+            probe: probe(tenant, scan),
             left: Span { from: 1, to: head },
             admissions: AdmissionSearch::new(None),
             omits_patients: false,
@@ -69,18 +69,6 @@ impl EventScan {
 
     pub(super) async fn next(&mut self, core: &Core, columns: &[usize]) -> Result<Option<Batch>, AdminError> {
         self.read::<AuditRow>(core, columns, |_| true, |rows, row| rows.push(row)).await
-    }
-
-    pub(super) async fn next_findings(
-        &mut self,
-        core: &Core,
-        columns: &[usize],
-    ) -> Result<Option<Batch>, AdminError> {
-        let has_findings = |event: &AuditEvent| Finding::of_details(&event.details).next().is_some();
-        let push = |rows: &mut BatchBuilder<FindingRow>, row: &AuditRow| {
-            FindingRow::of(row.index, &row.event).for_each(|finding| rows.push(&finding));
-        };
-        self.read(core, columns, has_findings, push).await
     }
 
     pub(super) fn of_delivered_tokens(tenant: &TenantId, head: u64, scan: &Scan) -> Self {
@@ -193,94 +181,5 @@ fn open_context(core: &Core, event: &mut AuditEvent) {
             "geo_location" => event.geo_location = Some(value),
             _ => {}
         }
-    }
-}
-
-/// Joins admissions with their completions in one pass. It remembers only the calls that are running at its position.
-pub(super) struct CallScan {
-    tenant: TenantId,
-    period_ms: Range<u64>,
-    /// The conditions by which events are skipped. Other calls must not be remembered, as their ends may be skipped.
-    actor: Option<String>,
-    call: Option<CallId>,
-    probe: Probe,
-    left: Span,
-    /// The events after the last one that was read within the period. `None` once they are being searched.
-    later: Option<Span>,
-    running: BTreeMap<CallId, CallRow>,
-}
-
-impl CallScan {
-    pub(super) fn new(tenant: &TenantId, head: u64, scan: &Scan) -> Self {
-        let actor = scan.equals.get("user_id").filter(|user| !user.contains('/')).cloned();
-        let selector = selector(tenant, scan, actor.as_deref()).field("kind", "AccessGranted|DataAccess");
-        let all = Span { from: 1, to: head };
-        Self {
-            tenant: tenant.clone(),
-            period_ms: scan.from_ms..scan.to_ms,
-            actor,
-            call: scan.equals.get("call_id").and_then(|id| CallId::parse_hex(id)),
-            probe: Probe::from(selector).during(scan.from_ms, scan.to_ms),
-            left: all,
-            later: Some(all),
-            running: BTreeMap::new(),
-        }
-    }
-
-    pub(super) async fn next(&mut self, core: &Core, columns: &[usize]) -> Result<Option<Batch>, AdminError> {
-        if self.running.is_empty() && (self.left.is_empty() || self.later.is_none()) {
-            return Ok(None);
-        }
-        let mut rows = BatchBuilder::new(columns)?;
-        if !self.left.is_empty() {
-            self.read(core, &mut rows).await?;
-        } else if let Some(later) = self.later.take() {
-            // Calls that were running at the end of the period may have completed since.
-            let ids: Vec<String> = self.running.keys().map(ToString::to_string).collect();
-            self.probe = Probe::from(Selector::tenants([&self.tenant]).field("call", &ids.join("|")));
-            self.left = later;
-        } else {
-            std::mem::take(&mut self.running).values().for_each(|call| rows.push(call));
-        }
-        Ok(Some(rows.finish()))
-    }
-
-    async fn read(&mut self, core: &Core, rows: &mut BatchBuilder<CallRow>) -> Result<(), AdminError> {
-        for chained in scan_matching(core, &self.probe, &mut self.left, false).await?.events {
-            let index = chained.index.0;
-            self.left = self.left.after(index, false);
-            let Some(event) = decode_in_order(core, &chained) else { continue };
-            if let Some(later) = &mut self.later {
-                if event.log_time.0 >= self.period_ms.end {
-                    self.left = Span::EMPTY;
-                    break;
-                }
-                *later = later.after(index, false);
-            }
-            let Some(call) = event.call.filter(|_| event.tenant == self.tenant) else { continue };
-            if self.is_wanted_admission(&event) {
-                self.running.insert(call, CallRow::admitted(index, &decrypted_except_session(core, event)));
-            } else if let Some(completion) = Completion::of(&event)
-                && let Some(mut row) = self.running.remove(&call)
-            {
-                row.completion = Some(completion);
-                rows.push(&row);
-            }
-        }
-        if self.running.len() > limits::SQL_OPEN_CALLS_MAX {
-            return Err(SqlError::too_large(
-                "calls without an outcome in its period",
-                limits::SQL_OPEN_CALLS_MAX,
-            )
-            .into());
-        }
-        Ok(())
-    }
-
-    fn is_wanted_admission(&self, event: &AuditEvent) -> bool {
-        event.kind == EventKind::AccessGranted
-            && self.period_ms.contains(&event.log_time.0)
-            && self.actor.as_ref().is_none_or(|actor| *actor == event.actor.id)
-            && self.call.is_none_or(|call| Some(call) == event.call)
     }
 }

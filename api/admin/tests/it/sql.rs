@@ -226,7 +226,8 @@ async fn completions_are_joined_across_segments_and_the_bounds_of_a_period() {
     assert_eq!(scan(format!("{calls} 0 end user_id=developer")).await, ["developer late timed_out"]);
     assert_eq!(scan(format!("{calls} 0 end call_id={}", CallId([1; 16]))).await, ["admin early success"]);
     let events = "scan audit_log action,actor_id,resource_type,resource_id";
-    let within = scan(format!("{events} {period}")).await;
+    let mut within = scan(format!("{events} {period}")).await;
+    within.sort();
     assert_eq!(within[3..], ["DataAccess admin tool early", "DataAccess admin tool quick"]);
     let own = scan(format!("{events} 0 end actor_id=developer action=DataAccess")).await;
     assert!(own.contains(&"DataAccess developer tool late".to_owned()), "{own:?}");
@@ -262,6 +263,7 @@ async fn extended_sql_result_rows_max_and_sql_result_bytes_max() {
 #[tokio::test]
 async fn extended_sql_open_calls_max() {
     let world = World::new().await;
+    world.memory.indexes.segment_events.store(16_384, Ordering::SeqCst);
     let mut journal = Journal::open(&world);
     let admission = |number: usize| {
         let mut record = admitted(0, "admin", "files__read");

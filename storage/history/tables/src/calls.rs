@@ -18,7 +18,8 @@ pub static CALLS: Table = Table {
     view: None,
 };
 
-/// The admission of a call, and its completion unless it is still running.
+/// The admission of a call, and its completion unless it is still running. Its getters define the columns, which
+/// [scans](crate::trail) compute without rows.
 pub struct CallRow {
     index: u64,
     at: TimestampMs,
