@@ -123,10 +123,12 @@ fn text(metadata: &MetadataMap, name: &str) -> Option<String> {
 }
 
 fn deadline(metadata: &MetadataMap) -> Instant {
-    let requested = metadata.get("grpc-timeout").and_then(|v| v.to_str().ok()).and_then(parse_timeout);
-    let allowed = requested
-        .map_or(DEADLINE_DEFAULT, |requested| requested.min(DEADLINE_MAX).saturating_sub(ANSWER_MARGIN));
-    Instant::now() + allowed
+    Instant::now() + requested_timeout(metadata).map_or(DEADLINE_DEFAULT, |time| time.min(DEADLINE_MAX))
+}
+
+/// Returns the caller's own timeout, less the time for the answer.
+pub(crate) fn requested_timeout(metadata: &MetadataMap) -> Option<Duration> {
+    Some(parse_timeout(metadata.get("grpc-timeout")?.to_str().ok()?)?.saturating_sub(ANSWER_MARGIN))
 }
 
 /// Parses a timeout of at most eight digits and a unit.

@@ -23,6 +23,8 @@ use crate::long_read::LongReads;
 use crate::page::Pins;
 use crate::people::MailIndex;
 use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
+use crate::progress::Progress;
+use crate::progress::requests::WatchedRequests;
 
 /// The highest staleness that a LOCAL read may allow.
 const LOCAL_STALENESS_MS_MAX: u64 = 600_000;
@@ -40,6 +42,7 @@ pub struct Core {
     pub(crate) long_reads: LongReads,
     /// Everybody may export their own data, so that must not take the places of backups and other exports.
     pub(crate) own_exports: LongReads,
+    pub(crate) watched: WatchedRequests,
     pub(crate) cost_reports: ReportCache,
     pub(crate) statement_previews: PreviewCache,
     pub(crate) watches: std::sync::Arc<Semaphore>,
@@ -61,6 +64,7 @@ impl Core {
             large_requests: LargeRequests::new(),
             long_reads: LongReads::new(),
             own_exports: LongReads::new(),
+            watched: WatchedRequests::default(),
             cost_reports: ReportCache::default(),
             statement_previews: PreviewCache::default(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
@@ -94,6 +98,7 @@ impl Core {
     ) -> futures_util::future::BoxFuture<'a, Result<AdminCall, AdminError>> {
         Box::pin(async move {
             let mut call = self.enter(method, &head).await?;
+            self.watched.add(&call.identity, &Progress::current())?;
             self.resolve_people(&mut call, message).await?;
             Ok(call)
         })

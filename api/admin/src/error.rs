@@ -17,6 +17,9 @@ pub use crate::sql::SqlError;
 /// `google.rpc.ErrorInfo.domain` of every error of this product.
 pub const ERROR_DOMAIN: &str = "only1mcp";
 
+/// Ends the message of `AuditFetching`.
+pub(crate) const FETCHING_ADVICE: &str = "; try again, or ask another node";
+
 /// Kinds of records that belong to the cluster, or whose id already names the tenant.
 const KINDS_WITHOUT_TENANT: [&str; 5] = ["account", "duty", "exchange rate", "node", "tenant"];
 
@@ -82,8 +85,11 @@ pub enum AdminError {
     NotRead { minutes: u64 },
     #[error("the audit trail could not be read on this node")]
     AuditUnreadable,
-    #[error("{detail}; try again, or ask another node")]
+    #[error("{detail}{}", FETCHING_ADVICE)]
     AuditFetching { code: &'static str, detail: String },
+    /// The request has waited for what `AuditFetching` named.
+    #[error("{why}: {detail}; ask another node")]
+    NotCaughtUp { code: &'static str, why: &'static str, detail: String },
     #[error(
         "payloads were dropped from the segment that begins with event {first}, and its file has been \
          replaced: make the backup from a new image; what was sent already is not sent again"
@@ -101,7 +107,7 @@ pub enum AdminError {
     #[error("prices, budgets or corrections have changed since the preview: preview again")]
     PreviewOutdated,
     #[error(
-        "the report did not finish in time; this node keeps the daily totals computed so far: repeat the request"
+        "the report did not finish in time; this node keeps the daily totals computed so far: allow more time"
     )]
     ReportUnfinished,
     #[error(
@@ -192,7 +198,9 @@ impl AdminError {
             Self::Overloaded => "OVERLOADED",
             Self::NotRead { .. } => "NOT_READ",
             Self::AuditUnreadable => "AUDIT_UNREADABLE",
-            Self::AuditFetching { code, .. } | Self::NotEntitled { code, .. } => code,
+            Self::AuditFetching { code, .. }
+            | Self::NotCaughtUp { code, .. }
+            | Self::NotEntitled { code, .. } => code,
             Self::SegmentReplaced { .. } => "SEGMENT_REPLACED",
             Self::RecordOutside { .. } => "RECORD_OUTSIDE",
             Self::CostsUnreadable => "COSTS_UNREADABLE",
@@ -221,9 +229,12 @@ impl AdminError {
             Self::Chargeback(error) => chargeback_code(error),
             Self::NotFound { .. } => Code::NotFound,
             Self::Invalid { .. } | Self::PageTokenInvalid => Code::InvalidArgument,
-            Self::Unavailable | Self::DiskLow | Self::Stale | Self::Stopped | Self::AuditFetching { .. } => {
-                Code::Unavailable
-            }
+            Self::Unavailable
+            | Self::DiskLow
+            | Self::Stale
+            | Self::Stopped
+            | Self::AuditFetching { .. }
+            | Self::NotCaughtUp { .. } => Code::Unavailable,
             Self::OutcomeUnknown { .. } | Self::TransferUnknown => Code::DeadlineExceeded,
             Self::MembershipRefused { .. }
             | Self::RecordOutside { .. }
@@ -260,6 +271,7 @@ impl AdminError {
             // An operator has to free disk space first.
             Self::InRecord { error, .. } => error.retry_after(),
             Self::DiskLow
+            | Self::NotCaughtUp { .. }
             | Self::PreviewOutdated
             | Self::RetentionShortened { .. }
             | Self::ChangesTooLarge { .. }

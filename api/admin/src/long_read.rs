@@ -9,6 +9,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use crate::error::AdminError;
+use crate::progress::Progress;
 
 pub(crate) const PLACES: usize = 4;
 /// How long a message waits for buffer space.
@@ -67,7 +68,7 @@ where
     let (sender, parts) = mpsc::channel(buffered + 1);
     // A slot is reserved for the error. Otherwise a truncated response would look complete when the buffer is full.
     let last = sender.clone().try_reserve_owned();
-    let work = Box::pin(work(ResponseSender(sender.clone())));
+    let work = Progress::current().waiting_scope(Box::pin(work(ResponseSender(sender.clone()))));
     tokio::spawn(async move {
         let ended = tokio::select! {
             ended = work => ended,

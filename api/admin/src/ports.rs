@@ -11,6 +11,7 @@ pub use only1mcp_cluster::{
     AuditReadError, Committed, MembershipError, NodeRecall, NotEncrypted, Opened, PersonalPort, ProposeError,
     ReadError, Recalled, RetentionDue, Scrub,
 };
+pub use only1mcp_cluster::{ChunkedFile, SegmentPayloads};
 use only1mcp_domain::activity::{AuditRead, Caller};
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
@@ -38,6 +39,7 @@ use tokio::time::Instant;
 use crate::backup::BackupPort;
 pub use crate::sql::{EngineExit, EngineProcess, SqlPort, SqlSlots};
 pub use crate::traffic::LiveTraffic;
+pub use crate::trail_columns::{AuditSegment, ColumnsState};
 
 /// The principal that the caller's client certificate names. The listener puts it into the request's extensions.
 /// Without it only an API key identifies a caller.
@@ -159,7 +161,7 @@ pub struct ClusterStatus {
 }
 
 /// This node's observation of one member; unknown fields are `None`.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct MemberObservation {
     pub node: NodeId,
     pub applied_index: Option<u64>,
@@ -173,6 +175,7 @@ pub struct MemberObservation {
     pub timed: Option<bool>,
     /// Days until the first of the member's certificates expires; negative if one has expired.
     pub certificate_days_left: Option<i64>,
+    pub derived: Option<only1mcp_proto::model::DerivedData>,
     /// The member's own limits.
     pub capacity: Vec<CapacityUsage>,
 }
@@ -217,6 +220,26 @@ pub trait ClusterPort: Send + Sync + 'static {
         limit: usize,
         reverse: bool,
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>>;
+
+    /// Opens the version `address` of the closed segment that begins with `first`; `None` if it is not on this node's
+    /// disk. It blocks, and never downloads. Payloads that a later version drops are not hidden.
+    fn audit_payloads(
+        &self,
+        first: AuditIndex,
+        address: Digest,
+    ) -> Result<Option<Box<dyn SegmentPayloads>>, String>;
+
+    /// Returns the number of segments that this node still has to fetch.
+    fn segments_lacking(&self) -> u64;
+
+    /// Returns the closed segment that holds the event `index`.
+    fn audit_segment(&self, index: u64) -> Option<AuditSegment>;
+
+    /// Returns the last event that is in a closed segment; 0 if there is none.
+    fn audit_closed(&self) -> u64;
+
+    /// Returns a counter that changes when a segment is rewritten, lost or fetched from a member.
+    fn audit_segment_changes(&self) -> u64;
 
     /// Skips the events at the start of `left` that this node's indexes rule out for `probe`.
     fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step;
@@ -488,18 +511,21 @@ pub trait ProofPort: Send + Sync + 'static {
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
 }
 
-/// This node's store of cost totals and of the files of `cost_records`. They are derived from the cost records, so any of
-/// them may be lost. Errors are texts for this node's log.
-pub trait TotalsPort: Send + Sync + 'static {
-    /// Errors: the totals are damaged, or the disk failed.
+/// This node's store of derived files: cost totals, call summaries and columns. Any of them may be lost. Errors are texts
+/// for this node's log.
+pub trait TotalsPort: only1mcp_cluster::derived::Files + 'static {
+    /// Errors: the file is damaged, or the disk failed.
     fn read(&self, key: TotalsKey) -> BoxFuture<'_, Result<Option<Vec<u8>>, String>>;
 
     /// Replaces what is stored under `key`. It may be called concurrently for one key.
     fn write(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, Result<(), String>>;
 
-    fn keys(&self) -> BoxFuture<'_, Result<Vec<TotalsKey>, String>>;
+    /// Opens a file that [`Self::write_chunks`] wrote; `None` if it does not exist. It blocks.
+    /// Errors: the file is damaged or has no chunks, or the disk failed.
+    fn open(&self, key: TotalsKey) -> Result<Option<Box<dyn ChunkedFile>>, String>;
 
-    fn remove(&self, key: TotalsKey) -> BoxFuture<'_, Result<(), String>>;
+    /// Works as [`Self::write`]. Each chunk is compressed, encrypted and checked by itself.
+    fn write_chunks(&self, key: TotalsKey, chunks: Vec<Vec<u8>>) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// All ports that the services need.
@@ -519,6 +545,8 @@ pub struct Ports {
     pub sql: Option<Arc<dyn SqlPort>>,
     /// Shared by the queries of requests and of schedules.
     pub sql_slots: Arc<SqlSlots>,
+    pub trail_columns: Arc<ColumnsState>,
     pub gateway: Arc<dyn GatewayPort>,
     pub traffic: Arc<LiveTraffic>,
+    pub derived: only1mcp_cluster::derived::Scheduler,
 }

@@ -108,7 +108,7 @@ pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<
     }
     anyhow::ensure!(
         summary.missing_hours == 0,
-        "these figures are too low: the node has {} hours of the audit trail left to summarize; try again in a moment",
+        "these figures are too low: the node has {} hours of the audit trail left to summarize; ask another node, or see `ctl cluster status`",
         summary.missing_hours
     );
     Ok(())

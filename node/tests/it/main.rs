@@ -33,6 +33,7 @@ mod budget_refusals;
 mod budgets;
 mod call_digests;
 mod capacity;
+mod catching_up;
 mod certificates;
 mod clocks;
 mod cluster;

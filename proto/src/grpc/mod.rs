@@ -7,8 +7,9 @@
 mod client;
 mod codec;
 mod method;
+pub mod progress;
 mod server;
 
 pub use client::{Client, Transport, UnaryResponse};
 pub use method::{Method, Pending};
-pub use server::{Gate, Permit, Responses, SMALL_REQUEST_BYTES_MAX, Server};
+pub use server::{Gate, HandlerFn, Permit, Responses, SMALL_REQUEST_BYTES_MAX, Server};

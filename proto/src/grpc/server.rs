@@ -35,8 +35,11 @@ pub type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
 /// A method of the service type `S`.
 type MethodFn<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
 
+/// Handles the encoded requests of one method.
+pub type HandlerFn = Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send + Sync>;
+
 #[derive(Clone)]
-struct Handler(Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send + Sync>);
+struct Handler(HandlerFn);
 
 impl Handler {
     fn behind(self, gate: Gate, path: &'static str) -> Self {
@@ -91,6 +94,13 @@ impl Server {
         let handlers = self.handlers.iter();
         let handlers = handlers.map(|(path, handler)| (*path, handler.clone().behind(gate.clone(), path)));
         Self { handlers: Arc::new(handlers.collect()), ..*self }
+    }
+
+    /// Replaces each handler by what `wrap` returns for its path and for it.
+    pub fn wrap_handlers(&mut self, wrap: &dyn Fn(&'static str, HandlerFn) -> HandlerFn) {
+        for (path, handler) in Arc::make_mut(&mut self.handlers) {
+            handler.0 = wrap(path, handler.0.clone());
+        }
     }
 
     /// The size of the largest request.

@@ -1,7 +1,7 @@
 //! The status of this node and of the cluster as it sees it, for people and for other members.
 
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
-use only1mcp_proto::peer;
+use only1mcp_proto::{model, peer};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Instant as _, ServerState};
 use tokio::time::Instant;
@@ -147,6 +147,20 @@ pub struct StateDigest {
 }
 
 impl Handle {
+    /// Returns the status of this node's derived data, as operators get it.
+    pub fn derived_status(&self) -> model::DerivedData {
+        let status = self.derived().status();
+        let kinds = status.kinds.into_iter().map(|kind| model::DerivedKind {
+            name: kind.name.to_owned(),
+            done: kind.counts.map(|counts| counts.done),
+            pending: kind.counts.map(|counts| counts.pending),
+            over_budget: kind.counts.map(|counts| counts.over_budget),
+            bytes: kind.counts.map(|counts| counts.bytes),
+            failure: kind.failure.map(|why| format!("{} ({})", why.detail, why.code)).unwrap_or_default(),
+        });
+        model::DerivedData { bytes_max: status.bytes_max, kinds: kinds.collect() }
+    }
+
     /// Computes the digest, which reads every row of the state.
     pub fn state_digest(&self) -> StateDigest {
         let state = self.state();
@@ -160,6 +174,7 @@ impl Status {
         vitals: &Vitals,
         digest: Option<StateDigest>,
         disk_is_slow: bool,
+        derived: model::DerivedData,
     ) -> peer::StatusResponse {
         peer::StatusResponse {
             node: self.node.0,
@@ -191,6 +206,7 @@ impl Status {
             disk_is_slow,
             certificate_days_left: vitals.certificate_days_left,
             capacity: vitals.capacity.clone(),
+            derived: Some(derived),
         }
     }
 }

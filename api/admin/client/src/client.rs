@@ -34,6 +34,7 @@ use only1mcp_proto::admin::tools_client::ToolsClient;
 use only1mcp_proto::admin::traffic_client::TrafficClient;
 use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
 use only1mcp_proto::admin::webhooks_client::WebhooksClient;
+use only1mcp_proto::grpc::progress::ID_HEADER;
 use tokio::time::{Instant, sleep};
 use tonic::{Response, Status};
 use tonic_types::StatusExt as _;
@@ -106,6 +107,13 @@ impl AdminClient {
 
     pub fn with_consistency(self, consistency: pb::Consistency) -> Self {
         Self { consistency, ..self }
+    }
+
+    /// Lets reads of history wait while the node catches up. [`AdminClient::progress`] finds them by `id`.
+    pub fn with_progress_id(self, id: &str) -> Self {
+        let header =
+            http::HeaderValue::from_str(id).ok().map(|id| (http::HeaderName::from_static(ID_HEADER), id));
+        Self { api: self.api.with(move |request| request.headers_mut().extend(header.clone())), ..self }
     }
 
     /// Returns the `consistency` field of a read.

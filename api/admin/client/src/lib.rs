@@ -17,6 +17,7 @@ pub mod inspection;
 pub mod models;
 mod pager;
 pub mod price_map;
+pub mod progress;
 pub mod provisioning;
 mod query;
 mod review;

@@ -2,6 +2,8 @@
 // All markup comes from the server; nothing here builds HTML from data.
 
 const LIVE_ROWS_MAX = 500;
+/** Follows each notice of progress that comes before a response's content. */
+const NOTICE_END = '<!--progress-->';
 
 /**
  * @param {string} selector
@@ -60,12 +62,33 @@ function payload(placeholder) {
   return { method: 'POST', body };
 }
 
+/**
+ * Returns the content of a response. Until it arrives, the placeholder shows the latest progress.
+ * @param {Response} response
+ * @param {HTMLElement} placeholder
+ */
+async function readContent(response, placeholder) {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = '';
+  for (let chunk = await reader?.read(); chunk && !chunk.done; chunk = await reader?.read()) {
+    const notices = (text + chunk.value).split(NOTICE_END);
+    text = notices.pop() ?? '';
+    const latest = notices.pop();
+    if (!latest) continue;
+    placeholder.querySelector('.read-progress')?.remove();
+    placeholder.append(...all('.read-progress', parse(latest)));
+  }
+  return text;
+}
+
 /** @param {HTMLElement} placeholder */
 async function load(placeholder) {
   try {
     const url = placeholder.dataset.load ?? '';
     const response = await fetch(url, { ...payload(placeholder), headers: { 'x-fragment': 'true' }, redirect: 'error' });
-    const { body } = parse(await response.text());
+    const { body } = parse(await readContent(response, placeholder));
+    const next = body.querySelector('a[data-follow]')?.getAttribute('href');
+    if (next) return location.replace(next);
     if (body.querySelector('main') || !body.children.length && !response.ok) throw new Error('not a fragment');
     const nested = all('[data-load]', body);
     placeholder.replaceWith(...Array.from(body.childNodes));

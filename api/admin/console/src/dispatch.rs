@@ -26,6 +26,7 @@ use crate::login::{self, Notice};
 use crate::origin::Origins;
 use crate::params::{Params, with_query};
 use crate::port::ConsolePort;
+use crate::progress::Watch;
 use crate::reply::{Outcome, Reply};
 use crate::session::Session;
 use crate::visit::Visit;
@@ -143,12 +144,14 @@ impl Console {
             return Ok(Redirect::to(&with_query(request.uri.path(), query.iter())).into_response());
         }
         let calendar = ReportingCalendar::new(&caller.reporting_zone, caller.fiscal_year_start);
-        let mut visit = Visit {
+        let progress_id = crate::widgets::random_id();
+        let visit = Visit {
             // Pages name the zone that they use, and the tenant's form must stay reachable.
             calendar: calendar.unwrap_or(ReportingCalendar::UTC),
             tenant: if tenant.is_empty() { caller.tenant.clone() } else { tenant.to_owned() },
             kinds: list_kinds(&admin, tenant).await?,
-            admin,
+            admin: admin.with_progress_id(&progress_id),
+            progress_id,
             caller,
             now_ms: self.port.now_ms(),
             path: path.to_owned(),
@@ -164,14 +167,16 @@ impl Console {
             port: self.port.clone(),
             writes: 0.into(),
         };
-        let mut response = match handle(&mut visit, &request.method).await {
-            Ok(reply) => within_session(reply, &visit.session).into_response(&visit),
-            Err(error) if visit.headers.contains_key(FRAGMENT_HEADER) => {
-                (error.status(), Reply::Fragment(error.callout()).into_response(&visit)).into_response()
-            }
-            Err(error) => Reply::Page(Box::new(error.page(&visit))).into_response(&visit),
+        let watch = Watch::of(&visit, &request.method);
+        // With progress, the handler outlasts this function and its scope.
+        let work = Box::pin(only1mcp_design::zone::scope(
+            zone::of_viewer(&request.headers),
+            answer(visit, request.method.clone()),
+        ));
+        let mut response = match watch {
+            Some(watch) => Box::pin(watch.respond(work)).await,
+            None => work.await,
         };
-        visit.session.record_activity(response.headers_mut());
         self.port.set_authenticated(response.extensions_mut());
         Ok(response)
     }
@@ -212,6 +217,18 @@ async fn serve(State(console): State<Arc<Console>>, request: Request) -> Respons
     for (name, value) in SECURITY_HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
+    response
+}
+
+async fn answer(mut visit: Visit, method: Method) -> Response {
+    let mut response = match handle(&mut visit, &method).await {
+        Ok(reply) => within_session(reply, &visit.session).into_response(&visit),
+        Err(error) if visit.headers.contains_key(FRAGMENT_HEADER) => {
+            (error.status(), Reply::Fragment(error.callout()).into_response(&visit)).into_response()
+        }
+        Err(error) => Reply::Page(Box::new(error.page(&visit))).into_response(&visit),
+    };
+    visit.session.record_activity(response.headers_mut());
     response
 }
 

@@ -23,6 +23,7 @@ mod origin;
 mod page;
 mod params;
 mod port;
+mod progress;
 mod reasons;
 mod redaction;
 mod rejection;

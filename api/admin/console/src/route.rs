@@ -34,6 +34,8 @@ pub struct RouteInfo {
 pub(crate) struct Route {
     pub(crate) info: RouteInfo,
     pub(crate) handler: Handler,
+    /// Whether the response is a page, which may begin with its progress.
+    pub(crate) shows_progress: bool,
     guard: Guard,
 }
 
@@ -41,14 +43,19 @@ impl Route {
     /// A page. It must change nothing.
     pub(crate) fn get(path: &'static str, handler: Handler) -> Self {
         let info = RouteInfo { method: Method::GET, path, needs: Vec::new(), is_personal: false };
-        Self { info, handler, guard: |_, _| true }
+        Self { info, handler, shows_progress: true, guard: |_, _| true }
     }
 
     /// The target of a form. Its CSRF token is checked before the handler runs.
     pub(crate) fn post(path: &'static str, handler: Handler) -> Self {
         let mut route = Self::get(path, handler);
         route.info.method = Method::POST;
-        route
+        route.shows_progress(false)
+    }
+
+    /// Set it for a form that only reads, and clear it for a download.
+    pub(crate) fn shows_progress(self, shows_progress: bool) -> Self {
+        Self { shows_progress, ..self }
     }
 
     /// Hides the route from callers who may not call `rpc`. The admin services still authorize every call.

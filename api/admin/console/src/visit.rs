@@ -22,6 +22,8 @@ pub(crate) const FRAGMENT_PARAM: &str = "_fragment";
 pub(crate) struct Visit {
     /// Calls the admin services with the person's credentials.
     pub(crate) admin: AdminClient,
+    /// Names the calls of `admin`, for asking about their progress.
+    pub(crate) progress_id: String,
     /// The tenant in the URL. Only operators can open another one than their own.
     pub(crate) tenant: String,
     /// Who is logged in, and what they may do in `tenant`.

@@ -11,6 +11,8 @@ pub(crate) mod prove;
 pub(crate) mod query;
 pub(crate) mod read_record;
 pub(crate) mod retention;
+pub(crate) mod row_filter;
+pub(crate) mod search;
 pub(crate) mod verify;
 pub(crate) mod watch;
 
@@ -22,6 +24,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::AuditReadError;
+use crate::progress::{Progress, Stage, when_fetched};
 
 /// Events read from the trail at one time.
 const SCAN_ROWS: usize = 500;
@@ -73,15 +76,27 @@ pub(crate) async fn scan(
     to: u64,
     reverse: bool,
 ) -> Result<Vec<ChainedEvent>, AdminError> {
-    let scanned = core.ports.cluster.audit_scan(AuditIndex(from), AuditIndex(to), SCAN_ROWS, reverse).await;
-    let mut events = scanned.map_err(|failure| read_error(failure, from, to))?;
+    let (cluster, progress) = (&*core.ports.cluster, Progress::current());
+    let read = || async move {
+        let scanned = cluster.audit_scan(AuditIndex(from), AuditIndex(to), SCAN_ROWS, reverse).await;
+        scanned.map_err(|failure| read_error(failure, from, to))
+    };
+    let mut events = when_fetched(cluster, read).await?;
+    // Shorter reads are lookups, or end a range.
+    if progress.until().is_some() && events.len() == SCAN_ROWS {
+        if let Some(last) = events.last().and_then(crate::audit_event::decode_event_borrowed) {
+            progress.advance(Stage::Events, last.log_time.0);
+        }
+        // The console asks for the progress on this task.
+        tokio::task::yield_now().await;
+    }
     retention::hide_dropped(&core.ports.cluster.view().state, &mut events);
     Ok(events)
 }
 
-/// The result of [`scan_matching`].
+/// The result of [`scan_matching`], or of a [`search::Search`].
 pub(crate) struct Candidates {
-    /// The first events of the range that is left, without a gap. There may be none although the range is not empty.
+    /// The first events of the range that may match. There may be none although the range is not empty.
     pub(crate) events: Vec<ChainedEvent>,
     /// The work of skipping, to be charged to the reader's budget. Units: events.
     pub(crate) skip_cost: usize,
@@ -94,15 +109,24 @@ pub(crate) async fn scan_matching(
     left: &mut Span,
     reverse: bool,
 ) -> Result<Candidates, AdminError> {
+    let (read, skip_cost) = seek(core, probe, left, reverse);
+    Ok(Candidates { events: read_candidates(core, read, reverse).await?, skip_cost })
+}
+
+/// Moves the start of `left` past what the indexes rule out. Returns the range to read next, and the work of skipping.
+fn seek(core: &Core, probe: &Probe, left: &mut Span, reverse: bool) -> (Span, usize) {
     let step = core.ports.cluster.audit_seek(probe, *left, reverse);
     *left = step.left;
-    let skip_cost = step.skipped * EVENTS_PER_INDEX;
-    if step.read.is_empty() {
+    (step.read, step.skipped * EVENTS_PER_INDEX)
+}
+
+async fn read_candidates(core: &Core, read: Span, reverse: bool) -> Result<Vec<ChainedEvent>, AdminError> {
+    if read.is_empty() {
         tokio::task::yield_now().await;
-        return Ok(Candidates { events: Vec::new(), skip_cost });
+        return Ok(Vec::new());
     }
-    let events = scan(core, step.read.from, step.read.to, reverse).await?;
-    if events.is_empty() { Err(AdminError::AuditUnreadable) } else { Ok(Candidates { events, skip_cost }) }
+    let events = scan(core, read.from, read.to, reverse).await?;
+    if events.is_empty() { Err(AdminError::AuditUnreadable) } else { Ok(events) }
 }
 
 pub(crate) fn read_error(failure: AuditReadError, from: u64, to: u64) -> AdminError {

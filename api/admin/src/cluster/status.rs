@@ -46,6 +46,7 @@ pub(crate) async fn status(
             feature_level_max: seen.and_then(|member| member.feature_level_max),
             timed: seen.and_then(|member| member.timed),
             certificate_days_left: seen.and_then(|member| member.certificate_days_left),
+            derived: seen.and_then(|member| member.derived.clone()),
             capacity: seen.map(|member| member.capacity.clone()).unwrap_or_default(),
         }
     });

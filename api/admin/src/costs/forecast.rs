@@ -38,6 +38,8 @@ pub(crate) async fn costs(
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
     let forecast = forecast_costs(&history, &filter, month, now).await?;
+    // The caller may have lost the permission during a long read.
+    scope.authorize(core, call, &core.ports.cluster.view())?;
     let text = format!("forecast=month{}", scope.text());
     record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, forecast.records)?;
     let (method, estimate) = forecast.projection.unzip();
@@ -76,6 +78,7 @@ pub(crate) async fn budgets(
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &tenant).with_cache(&core.cost_reports);
     let all = forecast_budgets(&history, &view.state, &*core.ports.zones, &tenant, only.as_ref()).await?;
+    core.authorize(call, &core.ports.cluster.view(), &tenant)?;
     record_cost_read(core, call, AuditReadKind::CostReport, &tenant, "forecast=budgets".to_owned(), 0)?;
     let accounts = select(&all, &message, accounts_max);
     Ok(pb::ForecastBudgetsResponse {

@@ -3,6 +3,7 @@
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_tables::costs::ColumnLocator;
 use only1mcp_totals::{CostHistory, Posting, Selection, first_position};
 
 use super::scope::Scope;
@@ -38,7 +39,9 @@ pub(crate) async fn list(
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
-    let page = Box::pin(history.page(&selection, size)).await?;
+    let page = Box::pin(history.page_with(&selection, size, &mut ColumnLocator::new(&filter))).await?;
+    // The caller may have lost the permission during a long read.
+    scope.authorize(core, call, &core.ports.cluster.view())?;
     let text = format!("from_ms={} to_ms={} page_size={size}{}", from.at.0, to.0, scope.text());
     record_cost_read(core, call, AuditReadKind::CostExport, &scope.tenant, text, page.records.len() as u64)?;
     let mut records = Vec::with_capacity(page.records.len());

@@ -18,6 +18,7 @@ use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::progress::Progress;
 
 pub(crate) async fn report(
     core: &Core,
@@ -40,14 +41,18 @@ pub(crate) async fn report(
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
+    Progress::current().expect_until(to.min(history.now()).0);
     let mut report = history.breakdown(&query).await?;
     let mut previous = None;
     if let Some(compared) = &compared {
+        Progress::current().expect_until(compared.to.min(history.now()).0);
         let other = history.breakdown(compared).await?;
         report.groups.add_missing_from(&other.groups)?;
         report.records += other.records;
         previous = Some(other.groups);
     }
+    // The caller may have lost the permission during a long read.
+    scope.authorize(core, call, &core.ports.cluster.view())?;
     let text = parameters_text(&message) + &scope.text();
     record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, report.records)?;
     let listing = report.groups.list(groups_max, by.first().is_some_and(is_calendar))?;

@@ -8,11 +8,12 @@ use only1mcp_packs::{Batch, Collector, Summary};
 use only1mcp_proto::admin::export_evidence_pack_response::{Part, Progress};
 
 use super::export::{Export, response};
-use crate::audit::archive::{scan_waiting, wait_for_archive};
+use crate::audit::archive::scan_waiting;
 use crate::audit::batches;
 use crate::audit_event::{decode_in_order, decrypted};
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::progress::FetchWait;
 
 const BATCH_EVENTS: u64 = 1_024;
 /// A restore or a recovery that lost the last events of a period is among this many events after it.
@@ -46,7 +47,8 @@ async fn first_from(core: &Core, mut left: Span, from_ms: u64) -> Result<u64, Ad
 /// Sends the event tables, and adds them to the manifest.
 pub(super) async fn write(export: &mut Export) -> Result<Summary, AdminError> {
     let (first_index, last_index) = (export.manifest.first_index, export.manifest.last_index);
-    let (mut collector, mut next, mut waits) = (Collector::new(&export.manifest), first_index, 0);
+    let (mut collector, mut next) = (Collector::new(&export.manifest), first_index);
+    let mut wait = FetchWait::default();
     while next <= last_index {
         let (manifest, core) = (export.manifest.clone(), export.core.clone());
         let work = move |_: &State, events: Vec<ChainedEvent>| {
@@ -65,11 +67,11 @@ pub(super) async fn write(export: &mut Export) -> Result<Summary, AdminError> {
             let batch = match result {
                 Ok(batch) => batch,
                 Err(error) => {
-                    wait_for_archive(error, &mut waits).await?;
+                    wait.after(&*export.core.ports.cluster, error).await?;
                     break;
                 }
             };
-            (next, waits) = (batch.last_index + 1, 0);
+            (next, wait) = (batch.last_index + 1, FetchWait::default());
             export.outlet.offer(response(Part::Progress(Progress {
                 first_index,
                 last_index,

@@ -31,6 +31,7 @@ macro_rules! services {
             vec![$({
                 let mut server = Server::new(concat!("only1mcp.admin.v1.", stringify!($service)));
                 $(register!($kind server, core, pb::$methods::$method, $handler);)*
+                server.wrap_handlers(&|path, handler| crate::progress::requests::with_progress(&core, path, handler));
                 server$(.max_decoding_message_size($bytes_max))?
             }),*]
         }

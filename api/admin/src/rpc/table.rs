@@ -98,6 +98,7 @@ services! {
         unary GET_OWN_ENDPOINTS: Authenticated => crate::self_service::endpoints::get;
         unary LIST_OWN_MODELS: Authenticated => crate::self_service::models::list;
         stream EXPORT_OWN_DATA: Authenticated => crate::privacy::handlers::export_own;
+        unary GET_PROGRESS: Authenticated => crate::progress::requests::get;
     }
 
     Roles in roles_methods {

@@ -13,7 +13,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
 
-/// The time in which a report's totals must be computed. A retry continues where the last attempt stopped.
+/// How long a run waits for the cluster. Reading history may take longer (`progress`).
 const DEADLINE: Duration = Duration::from_mins(10);
 
 /// Returns a request of the schedule's principal. It has no key, address or second factor, so a role that depends on one

@@ -18,6 +18,7 @@ use crate::core::Core;
 use crate::costs;
 use crate::error::AdminError;
 use crate::ports::Ports;
+use crate::progress::Progress;
 use crate::sql::SqlError;
 use crate::statements::NodeStatements;
 
@@ -47,7 +48,7 @@ impl ReportPort for ScheduledReports {
         period: Period,
         files: &'a mut dyn FileReceiver,
     ) -> ReportAnswer<'a, String> {
-        Box::pin(async move {
+        Box::pin(Progress::unwatched().waiting_scope(async move {
             let _turn = self.turns.acquire().await.map_err(ReportFailure::retryable)?;
             let calendar = Calendar::of(schedule).map_err(ReportFailure::retryable)?;
             let name = format!("{}-{}", schedule.id, calendar.file_label(period));
@@ -63,7 +64,7 @@ impl ReportPort for ScheduledReports {
                     statements_report(&self.statements, schedule, &run.calendar, period, files).await
                 }
             }
-        })
+        }))
     }
 }
 

@@ -18,7 +18,7 @@ use crate::samples::sample;
 use crate::world::{World, code, key_id};
 
 /// The RPCs that a scoped key reaches. They concern the caller itself, or the product.
-const FOR_SCOPED_KEYS: [&str; 23] = [
+const FOR_SCOPED_KEYS: [&str; 24] = [
     "Decisions/Check",
     "Decisions/CheckMany",
     "Decisions/Explain",
@@ -33,6 +33,7 @@ const FOR_SCOPED_KEYS: [&str; 23] = [
     "SelfService/DisconnectUpstream",
     "SelfService/ExportOwnData",
     "SelfService/GetOwnEndpoints",
+    "SelfService/GetProgress",
     "SelfService/ListOwnCalls",
     "SelfService/ListOwnConnections",
     "SelfService/ListOwnKeys",

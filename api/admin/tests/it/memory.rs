@@ -120,6 +120,12 @@ impl Memory {
         self.inner.lock().unwrap().costs.insert((record.tenant.clone(), place), record);
     }
 
+    /// Changes the state and the trail without an entry.
+    pub fn change(&self, change: impl FnOnce(&mut State, &mut Vec<ChainedEvent>)) {
+        let inner = &mut *self.inner.lock().unwrap();
+        change(Arc::make_mut(&mut inner.state), &mut inner.events);
+    }
+
     /// Changes a stored event, as an intruder would.
     pub fn tamper(&self, index: usize) {
         let mut inner = self.inner.lock().unwrap();
@@ -204,6 +210,33 @@ impl ClusterPort for Memory {
             if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
         self.indexes.note_read(&events);
         async move { Ok(events) }.boxed()
+    }
+
+    fn audit_payloads(
+        &self,
+        first: AuditIndex,
+        _: Digest,
+    ) -> Result<Option<Box<dyn only1mcp_cluster::SegmentPayloads>>, String> {
+        let inner = self.inner.lock().unwrap();
+        let trail = IndexedTrail { indexes: &self.indexes, state: &inner.state, events: &inner.events };
+        Ok(trail.payloads(first.0))
+    }
+
+    fn segments_lacking(&self) -> u64 {
+        u64::from(self.cost_failure.lock().unwrap().is_some())
+    }
+
+    fn audit_segment(&self, index: u64) -> Option<only1mcp_admin::ports::AuditSegment> {
+        (1..=self.audit_closed()).contains(&index).then(|| self.indexes.segment_at(&self.state(), index))
+    }
+
+    fn audit_closed(&self) -> u64 {
+        let size = self.indexes.segment_events.load(Ordering::SeqCst);
+        self.inner.lock().unwrap().events.len() as u64 / size * size
+    }
+
+    fn audit_segment_changes(&self) -> u64 {
+        self.indexes.delays_rewrites.load(Ordering::SeqCst).into()
     }
 
     fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {

@@ -145,6 +145,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "SelfService/DisconnectUpstream" => pb::DisconnectUpstreamRequest { upstream: "files".into(), options: None },
         "SelfService/ListOwnLimits" => pb::ListOwnLimitsRequest::default(),
         "SelfService/ListOwnCalls" => pb::ListOwnCallsRequest::default(),
+        "SelfService/GetProgress" => pb::GetProgressRequest::default(),
         "SelfService/ListOwnModels" => pb::ListOwnModelsRequest::default(),
         "SelfService/GetOwnEndpoints" => pb::GetOwnEndpointsRequest::default(),
         "Principals/WhoAmI" => pb::WhoAmIRequest::default(),

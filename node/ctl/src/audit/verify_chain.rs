@@ -181,6 +181,8 @@ impl Walk<'_> {
             match self.session.audit().verify_audit(request).await {
                 Err(status)
                     if retries > 0
+                        // The node has waited for such a segment itself.
+                        && only1mcp_client::error_code(&status) != "AUDIT_SEGMENT_LACKING"
                         && matches!(status.code(), Code::Unavailable | Code::ResourceExhausted) =>
                 {
                     retries -= 1;

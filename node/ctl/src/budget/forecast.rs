@@ -7,7 +7,6 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::time;
 use serde_json::{Value, json};
 
-use crate::audit;
 use crate::client::session::Session;
 use crate::parse::time_text;
 use crate::price::text::{count, grouped};
@@ -42,7 +41,7 @@ pub(super) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
         ..Default::default()
     });
     // The node may have to compute daily totals first.
-    request.set_timeout(session.timeout.max(audit::WALK));
+    request.set_timeout(session.long_timeout());
     let forecast = session.forecasts().forecast_budgets(request).await?.into_inner();
     let columns = [
         ("BUDGET", "budget"),

@@ -89,7 +89,7 @@ impl Nodes {
                 Ok(channel) if parts.uri.path().ends_with(CALL_TOOL.name) => {
                     return Ok(channel.oneshot(request).await?);
                 }
-                Ok(channel) => channel.oneshot(request).await.map_err(StdError::from),
+                Ok(channel) => Box::pin(super::progress::send(channel, request)).await,
                 Err(failure) => Err(failure.into()),
             };
             match answered {

@@ -43,8 +43,8 @@ pub(crate) async fn showing_progress<T>(
     let response = loop {
         tokio::select! {
             response = &mut request => break response,
-            _ = ticks.tick() => {
-                eprint!("{} … {} s{}", activity(), began.elapsed().as_secs(), if is_terminal { '\r' } else { '\n' });
+            _ = ticks.tick() => if !super::progress::is_showing() {
+                eprint!("{} … {} s{}", activity(), began.elapsed().as_secs(), if is_terminal { "\u{1b}[K\r" } else { "\n" });
             }
         }
     };

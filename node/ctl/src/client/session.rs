@@ -11,6 +11,7 @@ use hyper_util::rt::TokioIo;
 use only1mcp_client::{AdminClient, Api};
 use only1mcp_outbound::Connector;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::grpc::progress::WAIT_HEADER;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 use tonic::metadata::{Ascii, MetadataValue};
@@ -27,7 +28,7 @@ use crate::parse;
 use crate::variable::variable;
 
 const ENDPOINT: &str = "https://127.0.0.1:7402";
-const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
 const CONNECT: Duration = Duration::from_secs(5);
 
 #[derive(Args, Debug, Clone)]
@@ -59,7 +60,7 @@ pub struct Connection {
     #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CERT_KEY"))]
     pub cert_key: Option<PathBuf>,
     /// How long one request may take, such as 500ms, 10s or 2m. Default: 10s, and 110s for long operations such as
-    /// apply.
+    /// apply. By default, a query or report also waits while its node catches up.
     #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
     pub timeout: Option<u64>,
     /// The consistency level of reads.
@@ -94,6 +95,10 @@ impl Interceptor for Credentials {
         if let Some(bearer) = &self.bearer {
             request.metadata_mut().insert("authorization", bearer.clone());
         }
+        if let Some(timeout) = self.timeout {
+            let ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
+            request.metadata_mut().insert(WAIT_HEADER, ms.into());
+        }
         // Some streams set a longer deadline of their own.
         if request.metadata().get("grpc-timeout").is_none() {
             let method = request.extensions().get::<tonic::GrpcMethod<'static>>();
@@ -120,6 +125,11 @@ impl Deref for Session {
 }
 
 impl Session {
+    /// Returns the timeout of a request that may read many records.
+    pub(crate) fn long_timeout(&self) -> Duration {
+        self.given_timeout_ms.map_or(WALK, Duration::from_millis)
+    }
+
     pub(crate) async fn open(connection: &Connection, output: Output) -> anyhow::Result<Self> {
         Ok(Self {
             client: AdminClient::new(connection.api().await?, connection.request_timeout())

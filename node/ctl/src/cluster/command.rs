@@ -250,6 +250,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
     if let Some(warning) = clock::warning(&answer) {
         line(&format!("warning: {warning}"))?;
     }
+    super::derived::lines(&answer.members).iter().try_for_each(|text| line(text))?;
     line(&crate::backup::status::to_text(answer.backups.as_ref()))?;
     only1mcp_client::doctor::capacity_warnings(&answer)
         .try_for_each(|(owner, usage)| line(&format!("warning: {owner}: {}", usage.summary)))
@@ -278,6 +279,7 @@ fn member(member: &pb::MemberStatus) -> Value {
         "feature_level_max": member.feature_level_max,
         "timed": member.timed,
         "capacity": capacity::to_json(&member.capacity),
+        "derived": member.derived.as_ref().map(super::derived::to_json),
         "peer_address": member.peer_address,
         "admin_address": member.admin_address,
         "http_address": member.http_address,

@@ -3,6 +3,7 @@
 mod capacity;
 mod clock;
 mod command;
+mod derived;
 mod doctor;
 mod findings;
 mod probe;

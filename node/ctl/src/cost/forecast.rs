@@ -10,7 +10,6 @@ use super::basis;
 use super::dimension::ScopeArgs;
 use super::money::amount;
 use super::period::TimeRange;
-use crate::audit;
 use crate::client::session::Session;
 use crate::conventions::time::{ReportPeriod, calendar};
 use crate::output::line;
@@ -50,7 +49,7 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
         own: args.scope.mine,
     });
     // The node may have to compute daily totals first.
-    request.set_timeout(session.timeout.max(audit::WALK));
+    request.set_timeout(session.long_timeout());
     let forecast = session.forecasts().forecast_costs(request).await;
     let forecast = forecast.map_err(|status| args.scope.explain(status))?.into_inner();
     let period = forecast.month.context("the server's answer is incomplete")?;

@@ -16,8 +16,8 @@ use super::{basis, comparison};
 use crate::client::session::Session;
 use crate::conventions::time::{ReportPeriod, ZonedTimeArgs, parse_period};
 use crate::output::line;
+use crate::parse;
 use crate::price::text::{count, grouped};
-use crate::{audit, parse};
 
 pub(crate) const EXAMPLE: &str = "Examples:
   This month's costs by principal:
@@ -95,7 +95,7 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         (request.compare_with, request.then_by.is_empty() && args.scope.is_everything());
     let mut request = tonic::Request::new(request);
     // The node may have to compute daily totals first.
-    request.set_timeout(session.timeout.max(audit::WALK));
+    request.set_timeout(session.long_timeout());
     let report = session.costs().report_costs(request).await;
     let report = report.map_err(|status| args.scope.explain(status))?.into_inner();
     ensure!(

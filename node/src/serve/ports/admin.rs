@@ -10,13 +10,14 @@ use only1mcp_admin::ports::{
     Email, HostPort, MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError,
     RetentionDue, UpstreamHealth, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
+use only1mcp_cluster::SegmentPayloads;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
-use only1mcp_domain::ids::{ApiKeyId, AuditIndex, DecisionId, NodeId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{ApiKeyId, AuditIndex, DecisionId, Digest, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{LandlockAbi, NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::time::TimestampMs;
@@ -86,6 +87,7 @@ impl AdminCluster {
         observation.feature_level_max = Some(self.handle.feature_level_max());
         observation.timed = Some(timing_change::replicated(&self.handle) == Some(self.handle.timing()));
         observation.certificate_days_left = self.certificates.days_left();
+        observation.derived = Some(self.handle.derived_status());
         observation.capacity = to_wire(self.capacity.get().local());
     }
 }
@@ -246,6 +248,32 @@ impl ClusterPort for AdminCluster {
         })
     }
 
+    fn audit_payloads(
+        &self,
+        first: AuditIndex,
+        address: Digest,
+    ) -> Result<Option<Box<dyn SegmentPayloads>>, String> {
+        self.handle.audit_payloads(first, address)
+    }
+
+    fn segments_lacking(&self) -> u64 {
+        self.handle.audit_segments().1 as u64
+    }
+
+    fn audit_segment(&self, index: u64) -> Option<only1mcp_admin::ports::AuditSegment> {
+        let (name, is_readable) = self.handle.audit_segment_at(AuditIndex(index))?;
+        let span = Span { from: name.first.0, to: name.last.0 };
+        Some(only1mcp_admin::ports::AuditSegment { span, address: name.address, is_readable })
+    }
+
+    fn audit_closed(&self) -> u64 {
+        self.handle.audit_closed().0
+    }
+
+    fn audit_segment_changes(&self) -> u64 {
+        self.handle.audit_segment_changes()
+    }
+
     fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
         self.handle.audit_seek(probe, left, reverse)
     }
@@ -306,6 +334,7 @@ impl ClusterPort for AdminCluster {
                         let timing = timing_change::reported(&status);
                         observation.timed = Some(timing_change::replicated(&self.handle) == Some(timing));
                         observation.certificate_days_left = status.certificate_days_left;
+                        observation.derived = status.derived;
                         observation.capacity = status.capacity;
                         // Its part of the tenants' quotas is in the figures of the cluster.
                         observation.capacity.retain(|usage| usage.tenant.is_empty());

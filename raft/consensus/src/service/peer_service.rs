@@ -319,7 +319,8 @@ impl Peer for PeerService {
         let digest = request.with_digest.then(|| self.handle.state_digest());
         let vitals = self.handlers.vitals.as_ref().map(|source| source.vitals()).unwrap_or_default();
         let disk_is_slow = self.handle.stall_detector().is_slow();
-        Ok(Response::new(self.handle.status().to_wire(&vitals, digest, disk_is_slow)))
+        let derived = self.handle.derived_status();
+        Ok(Response::new(self.handle.status().to_wire(&vitals, digest, disk_is_slow, derived)))
     }
 
     async fn read_metrics(

@@ -169,6 +169,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         found.put((Verdict::Unknown, "NotExamined"), name, format!("metrics not read: {why}"), advice);
     }
     host(member, found);
+    super::derived::check(member.status, found);
     if let Ok(metrics) = &member.metrics {
         for bound in BOUNDS.iter().filter(|bound| metrics.value(bound.metric) > Some(bound.max)) {
             found.put(bound.problem, name, bound.detail.to_owned(), bound.advice);

@@ -3,6 +3,7 @@
 mod capacity;
 mod checks;
 mod collect;
+mod derived;
 mod findings;
 mod log_damage;
 mod member_checks;
@@ -17,6 +18,7 @@ mod secrets;
 pub use capacity::{capacity_warnings, check_capacity};
 pub use checks::{Member, check, pending_feature_level};
 pub use collect::Observation;
+pub use derived::DerivedState;
 pub use findings::{Finding, Findings, Note, Verdict};
 pub use log_damage::log_damage_advice;
 pub use member_checks::CERTIFICATE_DAYS_MIN;

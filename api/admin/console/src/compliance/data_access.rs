@@ -32,7 +32,7 @@ const UNATTRIBUTED: &str = "The answers of the following calls yielded no subjec
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::get(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
-        Route::post(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
+        Route::post(PATH, |visit| Box::pin(show(visit))).shows_progress(true).needs(&LIST_DATA_ACCESS),
     ]
 }
 

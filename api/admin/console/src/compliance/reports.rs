@@ -27,7 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
     let routes = [
         Route::get(PATH, |visit| Box::pin(list(visit))),
         Route::get("compliance/reports/{id}", |visit| Box::pin(show(visit))),
-        Route::post("compliance/reports/{id}", |visit| Box::pin(run(visit))),
+        Route::post("compliance/reports/{id}", |visit| Box::pin(run(visit))).shows_progress(true),
         Route::post("compliance/reports/{id}/csv", |visit| Box::pin(download(visit))),
     ];
     routes.into_iter().map(|route| route.guard(may_read)).collect()

@@ -3,6 +3,7 @@
 mod backups;
 mod capacity;
 mod cluster;
+mod derived;
 mod findings;
 mod keys;
 mod nodes;

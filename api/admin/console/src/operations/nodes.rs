@@ -5,7 +5,7 @@ use only1mcp_client::doctor::{Member, Observation};
 use only1mcp_design::{Card, Table, Tone, badge, callout, copyable, facts, format};
 use only1mcp_proto::admin as pb;
 
-use super::{capacity, findings};
+use super::{capacity, derived, findings};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
@@ -122,6 +122,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .add(html! { @if let Some(why) = &member.why_not { (callout(Tone::Warning, findings::sentence(why))) } })
         .add(html! { div.columns { (Card::new("Node").body(overview)) (Card::new("Health").body(health)) } })
         .add(capacity::card("Limits", "", &node.capacity))
+        .add(derived::card(node.derived.as_ref()))
         .reply()
 }
 

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use only1mcp_design::{Card, Tone, callout, format};
 use only1mcp_proto::admin as pb;
 
-use super::period::{Period, summarize};
+use super::period::{Period, summarize, wait_for_summaries};
 use super::{attention, charts, figures, first_steps, rankings};
 use crate::error::ConsoleError;
 use crate::page::Page;
@@ -16,6 +16,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     match visit.query.get(FRAGMENT_PARAM) {
         "attention" => return Ok(Reply::Fragment(Box::pin(attention::list(visit)).await)),
         "spend" => return Ok(Reply::Fragment(figures::spend(visit).await)),
+        "rest" => return Box::pin(rest(visit)).await,
         _ => {}
     }
     let period = Period::of(visit);
@@ -39,6 +40,16 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .add(html! { div.columns.overview-row { (charts::latency(&summary)) (rankings::reasons(visit, &summary)) } })
         .add(ctl_command(&["traffic", "--tenant", &visit.tenant, "--days", &period.days.to_string()]))
         .reply()
+}
+
+/// Leads to the complete figures once the node has them. The script follows the link only once, so it cannot loop.
+async fn rest(visit: &Visit) -> Outcome {
+    if !wait_for_summaries(visit, Period::of(visit).days).await? {
+        let text = "This node makes no progress in summarizing. An operator sees why on the node's page.";
+        return Ok(Reply::Fragment(callout(Tone::Danger, text)));
+    }
+    let (url, is_first) = (visit.here_with(&[("complete", "1")]), visit.query.get("complete").is_empty());
+    Ok(Reply::Fragment(html! { p { a href=(url) data-follow[is_first] { "Show the complete figures" } } }))
 }
 
 /// Whether the tenant certainly had no traffic in the longest period.
@@ -81,9 +92,9 @@ fn caveats(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Markup {
             (callout(Tone::Warning, html! {
                 strong { "These figures are incomplete. " }
                 "This node is still summarizing the audit trail, and has "
-                (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of it left. "
-                a href=(visit.here_with(&[])) { "Reload" } " in a moment."
+                (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of it left."
             }))
+            (deferred("the rest", &visit.here_with(&[(FRAGMENT_PARAM, "rest")])))
         }
         @if summary.lists_truncated {
             (callout(Tone::Info, "This period has more than 20,000 tools or callers, so the rankings lack some calls. The totals do not."))

@@ -5,6 +5,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::time::utc;
 
 use crate::error::ConsoleError;
+use crate::progress::without_waiting;
 use crate::visit::Visit;
 
 const TOP_ROWS: u32 = 8;
@@ -28,15 +29,26 @@ impl Period {
     }
 }
 
-pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
-    let request = pb::SummarizeCallsRequest {
+fn request(visit: &Visit, days: u32) -> pb::SummarizeCallsRequest {
+    pb::SummarizeCallsRequest {
         tenant: visit.tenant.clone(),
         days,
         top_max: TOP_ROWS,
         zone: zone::name(),
         ..Default::default()
-    };
-    Ok(visit.admin.repeat(|| async { visit.admin.traffic().summarize_calls(request.clone()).await }).await?)
+    }
+}
+
+/// Returns what the node has summarized so far.
+pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
+    let attempt =
+        || async { visit.admin.traffic().summarize_calls(without_waiting(request(visit, days))).await };
+    Ok(visit.admin.repeat(attempt).await?)
+}
+
+/// Waits while the node summarizes the period. Returns whether it has finished.
+pub(super) async fn wait_for_summaries(visit: &Visit, days: u32) -> Result<bool, ConsoleError> {
+    Ok(visit.admin.traffic().summarize_calls(request(visit, days)).await?.into_inner().missing_hours == 0)
 }
 
 /// Formats a time as the pages of the audit log and of costs read it.

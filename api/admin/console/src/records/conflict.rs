@@ -129,7 +129,8 @@ async fn last_actor(visit: &Visit, kind: &str, name: &str) -> Option<(String, St
         search_ms: SEARCH_MS,
         ..Default::default()
     };
-    let found = visit.admin.audit().query_audit(request).await.ok()?.into_inner();
+    let found =
+        visit.admin.audit().query_audit(crate::progress::without_waiting(request)).await.ok()?.into_inner();
     let mut events =
         found.records.into_iter().filter_map(|record| Event::decode(record).ok()).map(|event| event.content);
     let change = events.find(|event| event.before_state.is_some() || event.after_state.is_some())?;

@@ -147,7 +147,12 @@ async fn listed(visit: &Visit, kind: &str) -> Option<Vec<String>> {
                 groups_max: page_size,
                 ..Default::default()
             };
-            let found = admin.costs().report_costs(request).await.ok()?.into_inner();
+            let found = admin
+                .costs()
+                .report_costs(crate::progress::without_waiting(request))
+                .await
+                .ok()?
+                .into_inner();
             found.groups.into_iter().map(|group| group.key).collect()
         }
         _ => return None,

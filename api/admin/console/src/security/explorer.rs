@@ -157,8 +157,17 @@ async fn recent(visit: &Visit) -> Option<(Vec<String>, Vec<String>)> {
         search_ms: search::SEARCH_MS / 2,
         ..Default::default()
     };
-    let calls =
-        rows::decode(visit.admin.audit().query_audit(request).await.ok()?.into_inner().records).ok()?;
+    let calls = rows::decode(
+        visit
+            .admin
+            .audit()
+            .query_audit(crate::progress::without_waiting(request))
+            .await
+            .ok()?
+            .into_inner()
+            .records,
+    )
+    .ok()?;
     let most_frequent = |field: &str| {
         let mut counts = BTreeMap::<String, usize>::new();
         for call in &calls {

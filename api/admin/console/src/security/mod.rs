@@ -48,12 +48,15 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::get("audit", |visit| Box::pin(search::show(visit))).needs(&QUERY_AUDIT),
         Route::get("audit/export", |visit| Box::pin(export::download(visit)))
+            .shows_progress(false)
             .needs(&QUERY_AUDIT)
             .needs(&EXPORT_AUDIT),
         Route::get("audit/live", |visit| Box::pin(live::show(visit))).needs(&WATCH_AUDIT),
         Route::get("audit/live/rows", |visit| Box::pin(live::rows(visit))).needs(&WATCH_AUDIT),
         Route::get("audit/events/{index}", |visit| Box::pin(event::show(visit))).needs(&QUERY_AUDIT),
-        Route::get("audit/events/{index}/proof", |visit| Box::pin(chain::proof(visit))).needs(&PROVE_AUDIT),
+        Route::get("audit/events/{index}/proof", |visit| Box::pin(chain::proof(visit)))
+            .shows_progress(false)
+            .needs(&PROVE_AUDIT),
         Route::get("audit/events/{index}/story", |visit| Box::pin(story::of_event(visit)))
             .needs(&QUERY_AUDIT),
         Route::get("audit/calls/{id}", |visit| Box::pin(story::of_call(visit))).needs(&QUERY_AUDIT),
@@ -62,6 +65,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("audit/people/{id}", |visit| Box::pin(story::of_person(visit))).needs(&QUERY_AUDIT),
         Route::get("audit/chain", |visit| Box::pin(chain::show(visit))).needs(&GET_CHECKPOINT),
         Route::get("audit/chain/checkpoint", |visit| Box::pin(chain::checkpoint(visit)))
+            .shows_progress(false)
             .needs(&GET_CHECKPOINT),
         Route::get("audit/chain/keys", |visit| Box::pin(chain::keys(visit))).needs(&GET_SIGNERS),
         // Alerts are read with the permission of sinks, and their instances with that of a replay.

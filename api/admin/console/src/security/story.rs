@@ -10,20 +10,20 @@ use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, PrincipalId};
 use tokio::time::error::Elapsed;
-use tokio::time::timeout;
 
 use super::person::Person;
 use super::sentence::Narrator;
 use super::{event, period, recording, rows};
 use crate::error::ConsoleError;
 use crate::page::Page;
+use crate::progress::timeout;
 use crate::reply::{Outcome, Reply};
 use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred};
 
 /// Of each part of a story.
 const EVENTS_MAX: usize = 1_000;
-/// After this time, a story shows what it has found.
+/// After this time without progress, a story shows what it has found.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(8);
 const PERIOD_DEFAULT: &str = "24h";
 
@@ -46,7 +46,7 @@ pub(super) async fn of_call(visit: &Visit) -> Outcome {
         return frame(visit, "Story of a call", "--call", &id);
     }
     let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
-    let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_call(&id))).await;
+    let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_call(&id))).await;
     Box::pin(around_event(visit, story, ended)).await
 }
 
@@ -56,7 +56,7 @@ pub(super) async fn of_event(visit: &Visit) -> Outcome {
         return frame(visit, &format!("Story of event {index}"), "--index", &index.to_string());
     }
     let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
-    let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_index(index))).await;
+    let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_index(index))).await;
     Box::pin(around_event(visit, story, ended)).await
 }
 
@@ -70,10 +70,7 @@ fn warning(story: &Story<'_>, ended: Ended) -> Result<Markup, ConsoleError> {
         Ok(Ok(())) => {
             format!("It has only {} events of each kind. The audit log has all.", format::count(EVENTS_MAX))
         }
-        Err(_) => {
-            "The search took too long. Reload the page, or use the command below, which has no time limit."
-                .to_owned()
-        }
+        Err(_) => "The search took too long. Use the command below, which has no time limit.".to_owned(),
     };
     Ok(callout(Tone::Warning, html! { strong { "This story is incomplete." } " " (text) }))
 }
@@ -146,7 +143,7 @@ pub(super) async fn of_person(visit: &Visit) -> Outcome {
         let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
         // Log time may be slightly ahead of this node's clock.
         let to_ms = if to_ms == 0 { visit.now_ms + 60_000 } else { to_ms };
-        let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_person(id, from_ms, to_ms))).await;
+        let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_person(id, from_ms, to_ms))).await;
         return Box::pin(around_person(visit, story, ended)).await;
     }
     let person = Person::get(visit, id).await;

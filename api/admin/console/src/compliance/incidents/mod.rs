@@ -21,6 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::post(LIST, |visit| Box::pin(investigate::open(visit))).guard(may_write),
         Route::get("compliance/incidents/{id}", |visit| Box::pin(detail::show(visit))).guard(may_read),
         Route::get("compliance/incidents/{id}/pdf", |visit| Box::pin(detail::download(visit)))
+            .shows_progress(false)
             .guard(may_read),
         Route::post("compliance/incidents/{id}/notified", |visit| Box::pin(detail::notified(visit)))
             .guard(may_write),

@@ -25,7 +25,8 @@ pub(super) async fn load(
     scope: pb::IncidentScope,
 ) -> Result<pb::IncidentReport, ConsoleError> {
     let advice = "Reading the audit log takes too long. Choose a shorter period, or use the command line, which waits.";
-    let report = tokio::time::timeout(TIMEOUT, visit.admin.investigate(scope, |_, _| {})).await;
+    let report =
+        crate::progress::timeout(visit, TIMEOUT, Box::pin(visit.admin.investigate(scope, |_, _| {}))).await;
     Ok(report.map_err(|_| ConsoleError::Invalid(advice.to_owned()))??)
 }
 

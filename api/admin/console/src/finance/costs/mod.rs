@@ -29,7 +29,11 @@ pub(super) fn routes() -> Vec<Route> {
         Route::get(RECORDS, |visit| Box::pin(records::show(visit))).needs(&LIST_COST_RECORDS),
         Route::get(REPAIR, |visit| Box::pin(repair::show(visit))).needs(&REPAIR_COSTS),
         Route::post(REPAIR, |visit| Box::pin(repair::post(visit))).needs(&REPAIR_COSTS),
-        Route::get("costs/breakdown.csv", |visit| Box::pin(csv::breakdown(visit))).needs(&REPORT_COSTS),
-        Route::get("costs/records.csv", |visit| Box::pin(csv::records(visit))).needs(&EXPORT_COSTS),
+        Route::get("costs/breakdown.csv", |visit| Box::pin(csv::breakdown(visit)))
+            .shows_progress(false)
+            .needs(&REPORT_COSTS),
+        Route::get("costs/records.csv", |visit| Box::pin(csv::records(visit)))
+            .shows_progress(false)
+            .needs(&EXPORT_COSTS),
     ]
 }

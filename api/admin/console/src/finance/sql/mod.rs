@@ -19,7 +19,7 @@ use crate::route::Route;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::get("sql", |visit| Box::pin(editor::show(visit))).needs(&REPORT_COSTS),
-        Route::post("sql", |visit| Box::pin(run::show(visit))).needs(&REPORT_COSTS),
+        Route::post("sql", |visit| Box::pin(run::show(visit))).shows_progress(true).needs(&REPORT_COSTS),
         Route::post("sql/csv", |visit| Box::pin(run::download(visit))).needs(&REPORT_COSTS),
         Route::post("sql/save", |visit| Box::pin(saved::save(visit))).needs(&REPORT_COSTS).needs(&PUT_BUDGET),
         Route::post("sql/saved/{id}/delete", |visit| Box::pin(saved::delete(visit)))

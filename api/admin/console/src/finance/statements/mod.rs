@@ -14,6 +14,7 @@ pub(super) fn routes() -> Vec<Route> {
         Route::get("statements", |visit| Box::pin(list::show(visit))).needs(&GET_STATEMENTS),
         Route::get("statements/{month}", |visit| Box::pin(month::show(visit))).needs(&GET_STATEMENTS),
         Route::get("statements/{month}/download", |visit| Box::pin(actions::download(visit)))
+            .shows_progress(false)
             .needs(&GET_STATEMENTS),
         Route::post("statements/{month}/close", |visit| Box::pin(actions::close(visit)))
             .needs(&GET_STATEMENTS)
