@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::body::Body;
 use bytes::Bytes;
-use futures_util::stream::repeat_with;
+use futures_util::stream::{StreamExt as _, pending, repeat_with};
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -40,6 +40,8 @@ async fn what_a_client_does_not_read_of_an_endless_stream_is_dropped() {
             counted.fetch_add(1, Ordering::Relaxed);
             Ok::<_, Infallible>(event.clone())
         });
+        // It stays open, but leaves the thread to the client that reads afterwards.
+        let events = events.take(EVENTS).chain(pending());
         asked.is("tools/call").then(|| sse_body(Body::from_stream(events)))
     })
     .await;
