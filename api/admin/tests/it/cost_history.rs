@@ -102,36 +102,35 @@ async fn background_task_retries_builds_and_deletes_totals() {
         let stored = world.memory.totals.stored.lock().unwrap();
         let days =
             stored.keys().map(|key| u64::from(u32::from_be_bytes(*key.first_chunk().unwrap())) * DAY_MS);
-        days.filter(|day| *day > 0).collect::<Vec<_>>()
+        days.filter(|day| *day < u64::from(u32::MAX) * DAY_MS).collect::<Vec<_>>()
     };
     tokio::spawn(only1mcp_admin::maintain_cost_totals(world.ports.clone()));
     world.memory.totals.broken.store(true, Ordering::SeqCst);
     let_it_run().await;
     world.memory.totals.broken.store(false, Ordering::SeqCst);
     let_it_run().await;
-    assert_eq!(days(), [START, START, START + DAY_MS, START + DAY_MS], "both layers of each day");
+    assert_eq!(days(), [[START; 3], [START + DAY_MS; 3]].concat(), "three layers of each day");
     fail_reads(&world, fetching());
     assert_eq!(report(&world, two_days()).await.unwrap().total.unwrap().records, 6);
     expire_first_day(&world).await;
     let_it_run().await;
-    assert_eq!(days(), [START + DAY_MS; 2]);
+    assert_eq!(days(), [START + DAY_MS; 3]);
 }
 
 #[tokio::test]
-async fn background_task_prepares_the_queries_of_dashboards() {
+async fn background_task_builds_columns_once_it_can_read_the_records() {
     let world = world().await;
     set_level(&world, FEATURE_LEVEL_ANALYTICS);
-    tokio::spawn(only1mcp_admin::maintain_cost_totals(world.ports.clone()));
-    let stored_later = async || {
+    tokio::spawn(only1mcp_admin::maintain_cost_columns(world.ports.clone()));
+    for (failure, days) in [(fetching(), 0), (None, 2)] {
+        fail_reads(&world, failure);
         tokio::time::pause();
-        tokio::time::sleep(Duration::from_mins(3)).await;
+        tokio::time::sleep(Duration::from_mins(10)).await;
         tokio::time::resume();
-        world.memory.totals.stored.lock().unwrap().len()
-    };
-    let totals = stored_later().await;
-    let file = "dashboards: [{id: d, widgets: [{id: w, type: metric, query: SELECT 1}]}]";
-    crate::schedules::apply(&world, &world.root_key, file).await.unwrap();
-    assert!(stored_later().await > totals);
+        let status = world.ports.derived.status().kinds.remove(0);
+        let counts = status.counts.unwrap();
+        assert_eq!((counts.done, counts.pending > 0, status.failure.is_some()), (days, days == 0, days == 0));
+    }
     fail_reads(&world, fetching());
     let scan = format!("scan cost_records total_cost {START} {}", START + 2 * DAY_MS);
     assert_eq!(crate::sql::run(&world, world.key("acme/admin"), &scan).await.unwrap().len(), 6);

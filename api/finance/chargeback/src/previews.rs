@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::time::TimestampMs;
@@ -46,6 +47,8 @@ struct Preview {
     key: PreviewKey,
     /// The sums include all records that were posted before this time.
     until: TimestampMs,
+    /// The last event when they were computed.
+    newest: AuditIndex,
     tally: Arc<Tally>,
 }
 
@@ -61,17 +64,21 @@ impl PreviewCache {
         self.previews.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the sums for this key and the time at which they end, unless that is after `until`.
-    pub(crate) fn find(&self, key: &PreviewKey, until: TimestampMs) -> Option<(Arc<Tally>, TimestampMs)> {
+    /// Returns the sums for this key with their end and their last event, unless they end after `until`.
+    pub(crate) fn find(
+        &self,
+        key: &PreviewKey,
+        until: TimestampMs,
+    ) -> Option<(Arc<Tally>, TimestampMs, AuditIndex)> {
         let previews = self.lock();
         let found = previews.iter().find(|one| one.key == *key && one.until <= until)?;
-        Some((found.tally.clone(), found.until))
+        Some((found.tally.clone(), found.until, found.newest))
     }
 
-    pub(crate) fn keep(&self, key: PreviewKey, until: TimestampMs, tally: Arc<Tally>) {
+    pub(crate) fn keep(&self, key: PreviewKey, until: TimestampMs, newest: AuditIndex, tally: Arc<Tally>) {
         let mut previews = self.lock();
         previews.retain(|old| old.key != key);
-        previews.push_front(Preview { key, until, tally });
+        previews.push_front(Preview { key, until, newest, tally });
         previews.truncate(MONTHS_MAX);
         let mut items = 0;
         previews.retain(|one| {
@@ -104,7 +111,8 @@ mod tests {
             [(MONTHS_MAX, 1, true), (MONTHS_MAX + 1, 1, false), (2, half, true), (2, half + 1, false)]
         {
             let (cache, tally) = (PreviewCache::default(), Arc::new(Tally { items, ..Tally::default() }));
-            (0..months).for_each(|number| cache.keep(key(number), TimestampMs(1), tally.clone()));
+            (0..months)
+                .for_each(|number| cache.keep(key(number), TimestampMs(1), AuditIndex(0), tally.clone()));
             assert_eq!(cache.find(&key(0), TimestampMs(1)).is_some(), keeps_first, "{months} of {items}");
         }
     }

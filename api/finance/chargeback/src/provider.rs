@@ -7,10 +7,10 @@ use only1mcp_domain::cost::{Cost, CostKind};
 use only1mcp_domain::limits;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{BasisSums, CostHistory, Source, request_type};
+use only1mcp_totals::{BasisSums, Billed, CostHistory, Source, request_type};
 
 use crate::error::ChargebackError;
-use crate::usage::{Progress, Usage, each_record};
+use crate::usage::{Progress, Reading, Usage, each_billed};
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ModelUsage {
@@ -30,7 +30,8 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
     progress: Progress<'_>,
 ) -> Result<BTreeMap<(String, String), ModelUsage>, S::Error> {
     let mut models: BTreeMap<(String, String), ModelUsage> = BTreeMap::new();
-    each_record(history, period, progress, |posting, amount| {
+    each_billed(history, (period.0, period.1, Reading::Records), progress, |billed, amount| {
+        let Billed::Record(posting) = billed else { return Ok(()) };
         let (record, cost) = (posting.record, posting.call());
         let mut key = cost.map(names).unwrap_or_default();
         if models.len() >= limits::REPORT_GROUPS_HELD_MAX && !models.contains_key(&key) {

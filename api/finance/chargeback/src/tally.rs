@@ -8,14 +8,14 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{BasisSums, CostHistory, Dimension, Posting, Query, Source};
+use only1mcp_totals::{BasisSums, Billed, CallGroup, CostHistory, Dimension, Posting, Query, Source};
 
 use crate::error::ChargebackError;
 use crate::month::Month;
 use crate::previews::{PreviewCache, PreviewKey};
 use crate::statement::{Item, LineKind};
 use crate::terms::Terms;
-use crate::usage::{Progress, Usage, each_record};
+use crate::usage::{Progress, Reading, Usage, each_billed};
 use crate::waiver::{AuditSource, is_waived};
 
 #[derive(Clone, Default)]
@@ -46,13 +46,14 @@ impl Tally {
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
     ) -> Result<Arc<Self>, S::Error> {
-        let mut tally = Arc::new(Self::default());
-        Self::add_period(&mut tally, history, audit, terms, terms.period(), earlier, progress).await?;
+        let (mut tally, (from, to)) = (Arc::new(Self::default()), terms.period());
+        Self::add_period(&mut tally, history, audit, terms, (from, to, Reading::Records), earlier, progress)
+            .await?;
         tally.check_total(history, terms).await?;
         Ok(tally)
     }
 
-    /// Returns the same as [`Self::read`], but continues from the month's previous preview in `cache`.
+    /// Returns the same as [`Self::read`], but uses totals, and continues the month's previous preview in `cache`.
     pub async fn preview<S: Source<Error: From<ChargebackError>>>(
         history: &CostHistory<'_, S>,
         audit: &impl AuditSource<Error = S::Error>,
@@ -64,13 +65,19 @@ impl Tally {
         let (from, to) = terms.period();
         let ended = history.now().min(to).max(from);
         let key = PreviewKey::new(terms, earlier, history.expired_since(TimestampMs(0)));
-        let (mut tally, at) = cache.find(&key, ended).unwrap_or_else(|| (Arc::default(), from));
-        Self::add_period(&mut tally, history, audit, terms, (at, ended), earlier, progress).await?;
+        let (mut tally, at, reading) = match cache.find(&key, ended) {
+            Some((tally, at, newest)) if history.is_worth_continuing(at, newest, ended) => {
+                (tally, at, Reading::Continued)
+            }
+            _ => (Arc::default(), from, Reading::Totals),
+        };
+        Self::add_period(&mut tally, history, audit, terms, (at, ended, reading), earlier, progress).await?;
         let ended_sums = tally.clone();
         // More records may still be posted at the current log time, so these are not cached.
-        Self::add_period(&mut tally, history, audit, terms, (ended, to), earlier, progress).await?;
+        Self::add_period(&mut tally, history, audit, terms, (ended, to, Reading::Records), earlier, progress)
+            .await?;
         tally.check_total(history, terms).await?;
-        cache.keep(key, ended, ended_sums);
+        cache.keep(key, ended, history.newest(), ended_sums);
         Ok(tally)
     }
 
@@ -80,7 +87,7 @@ impl Tally {
         history: &CostHistory<'_, S>,
         audit: &impl AuditSource<Error = S::Error>,
         terms: &Terms,
-        period: (TimestampMs, TimestampMs),
+        period: (TimestampMs, TimestampMs, Reading),
         earlier: &[ClosedMonth],
         progress: Progress<'_>,
     ) -> Result<(), S::Error> {
@@ -89,7 +96,11 @@ impl Tally {
         };
         // These are few: each stems from a node's failure or an operator's command.
         let mut without_call = Vec::new();
-        each_record(history, period, progress, |posting, amount| {
+        each_billed(history, period, progress, |billed, amount| {
+            let posting = match billed {
+                Billed::Calls(group) => return Arc::make_mut(tally).add_calls(group, terms),
+                Billed::Record(posting) => posting,
+            };
             let (record, cost) = (posting.record, posting.call());
             if !terms.shows_basis && record.kind != CostKind::Call && amount == PicoUsd::ZERO {
                 return Ok(());
@@ -148,7 +159,7 @@ impl Tally {
                 .map(|cost| format!("{}/{}", cost.provider, cost.model))
                 .unwrap_or_default(),
         };
-        let (mut item, usage) = match record.kind {
+        let (item, usage) = match record.kind {
             CostKind::Call if terms.shows_basis => (
                 of_call(LineKind::Usage, corrects),
                 Usage::with_basis(cost, posting.basis(), terms.counts_estimates),
@@ -165,6 +176,35 @@ impl Tally {
             }
         };
         let center = cost.map_or("", |cost| &cost.cost_center);
+        let shares = BasisSums::of(posting, amount, terms.period().0);
+        let items = self.add_to_item(center, item, ItemSums { usage, cost: amount, shares }, terms)?;
+        if terms.shows_basis && is_of_this_month {
+            let charged = of_call(LineKind::Usage, String::new());
+            let charged = if items.contains_key(&charged) { charged } else { Item::rest(LineKind::Usage) };
+            items.entry(charged).and_modify(|sums| sums.usage.correct(posting, terms.counts_estimates));
+        }
+        Ok(())
+    }
+
+    fn add_calls(&mut self, group: &CallGroup<'_>, terms: &Terms) -> Result<(), ChargebackError> {
+        let [project, service, model] = [group.project, group.upstream, group.model].map(str::to_owned);
+        let item = Item { kind: LineKind::Usage, project, service, model, ..Item::default() };
+        let sums = ItemSums {
+            usage: Usage::of_group(group, terms),
+            cost: group.sums.cost,
+            shares: group.sums.shares,
+        };
+        self.add_to_item(group.cost_center, item, sums, terms).map(|_| ())
+    }
+
+    /// Returns the items of the cost center.
+    fn add_to_item(
+        &mut self,
+        center: &str,
+        mut item: Item,
+        added: ItemSums,
+        terms: &Terms,
+    ) -> Result<&mut BTreeMap<Item, ItemSums>, ChargebackError> {
         if self.centers.len() >= limits::STATEMENTS_PER_MONTH_MAX && !self.centers.contains_key(center) {
             return Err(ChargebackError::TooManyCostCenters);
         }
@@ -174,19 +214,14 @@ impl Tally {
         }
         let before = items.len();
         let sums = items.entry(item).or_default();
-        sums.usage.add(usage);
-        sums.cost = sums.cost.checked_add(amount)?;
+        sums.usage.add(added.usage);
+        sums.cost = sums.cost.checked_add(added.cost)?;
         if terms.shows_basis {
-            sums.shares.add(&BasisSums::of(posting, amount, terms.period().0))?;
-        }
-        if terms.shows_basis && is_of_this_month {
-            let charged = of_call(LineKind::Usage, String::new());
-            let charged = if items.contains_key(&charged) { charged } else { Item::rest(LineKind::Usage) };
-            items.entry(charged).and_modify(|sums| sums.usage.correct(posting, terms.counts_estimates));
+            sums.shares.add(&added.shares)?;
         }
         self.items += items.len() - before;
-        self.cost = self.cost.checked_add(amount)?;
-        Ok(())
+        self.cost = self.cost.checked_add(added.cost)?;
+        Ok(items)
     }
 }
 

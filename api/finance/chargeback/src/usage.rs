@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use only1mcp_domain::cost::{Cost, CostBasis};
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Posting, Source, has_price};
+use only1mcp_totals::{Billed, CallGroup, CallTraits, CostHistory, Posting, Source};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
 use crate::statement::is_default;
+use crate::terms::Terms;
 
 /// Is called with the number of records that have been read.
 pub type Progress<'a> = &'a (dyn Fn(u64) + Sync);
@@ -45,28 +47,44 @@ impl Usage {
     }
 
     pub(crate) fn of_call(cost: Option<&Cost>) -> Self {
-        let lines = cost.map_or(&[][..], |cost| &cost.lines);
-        let is_priced = cost.is_some_and(has_price);
-        let mut usage = Self { calls: u64::from(cost.is_none_or(Cost::counts_as_call)), ..Self::default() };
-        for line in lines.iter().filter(|line| line.units > 0) {
-            if line.meter.is_token() {
-                usage.tokens = usage.tokens.saturating_add(line.units);
+        let units = cost.into_iter().flat_map(|cost| &cost.lines).map(|line| (line.meter, line.units));
+        Self::of_calls(1, CallTraits::of(cost), units)
+    }
+
+    pub(crate) fn of_group(group: &CallGroup<'_>, terms: &Terms) -> Self {
+        let usage = Self::of_calls(group.sums.records, group.traits, group.sums.units.iter());
+        if !terms.shows_basis {
+            return usage;
+        }
+        usage.by_basis(group.sums.records, group.basis, terms.counts_estimates && group.traits.counts_as_call)
+    }
+
+    /// `units` are those of all `calls` together.
+    fn of_calls(calls: u64, traits: CallTraits, units: impl Iterator<Item = (Meter, u64)>) -> Self {
+        let calls_if = |condition: bool| if condition { calls } else { 0 };
+        let mut usage = Self { calls: calls_if(traits.counts_as_call), ..Self::default() };
+        for (meter, units) in units {
+            if meter.is_token() {
+                usage.tokens = usage.tokens.saturating_add(units);
             }
-            if line.price.is_none() || !is_priced {
-                usage.unpriced.insert(line.meter.code().to_owned(), line.units);
+            if traits.is_unpriced(meter) {
+                usage.unpriced.insert(meter.code().to_owned(), units);
             }
         }
-        usage.estimated_calls = u64::from(is_priced && cost.is_some_and(|cost| cost.at_hold));
-        usage.unpriced_calls = u64::from(!is_priced || !usage.unpriced.is_empty());
-        usage.wholly_unpriced_calls = u64::from(!is_priced);
+        usage.estimated_calls = calls_if(traits.is_priced && traits.at_hold);
+        usage.unpriced_calls = calls_if(!traits.is_priced || !usage.unpriced.is_empty());
+        usage.wholly_unpriced_calls = calls_if(!traits.is_priced);
         usage
     }
 
     /// Like [`Self::of_call`], but only a call whose basis is `unpriced` counts as such.
     pub(crate) fn with_basis(cost: Option<&Cost>, basis: CostBasis, counts_estimates: bool) -> Self {
-        let counts_estimates = counts_estimates && cost.is_some_and(Cost::counts_as_call);
+        Self::of_call(cost).by_basis(1, basis, counts_estimates && cost.is_some_and(Cost::counts_as_call))
+    }
+
+    fn by_basis(self, calls: u64, basis: CostBasis, counts_estimates: bool) -> Self {
         let is_estimated = basis == CostBasis::Hold || (counts_estimates && basis == CostBasis::Estimated);
-        let usage = Self { estimated_calls: u64::from(is_estimated), ..Self::of_call(cost) };
+        let usage = Self { estimated_calls: if is_estimated { calls } else { 0 }, ..self };
         match basis {
             CostBasis::Unpriced => usage,
             CostBasis::Reported | CostBasis::Estimated | CostBasis::Hold => {
@@ -107,26 +125,48 @@ impl Usage {
     }
 }
 
-/// Visits the records of `from..to` that change a cost or a number of calls, each with its amount.
-pub(crate) async fn each_record<S: Source<Error: From<ChargebackError>>>(
+/// From where a period is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reading {
+    Records,
+    Totals,
+    /// From totals, after the end of a recent sum.
+    Continued,
+}
+
+/// Visits the records of a period that change a cost or a number of calls, each with its amount.
+pub(crate) async fn each_billed<S: Source<Error: From<ChargebackError>>>(
     history: &CostHistory<'_, S>,
-    (from, to): (TimestampMs, TimestampMs),
+    (from, to, reading): (TimestampMs, TimestampMs, Reading),
     progress: Progress<'_>,
-    mut visit: impl FnMut(Posting<'_>, PicoUsd) -> Result<(), ChargebackError>,
+    mut visit: impl FnMut(Billed<'_>, PicoUsd) -> Result<(), ChargebackError>,
 ) -> Result<(), S::Error> {
-    let (mut scan, mut read) = (history.scan(from, to), 0_u64);
+    let mut read = 0_u64;
+    let mut count_and_visit = |billed: Billed<'_>| -> Result<(), S::Error> {
+        let (records, amount, counts) = match billed {
+            Billed::Calls(group) => (group.sums.records, group.sums.cost, true),
+            Billed::Record(posting) => {
+                (1, posting.record.amount().map_err(ChargebackError::from)?, posting.calls() != 0)
+            }
+        };
+        if counts || amount != PicoUsd::ZERO {
+            visit(billed, amount)?;
+        }
+        read += records;
+        if read % PROGRESS_RECORDS < records {
+            progress(read);
+        }
+        Ok(())
+    };
+    if reading != Reading::Records {
+        return Box::pin(history.each_billed((from, to), reading == Reading::Continued, count_and_visit))
+            .await;
+    }
+    let mut scan = history.scan(from, to);
     while let Some(records) = scan.page().await? {
         for record in &records {
             let original = history.original(record).await?;
-            let posting = Posting { record, original: original.as_ref() };
-            let amount = record.amount().map_err(ChargebackError::from)?;
-            if posting.calls() != 0 || amount != PicoUsd::ZERO {
-                visit(posting, amount)?;
-            }
-            read += 1;
-            if read.is_multiple_of(PROGRESS_RECORDS) {
-                progress(read);
-            }
+            count_and_visit(Billed::Record(Posting { record, original: original.as_ref() }))?;
         }
     }
     Ok(())

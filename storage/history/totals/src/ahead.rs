@@ -1,82 +1,96 @@
-//! Builds totals before a report needs them. A stored cursor lets the work continue after a restart.
+//! Builds the totals of a day before a report needs them: its hours as their records arrive, and then the day.
 
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::builder::Builder;
 use crate::history::{CostHistory, Source};
-use crate::part::{Layer, Part};
-use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::key::TotalsKey;
+use crate::part::Layer;
+use crate::span::{DAY_MS, Span, first_position, has_hourly_totals};
 
-/// The days before today that count as recent. They include all of last month.
-const RECENT_DAYS: u64 = 63;
+/// Older days get only the first layer. These include all of last month.
+const RECENT_DAYS: u64 = 64;
+const LAYERS: [Layer; 3] = [Layer::Single, Layer::Joint, Layer::Billing];
 
-/// A range of days with a cursor of its own, so that a node with years to catch up on starts with the days that most
-/// reports need.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Lane {
-    Recent,
-    Older,
+/// How far the totals of a day are built. It only saves reading them again.
+#[derive(Clone, Copy, Debug)]
+pub struct TotalsCursor {
+    day: TimestampMs,
+    span: Span,
+    /// For each layer, the first part of the span that may still change.
+    from: [CostPosition; LAYERS.len()],
+}
+
+impl TotalsCursor {
+    /// `day` is the start of a UTC day.
+    pub fn new(day: TimestampMs) -> Self {
+        Self::at(day, Span::Hour(day))
+    }
+
+    fn at(day: TimestampMs, span: Span) -> Self {
+        Self { day, span, from: [first_position(span.start()); LAYERS.len()] }
+    }
 }
 
 impl<S: Source> CostHistory<'_, S> {
-    /// Builds the missing totals of the lane's next day, as far as it has ended. Returns whether there is more to do.
-    /// Days up to `archived_until` are left to the reports that need them, so that a new node downloads nothing.
-    pub async fn build_ahead(&self, lane: Lane, archived_until: TimestampMs) -> Result<bool, S::Error> {
-        let recent = TimestampMs(round_down(self.now, DAY_MS).0.saturating_sub(RECENT_DAYS * DAY_MS));
-        let (first, until) = match lane {
-            Lane::Recent => (recent, round_down(self.now, HOUR_MS)),
-            Lane::Older => (TimestampMs(0), recent),
-        };
-        // A cursor is stored as a part, so that it starts over when the version of the totals changes.
-        let key = self.cursor_key(lane);
-        let cursor = self.source.load(key).await?.and_then(Part::from_payload).map(|part| part.next().at);
-        let local = round_down(archived_until, DAY_MS).plus_ms(if archived_until.0 > 0 { DAY_MS } else { 0 });
-        let start = cursor.unwrap_or_default().max(first).max(self.expired_before).max(local);
-        if start >= until {
-            return Ok(false);
+    /// Takes one step towards totals for all of the day's records so far. Returns whether there is more to do.
+    pub async fn build_ahead(&self, cursor: &mut TotalsCursor) -> Result<bool, S::Error> {
+        let day = Span::Day(cursor.day);
+        if cursor.span != day
+            && (cursor.span.start() >= day.end() || !has_hourly_totals(cursor.day, self.now))
+        {
+            *cursor = TotalsCursor::at(cursor.day, day);
         }
-        let day = Span::Day(round_down(start, DAY_MS));
-        let (mut hour, mut next, mut has_records) = (start, until, true);
-        if day.end() <= until {
-            (next, has_records) = self.complete_layers(lane, day, until).await?;
+        let (span, end) = (cursor.span, cursor.span.end().min(self.now));
+        let mut builders = Vec::new();
+        for (layer, from) in LAYERS.into_iter().zip(&mut cursor.from).take(self.layers_ahead(day)) {
+            builders.extend(self.resume(layer, span, from).await?);
         }
-        while has_records && hour < day.end().min(until) && has_hourly_totals(hour, self.now) {
-            (hour, _) = self.complete_layers(lane, Span::Hour(hour), until).await?;
+        self.fill(span, &mut builders).await?;
+        let is_interrupted = builders.iter().any(|builder| builder.next.at < end);
+        for builder in builders {
+            let (layer, from) = (builder.layer, builder.from);
+            let part = self.finish(span, builder).await?;
+            let is_quiet_hour =
+                span != day && part.next().at >= end && part.records < self.bounds.hour_records_min;
+            if part.next() > from && !is_quiet_hour {
+                self.source.save(self.part_key(layer, span, from), part.to_payload()).await?;
+            }
         }
-        self.source.save(key, Part::until(first_position(next)).to_payload()).await?;
-        Ok(next < until)
+        if is_interrupted || span == day || end < span.end() {
+            return Ok(is_interrupted);
+        }
+        *cursor = TotalsCursor::at(cursor.day, Span::Hour(end));
+        Ok(true)
     }
 
-    /// Completes a span. Joint totals of older days are left to the reports that need them.
-    async fn complete_layers(
-        &self,
-        lane: Lane,
-        span: Span,
-        until: TimestampMs,
-    ) -> Result<(TimestampMs, bool), S::Error> {
-        let (next, has_records) = self.complete(Layer::Single, span, until).await?;
-        if has_records && lane == Lane::Recent {
-            self.complete(Layer::Joint, span, until).await?;
-        }
-        Ok((next, has_records))
+    /// Returns the keys of files that exist once a day has ended and its totals are built.
+    pub fn day_keys(&self, day: TimestampMs) -> Vec<TotalsKey> {
+        let layers = LAYERS.into_iter().take(self.layers_ahead(Span::Day(day)));
+        layers.map(|layer| self.part_key(layer, Span::Day(day), first_position(day))).collect()
     }
 
-    /// Builds the missing parts of a span. Returns the time up to which they reach, and whether they cover any record.
-    async fn complete(
+    fn layers_ahead(&self, day: Span) -> usize {
+        if self.now.since_ms(day.start()) < RECENT_DAYS * DAY_MS { LAYERS.len() } else { 1 }
+    }
+
+    /// Moves `from` past the finished parts. Returns the builder of the next one, unless the span is complete.
+    async fn resume(
         &self,
         layer: Layer,
         span: Span,
-        until: TimestampMs,
-    ) -> Result<(TimestampMs, bool), S::Error> {
-        let (mut from, mut has_records) = (first_position(span.start()), false);
+        from: &mut CostPosition,
+    ) -> Result<Option<Builder>, S::Error> {
         while from.at < span.end() {
-            let part = match self.load_part(layer, span, from).await? {
-                Some(part) => part,
-                // Saving days without records would leave a file a day for every idle tenant.
-                None => self.build_part(layer, span, from, until, false).await?,
-            };
-            has_records |= part.records > 0;
-            from = part.next();
+            let mut builder = Builder::new(layer, *from, self.bounds);
+            let Some(part) = self.load_part(layer, span, *from).await? else { return Ok(Some(builder)) };
+            if part.is_open {
+                builder.merge(&part, self.source).await;
+                return Ok(Some(builder));
+            }
+            *from = part.next();
         }
-        Ok((from.at, has_records))
+        Ok(None)
     }
 }

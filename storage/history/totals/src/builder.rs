@@ -1,26 +1,21 @@
-//! Computes one part of a span's totals from the records, in bounded memory.
+//! Computes parts of totals in bounded memory. All layers share one pass over the records, and a day takes the stored
+//! totals of its hours instead of their records.
 
-use std::collections::BTreeMap;
-
-use indexmap::{IndexMap, IndexSet};
-use only1mcp_domain::cost::{CostPosition, CostRecord};
-use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::TimestampMs;
 
-use crate::accounts;
-use crate::dimension::Attribute;
-use crate::history::{CostHistory, Source};
-use crate::joint::JointRows;
-use crate::part::{
-    ACCOUNT_TABLE, BASIS_TABLE, Class, KIND_TABLE, Layer, Part, Row, TIME_TABLE, Table, tag_table,
-};
+use crate::billing::is_plain_call;
+use crate::contribution::Contribution;
+use crate::history::{Bounds, CostHistory, Source};
+use crate::part::{Layer, Part};
 use crate::posting::Posting;
-use crate::span::{DAY_MS, QUARTER_HOUR_MS, Span, first_position, round_down};
-use crate::sums::{Sums, TotalsError, amount};
+use crate::rows::Rows;
+use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::sums::TotalsError;
 
-/// The memory of a row without the text of its key, including its slot in the hash table.
-const ROW_BYTES: usize = size_of::<(RowKey, Sums)>() + 24;
+/// An open part is written again with each extension, so it takes no further records beyond these bounds.
+const OPEN_ROWS_MAX: usize = 40_000;
+const OPEN_RECORDS_MAX: u64 = 100_000;
 /// How far one search for the next record reaches. It may read the files of other tenants, and saves nothing meanwhile.
 const SEARCH_DAYS: u64 = 32;
 
@@ -37,24 +32,25 @@ impl<S: Source> CostHistory<'_, S> {
     }
 
     /// Computes the part of the span's totals that begins at `from`, and saves it. The part of a day without records
-    /// also covers the following days without records, at most up to `until`. It is saved only if `save_empty`.
+    /// also covers the following days without records, at most up to `until`.
     pub(crate) async fn build_part(
         &self,
         layer: Layer,
         span: Span,
         from: CostPosition,
         until: TimestampMs,
-        save_empty: bool,
     ) -> Result<Part, S::Error> {
-        let mut part = self.add_up(layer, from, span.end()).await?;
-        let is_whole_span = from == first_position(span.start()) && part.next().at >= span.end();
+        let mut builder = Builder::new(layer, from, self.bounds);
+        self.fill(span, std::slice::from_mut(&mut builder)).await?;
+        let mut part = self.finish(span, builder).await?;
         let is_saved = match span {
-            Span::Hour(_) if is_whole_span => part.records >= self.bounds.hour_records_min,
-            Span::Day(_) if is_whole_span && part.records == 0 => {
-                part = Part::until(first_position(self.next_day_with_records(span.end(), until).await?));
-                save_empty
+            Span::Hour(_) => part.next().at < span.end() || part.records >= self.bounds.hour_records_min,
+            Span::Day(start) => {
+                if from == first_position(start) && part.records == 0 {
+                    part = Part::until(first_position(self.next_day_with_records(span.end(), until).await?));
+                }
+                true
             }
-            Span::Hour(_) | Span::Day(_) => true,
         };
         if is_saved {
             self.source.save(self.part_key(layer, span, from), part.to_payload()).await?;
@@ -62,20 +58,62 @@ impl<S: Source> CostHistory<'_, S> {
         Ok(part)
     }
 
-    async fn add_up(&self, layer: Layer, from: CostPosition, to: TimestampMs) -> Result<Part, S::Error> {
-        let (mut builder, mut scan) = (Builder { layer, ..Builder::default() }, self.scan_from(from, to));
+    /// Continues all builders until one is full, or the span or the past ends.
+    pub(crate) async fn fill(&self, span: Span, builders: &mut [Builder]) -> Result<(), S::Error> {
+        let end = span.end().min(self.now);
+        let has_hours = matches!(span, Span::Day(start) if has_hourly_totals(start, self.now));
+        while let Some(from) = builders.iter().map(|builder| builder.next).min()
+            && from.at < end
+            && builders.iter().all(|builder| !builder.is_full)
+        {
+            let hour = Span::Hour(round_down(from.at, HOUR_MS));
+            let mut has_merged = false;
+            for builder in builders.iter_mut() {
+                if has_hours
+                    && builder.next == from
+                    && !builder.reads_records_only
+                    && let Some(part) = self.load_part(builder.layer, hour, from).await?
+                {
+                    builder.merge(&part, self.source).await;
+                    has_merged = true;
+                }
+            }
+            if !has_merged {
+                self.fill_from_records(builders, from, if has_hours { hour.end().min(end) } else { end })
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn fill_from_records(
+        &self,
+        builders: &mut [Builder],
+        from: CostPosition,
+        to: TimestampMs,
+    ) -> Result<(), S::Error> {
+        let mut scan = self.scan_from(from, to);
         while let Some(records) = scan.page().await? {
             for record in &records {
                 let original = self.original(record).await?;
-                builder.add(Posting { record, original: original.as_ref() })?;
-                if builder.bytes >= self.bounds.part_bytes_max
-                    || builder.records >= self.bounds.part_records_max
-                {
-                    return Ok(builder.finish(CostPosition::of(record).following()));
+                if !add_to_all(builders, Posting { record, original: original.as_ref() })? {
+                    return Ok(());
                 }
             }
         }
-        Ok(builder.finish(first_position(to)))
+        builders.iter_mut().for_each(|builder| builder.next = builder.next.max(first_position(to)));
+        Ok(())
+    }
+
+    pub(crate) async fn finish(&self, span: Span, builder: Builder) -> Result<Part, TotalsError> {
+        let Builder { next, rows, records, times, has_others, is_full, .. } = builder;
+        let is_small = rows.count < OPEN_ROWS_MAX && records < OPEN_RECORDS_MAX;
+        let mut part = Part::until(next);
+        (part.records, part.has_others) = (records, has_others);
+        (part.first_ms, part.last_ms) = times.unzip();
+        part.is_open = !is_full && next.at < span.end() && is_small;
+        rows.store_in(&mut part, self.source).await?;
+        Ok(part)
     }
 
     /// Returns the start of the first day from `from` on that has records, or at which the search ends.
@@ -93,104 +131,79 @@ impl<S: Source> CostHistory<'_, S> {
     }
 }
 
-/// The index of a class, and the key of a group.
-type RowKey = (usize, String);
-
-#[derive(Default)]
-struct Builder {
-    layer: Layer,
-    joint: JointRows,
+/// A part that is being computed. It covers the records in `from..next`.
+pub(crate) struct Builder {
+    pub(crate) layer: Layer,
+    pub(crate) from: CostPosition,
+    pub(crate) next: CostPosition,
+    bounds: Bounds,
+    rows: Rows,
     records: u64,
-    bytes: usize,
-    classes: IndexSet<Class>,
-    tables: BTreeMap<String, IndexMap<RowKey, Sums>>,
-    /// Reused for lookups, so that only a new row allocates.
-    probe: RowKey,
+    times: Option<(u64, u64)>,
+    has_others: bool,
+    is_full: bool,
+    /// Set when a stored part was malformed.
+    reads_records_only: bool,
+}
+
+/// Returns whether all builders have room for more.
+fn add_to_all(builders: &mut [Builder], posting: Posting<'_>) -> Result<bool, TotalsError> {
+    let (contribution, position) = (Contribution::of(posting)?, CostPosition::of(posting.record));
+    for builder in builders.iter_mut().filter(|builder| builder.next <= position) {
+        if builder.admit(1, builder.layer == Layer::Billing && !is_plain_call(posting.record)) {
+            contribution.add_to(builder.layer, &mut builder.rows)?;
+            builder.advance(1, (position.at.0, position.at.0), position.following());
+        }
+    }
+    Ok(builders.iter().all(|builder| !builder.is_full))
 }
 
 impl Builder {
-    fn add(&mut self, posting: Posting<'_>) -> Result<(), TotalsError> {
-        let (record, cost) = (posting.record, posting.call());
-        self.records += 1;
-        let tags = || cost.into_iter().flat_map(|cost| &cost.tags);
-        let quarter_hour = round_down(record.log_time, QUARTER_HOUR_MS).0.to_string();
-        for (amount, limits) in limits_by_amount(record)? {
-            let class = self.class_index(Class {
-                limits,
-                tags: tags().map(|(key, _)| key.clone()).collect(),
-                has_own_basis: record.adjustment.is_some(),
-                corrected_ms: record.corrects.map(|position| round_down(position.at, QUARTER_HOUR_MS).0),
-            });
-            let sums = Sums::of(posting, amount)?;
-            if self.layer != Layer::Single {
-                self.bytes += self.joint.add(self.layer, class, posting, &sums)?;
-                continue;
-            }
-            self.add_to_row(KIND_TABLE, class, record.kind.text(), &sums)?;
-            self.add_to_row(BASIS_TABLE, class, posting.basis().code(), &sums)?;
-            self.add_to_row(TIME_TABLE, class, &quarter_hour, &sums)?;
-            for attribute in Attribute::ALL {
-                self.add_to_row(attribute.name(), class, &attribute.key(&record.tenant, cost), &sums)?;
-            }
-            for (key, value) in tags() {
-                self.add_to_row(&tag_table(key), class, value, &sums)?;
-            }
+    pub(crate) fn new(layer: Layer, from: CostPosition, bounds: Bounds) -> Self {
+        let (rows, records, times, has_others, is_full, reads_records_only) = Default::default();
+        Self {
+            layer,
+            from,
+            next: from,
+            bounds,
+            rows,
+            records,
+            times,
+            has_others,
+            is_full,
+            reads_records_only,
         }
-        if self.layer == Layer::Single {
-            for (key, sums) in accounts::charges(record) {
-                let class = self.class_index(Class { limits: vec![String::new()], ..Class::default() });
-                self.add_to_row(ACCOUNT_TABLE, class, &key, &sums)?;
-            }
-        }
-        Ok(())
     }
 
-    fn class_index(&mut self, class: Class) -> usize {
-        let texts = class.limits.iter().chain(&class.tags);
-        let bytes = size_of::<Class>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>();
-        let (index, is_new) = self.classes.insert_full(class);
-        if is_new {
-            self.bytes += bytes;
+    /// Adds the part that begins at `next`. If that is malformed, the builder starts over.
+    pub(crate) async fn merge(&mut self, part: &Part, source: &impl Source) {
+        if !self.admit(part.records, part.has_others) {
+            return;
         }
-        index
+        let times = (part.first_ms.unwrap_or(self.next.at.0), part.last_ms.unwrap_or(part.next().at.0));
+        match self.rows.merge(part, source).await {
+            Some(()) => self.advance(part.records, times, part.next()),
+            None => {
+                *self = Self { reads_records_only: true, ..Self::new(self.layer, self.from, self.bounds) }
+            }
+        }
     }
 
-    fn add_to_row(&mut self, table: &str, class: usize, key: &str, sums: &Sums) -> Result<(), TotalsError> {
-        self.probe.0 = class;
-        key.clone_into(&mut self.probe.1);
-        if let Some(row) = self.tables.get_mut(table).and_then(|rows| rows.get_mut(&self.probe)) {
-            return row.add(sums);
-        }
-        self.bytes += ROW_BYTES + key.len();
-        self.tables.entry(table.to_owned()).or_default().insert(self.probe.clone(), *sums);
-        Ok(())
+    /// Returns whether the part takes these records. One that [has others](Part::has_others) is read from its
+    /// records, so it is kept apart from long runs of calls.
+    fn admit(&mut self, records: u64, has_others: bool) -> bool {
+        let is_long = self.records.max(records) >= 4 * self.bounds.hour_records_min;
+        self.is_full |= self.records > 0 && has_others != self.has_others && is_long;
+        self.has_others |= has_others && !self.is_full;
+        !self.is_full
     }
 
-    fn finish(self, next: CostPosition) -> Part {
-        let mut part = Part::until(next);
-        part.records = self.records;
-        part.classes = self.classes.into_iter().collect();
-        for (name, rows) in self.tables {
-            let rows = rows.into_iter().map(|((class, key), sums)| Row::new(class, key, Vec::new(), &sums));
-            part.tables.push(Table::new(name, rows));
+    fn advance(&mut self, records: u64, (first_ms, last_ms): (u64, u64), next: CostPosition) {
+        if records > 0 {
+            self.times = Some((self.times.map_or(first_ms, |(first_ms, _)| first_ms), last_ms));
         }
-        self.joint.store_in(&mut part);
-        part
+        (self.records, self.next) = (self.records + records, next);
+        self.is_full =
+            self.rows.bytes >= self.bounds.part_bytes_max || self.records >= self.bounds.part_records_max;
     }
-}
-
-/// Returns each amount with which the record counts in some report, with the limits of those reports as a [`Class`]
-/// names them.
-fn limits_by_amount(record: &CostRecord) -> Result<BTreeMap<PicoUsd, Vec<String>>, TotalsError> {
-    let mut limits: Vec<Option<&LimitId>> = vec![None];
-    limits.extend(record.usd_charges().map(|charge| Some(&charge.account.limit)));
-    limits.sort_unstable();
-    limits.dedup();
-    let mut by_amount: BTreeMap<PicoUsd, Vec<String>> = BTreeMap::new();
-    for limit in limits {
-        if let Some(amount) = amount(record, limit)? {
-            by_amount.entry(amount).or_default().push(limit.map(ToString::to_string).unwrap_or_default());
-        }
-    }
-    Ok(by_amount)
 }

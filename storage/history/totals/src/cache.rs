@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::key::TotalsKey;
@@ -23,6 +24,8 @@ pub(crate) struct CachedReport {
     pub(crate) key: TotalsKey,
     /// The report has all records that were posted before this time.
     pub(crate) until: TimestampMs,
+    /// The last event when it was computed.
+    pub(crate) newest: AuditIndex,
     pub(crate) report: Arc<Report>,
 }
 
@@ -59,11 +62,11 @@ impl ReportCache {
         Some(found)
     }
 
-    pub(crate) fn keep(&self, key: TotalsKey, until: TimestampMs, report: &Report) {
+    pub(crate) fn keep(&self, key: TotalsKey, until: TimestampMs, newest: AuditIndex, report: &Report) {
         if report.records < self.records_min || report.groups.bytes() > BYTES_MAX {
             return;
         }
-        let new = CachedReport { key, until, report: Arc::new(report.clone()) };
+        let new = CachedReport { key, until, newest, report: Arc::new(report.clone()) };
         // A period that ends on the hour may be requested again. Any other ended with the time of its request.
         let is_replaced = |old: &CachedReport| {
             old.key == key
@@ -101,11 +104,13 @@ mod tests {
     #[test]
     fn only_the_newest_reports_of_enough_records_are_kept() {
         let cache = ReportCache::default();
-        cache.keep(KEY, hour(1), &report(RECORDS_MIN_DEFAULT - 1));
+        cache.keep(KEY, hour(1), AuditIndex(0), &report(RECORDS_MIN_DEFAULT - 1));
         assert!(cache.lock().is_empty());
         for (count, has_first) in [(REPORTS_MAX, true), (REPORTS_MAX + 1, false)] {
             let cache = ReportCache::default();
-            (1..=count).for_each(|number| cache.keep(KEY, hour(number), &report(RECORDS_MIN_DEFAULT)));
+            (1..=count).for_each(|number| {
+                cache.keep(KEY, hour(number), AuditIndex(0), &report(RECORDS_MIN_DEFAULT))
+            });
             assert_eq!(cache.find(KEY, hour(1)).is_some(), has_first);
         }
     }
@@ -113,7 +118,7 @@ mod tests {
     #[test]
     fn a_running_period_takes_one_place() {
         let cache = ReportCache::new(0);
-        (0..10).for_each(|ms| cache.keep(KEY, hour(1).plus_ms(ms), &report(1)));
+        (0..10).for_each(|ms| cache.keep(KEY, hour(1).plus_ms(ms), AuditIndex(0), &report(1)));
         let ends: Vec<_> = cache.lock().iter().map(|one| one.until).collect();
         assert_eq!(ends, [hour(1).plus_ms(9), hour(1)]);
     }
@@ -123,7 +128,7 @@ mod tests {
         for (key_bytes, kept) in [(BYTES_MAX / 2 - 1_024, 2), (BYTES_MAX / 2, 1)] {
             let (cache, mut large) = (ReportCache::new(0), report(1));
             large.groups.add(&"k".repeat(key_bytes), &Sums::default()).unwrap();
-            (1..=2).for_each(|number| cache.keep(KEY, hour(number), &large));
+            (1..=2).for_each(|number| cache.keep(KEY, hour(number), AuditIndex(0), &large));
             assert_eq!(cache.lock().len(), kept);
         }
     }

@@ -122,7 +122,7 @@ impl Attribute {
             Self::Tool => cost.item.as_str().into(),
             Self::Upstream => cost.upstream.as_str().into(),
             Self::Model if cost.model.is_empty() => "".into(),
-            Self::Model => format!("{}/{}", cost.provider, cost.model).into(),
+            Self::Model => [cost.provider.as_str(), "/", cost.model.as_str()].concat().into(),
             Self::Provider => cost.provider.as_str().into(),
             Self::CostCenter => cost.cost_center.as_str().into(),
             Self::RequestType => request_type(cost.kind).into(),

@@ -1,5 +1,6 @@
 //! Adds up costs by group. A report keeps a bounded number of groups apart and lists a bounded number of them.
 
+use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use only1mcp_domain::money::PicoUsd;
 
@@ -12,7 +13,7 @@ use crate::sums::{Sums, TotalsError};
 #[derive(Clone)]
 pub struct Groups {
     bounds: Bounds,
-    separate: IndexMap<String, Sums>,
+    separate: IndexMap<String, Sums, RandomState>,
     key_bytes: usize,
     without_key: Sums,
     has_empty_key: bool,
@@ -39,7 +40,7 @@ impl Groups {
         let (without_key, merged, corrected_across) = Default::default();
         Self {
             bounds,
-            separate: IndexMap::new(),
+            separate: IndexMap::default(),
             key_bytes: 0,
             without_key,
             has_empty_key: false,

@@ -9,11 +9,13 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::cache::ReportCache;
 use crate::key::TotalsKey;
-use crate::span::first_position;
+use crate::span::{HOUR_MS, first_position};
 use crate::sums::TotalsError;
 
 /// Records read at one time.
 const PAGE: usize = 500;
+/// After more events than this, stored totals are read faster than the records that a sum in memory lacks.
+const CONTINUED_EVENTS_MAX: u64 = 50_000;
 
 /// A node's cost records and stored totals. Any error ends the operation; totals that were stored before it remain.
 pub trait Source: Sync {
@@ -33,6 +35,11 @@ pub trait Source: Sync {
     fn load(&self, key: TotalsKey) -> impl Future<Output = Result<Option<Vec<u8>>, Self::Error>> + Send;
 
     fn save(&self, key: TotalsKey, payload: Vec<u8>) -> impl Future<Output = Result<(), Self::Error>> + Send;
+
+    /// Lets other tasks run during a computation that reads nothing. INVARIANT: P7
+    fn yield_now(&self) -> impl Future<Output = ()> + Send {
+        std::future::ready(())
+    }
 }
 
 /// The bounds on memory and on the work between two saves.
@@ -124,6 +131,22 @@ impl<'a, S: Source> CostHistory<'a, S> {
         self.now
     }
 
+    /// Returns the last event whose records count.
+    pub fn newest(&self) -> AuditIndex {
+        self.newest
+    }
+
+    pub fn bounds(&self) -> Bounds {
+        self.bounds
+    }
+
+    /// Whether a sum up to `until`, computed when `newest` was the last event, should be continued up to `to`.
+    pub fn is_worth_continuing(&self, until: TimestampMs, newest: AuditIndex, to: TimestampMs) -> bool {
+        until >= to
+            || until.0.is_multiple_of(HOUR_MS)
+            || self.newest.0.saturating_sub(newest.0) <= CONTINUED_EVENTS_MAX
+    }
+
     /// Returns the time before which records have expired, if a period that begins at `from` reaches back before it.
     pub fn expired_since(&self, from: TimestampMs) -> Option<TimestampMs> {
         (from < self.expired_before).then_some(self.expired_before)
@@ -136,7 +159,12 @@ impl<'a, S: Source> CostHistory<'a, S> {
 
     /// Reads the records from `next` on that were posted before `to`. `next` must not have expired.
     pub fn scan_from(&self, next: CostPosition, to: TimestampMs) -> Scan<'_, S> {
-        Scan { history: self, next, to, has_ended: next.at >= to }
+        self.scan_between(next, first_position(to))
+    }
+
+    /// Reads the records in `next..end`. `next` must not have expired.
+    pub fn scan_between(&self, next: CostPosition, end: CostPosition) -> Scan<'_, S> {
+        Scan { history: self, next, end, has_ended: next >= end }
     }
 
     /// Finds the record at `position`.
@@ -164,7 +192,7 @@ impl<'a, S: Source> CostHistory<'a, S> {
 pub struct Scan<'a, S> {
     history: &'a CostHistory<'a, S>,
     next: CostPosition,
-    to: TimestampMs,
+    end: CostPosition,
     has_ended: bool,
 }
 
@@ -175,8 +203,9 @@ impl<S: Source> Scan<'_, S> {
             return Ok(None);
         }
         let history = self.history;
-        let mut records = history.source.records(history.tenant, self.next, self.to, PAGE).await?;
-        records.retain(|record| record.audit_index <= history.newest);
+        let to = if self.end == first_position(self.end.at) { self.end.at } else { self.end.at.plus_ms(1) };
+        let mut records = history.source.records(history.tenant, self.next, to, PAGE).await?;
+        records.retain(|record| record.audit_index <= history.newest && CostPosition::of(record) < self.end);
         self.has_ended = records.len() < PAGE;
         let Some(last) = records.last() else { return Ok(None) };
         self.next = CostPosition::of(last).following();

@@ -1,74 +1,33 @@
 //! Joint totals: one row for each combination of kind, basis, attributes and tags that occurs in a span. A row names its
 //! values by their indexes in the part's dictionary.
 
-use indexmap::{IndexMap, IndexSet};
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::breakdown::{Condition, write_key};
 use crate::dimension::{Attribute, Calendar, Dimension};
-use crate::part::{Class, EXPIRED_BASIS, Layer, Part, Row, Selected, Table};
-use crate::posting::Posting;
+use crate::part::{Class, EXPIRED_BASIS, Layer, Part, Row, Selected};
 use crate::sums::{Sums, TotalsError};
 
-const TABLE: &str = "joint";
-
-/// The index of a class, and the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
+/// Its rows have the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
 /// In [`Layer::Sessions`], that of the session follows.
-type RowKey = (usize, Vec<u64>);
+pub(crate) const JOINT_TABLE: &str = "joint";
 
-/// The joint totals of a part that is being computed.
-#[derive(Default)]
-pub(crate) struct JointRows {
-    values: IndexSet<String>,
-    rows: IndexMap<RowKey, Sums>,
-    /// Reused for lookups, so that only a new row allocates.
-    probe: RowKey,
+/// Returns the smallest layer that has all dimensions.
+pub(crate) fn layer(by: &[Dimension<'_>], filter: &[Condition<'_>]) -> Layer {
+    if by.iter().any(|by| by.is_session()) || filter.iter().any(|one| one.dimension.is_session()) {
+        return Layer::Sessions;
+    }
+    only_condition(by, filter).map_or(Layer::Joint, |_| Layer::Single)
 }
 
-impl JointRows {
-    /// Adds a record to its row. Returns the bytes of memory that this took.
-    pub(crate) fn add(
-        &mut self,
-        layer: Layer,
-        class: usize,
-        posting: Posting<'_>,
-        sums: &Sums,
-    ) -> Result<usize, TotalsError> {
-        let (record, cost) = (posting.record, posting.call());
-        let attributes = Attribute::ALL.map(|attribute| attribute.key(&record.tenant, cost));
-        let tags = cost.into_iter().flat_map(|cost| cost.tags.values()).map(String::as_str);
-        let session = (layer == Layer::Sessions).then(|| Attribute::Session.key(&record.tenant, cost));
-        let mut bytes = 0;
-        self.probe.0 = class;
-        self.probe.1.clear();
-        for value in [record.kind.text(), posting.basis().code()]
-            .into_iter()
-            .chain(attributes.iter().map(|key| &**key))
-            .chain(tags)
-            .chain(session.as_deref())
-        {
-            let code = self.values.get_index_of(value).unwrap_or_else(|| {
-                bytes += size_of::<String>() + 24 + value.len();
-                self.values.insert_full(value.to_owned()).0
-            });
-            self.probe.1.push(code as u64);
-        }
-        if let Some(row) = self.rows.get_mut(&self.probe) {
-            return row.add(sums).map(|()| bytes);
-        }
-        self.rows.insert(self.probe.clone(), *sums);
-        Ok(bytes + size_of::<(RowKey, Sums)>() + 24 + size_of_val(self.probe.1.as_slice()))
-    }
-
-    pub(crate) fn store_in(self, part: &mut Part) {
-        if self.rows.is_empty() {
-            return;
-        }
-        let rows =
-            self.rows.into_iter().map(|((class, codes), sums)| Row::new(class, String::new(), codes, &sums));
-        part.tables.push(Table::new(TABLE.to_owned(), rows));
-        part.values = self.values.into_iter().collect();
-    }
+/// Returns the only condition, if a part has only one group. The table of the condition's dimension then has the
+/// result, and is much smaller than the joint one.
+pub(crate) fn only_condition<'a>(by: &[Dimension<'a>], filter: &[Condition<'a>]) -> Option<Condition<'a>> {
+    let is_fixed = |by: &Dimension<'_>| matches!(by, Dimension::None | Dimension::Period { .. });
+    let [only] = filter else { return None };
+    (by.iter().all(is_fixed) && !is_fixed(&only.dimension) && !only.dimension.is_session()).then_some(*only)
 }
 
 /// Where the rows of a part have the value of a dimension.
@@ -148,47 +107,53 @@ impl<'a> Columns<'a> {
         })
     }
 
-    /// Returns the smallest layer whose joint table has all columns.
-    pub(crate) fn layer(&self) -> Layer {
-        let mut all = self.by.iter().chain(self.filter.iter().map(|(column, _)| column));
-        if all.any(|column| matches!(column, Column::Session)) { Layer::Sessions } else { Layer::Joint }
-    }
-
-    /// Returns the only condition and the key of the only group, if the span has no other. The table of the condition's
-    /// dimension then has the result, and is much smaller than the joint one.
-    pub(crate) fn single_group(&self, filter: &[Condition<'a>]) -> Option<(Condition<'a>, String)> {
-        let [condition] = filter else { return None };
-        if condition.dimension.is_session()
-            || matches!(condition.dimension, Dimension::None | Dimension::Period { .. })
-        {
-            return None;
-        }
+    /// Like [`Self::select`], for the [`only_condition`] and a part of [`Layer::Single`].
+    pub(crate) fn select_single(
+        &self,
+        condition: Condition<'_>,
+        part: &Part,
+        limit: &str,
+        expired: TimestampMs,
+    ) -> Option<Vec<Selected>> {
         let values = self.by.iter().map(|column| match column {
             Column::Fixed(value) => Some(value.as_str()),
             Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) | Column::Session => None,
         });
         let mut key = String::new();
         write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());
-        Some((*condition, key))
+        let rows = part.select(condition.dimension, limit, expired)?.into_iter();
+        Some(
+            rows.filter(|row| row.key == condition.value)
+                .map(|row| Selected { key: key.clone(), ..row })
+                .collect(),
+        )
     }
 
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
     pub(crate) fn select(&self, part: &Part, limit: &str, expired: TimestampMs) -> Option<Vec<Selected>> {
-        let mut groups: IndexMap<(String, Option<u64>), Sums> = IndexMap::new();
+        let is_absent = |(column, wanted): &(Column<'_>, &str)| {
+            matches!(column, Column::Attribute(_) | Column::Tag(_) | Column::Session)
+                && !wanted.is_empty()
+                && part.values.iter().all(|value| value.as_str() != *wanted)
+        };
+        if self.filter.iter().any(is_absent) {
+            return Some(Vec::new());
+        }
+        let mut groups: IndexMap<(String, Option<u64>), Sums, RandomState> = IndexMap::default();
         let (mut key, mut values) = ((String::new(), None), Vec::new());
-        part.visit_rows(TABLE, limit, |class, row| {
+        part.visit_rows(JOINT_TABLE, limit, |class, row| {
             for (column, wanted) in &self.filter {
-                if column.value(part, class, &row, expired)? != *wanted {
+                if column.value(part, class, row, expired)? != *wanted {
                     return Some(());
                 }
             }
             values.clear();
             for column in &self.by {
-                values.push(column.value(part, class, &row, expired)?);
+                values.push(column.value(part, class, row, expired)?);
             }
             write_key(&mut key.0, values.iter());
             key.1 = class.corrected_ms;
-            let sums = class.sums(&row, expired)?;
+            let sums = class.sums(row, expired)?;
             if let Some(group) = groups.get_mut(&key) {
                 return group.add(&sums).ok();
             }

@@ -4,6 +4,7 @@
 //! of a MAC over the tenant, and 13 bytes of a MAC over the tenant, the layer and the first position covered.
 //! So obsolete totals and those of purged tenants are found without reading them,
 //! and a file name does not reveal its tenant. The MAC's key changes with a restore or a rewind, as history may.
+//! Columns have another MAC over the tenant, so versions with another layout of columns delete each other's files.
 //! The slots 64 to 88 belong to the call summaries of `api/admin`, which deletes its own files.
 
 use std::collections::BTreeSet;
@@ -16,17 +17,55 @@ use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
-use crate::ahead::Lane;
 use crate::history::CostHistory;
-use crate::part::Layer;
+use crate::part::{Layer, Part, VERSION};
 use crate::span::{DAY_MS, HOUR_MS, Span, has_hourly_totals};
 
 pub type TotalsKey = [u8; 24];
 
 const DAY: u8 = 24;
-const RECENT: u8 = 25;
-const TODAY: u8 = 26;
-const CURSOR: u8 = 255;
+const COLUMNS: u8 = 25;
+const SUMMARIES: u8 = 26;
+/// With day 0, reports in memory and the cursors of older versions.
+const UNSTORED: u8 = 255;
+/// The day of a file that lasts as long as its tenant.
+const NO_DAY: u32 = u32::MAX;
+
+/// Totals of any other format are computed again.
+pub const TOTALS_FORMAT: u64 = VERSION as u64;
+
+/// The sets of files that are derived from cost records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FileSet {
+    Totals,
+    /// Those of the SQL table.
+    Columns,
+}
+
+impl FileSet {
+    fn of(day: u32, slot: u8) -> Option<Self> {
+        match (day, slot) {
+            (_, 0..=DAY) | (0, UNSTORED) => Some(Self::Totals),
+            (_, COLUMNS | SUMMARIES) => Some(Self::Columns),
+            _ => None,
+        }
+    }
+
+    /// Returns the number of a file's day, or `u64::MAX` if it has none; `None` if the file is not of this set.
+    pub fn day_of(self, key: &TotalsKey) -> Option<u64> {
+        let (day, slot) = day_and_slot(key);
+        (Self::of(day, slot) == Some(self)).then_some(if day == NO_DAY { u64::MAX } else { day.into() })
+    }
+}
+
+fn day_and_slot(&[a, b, c, d, slot, ..]: &TotalsKey) -> (u32, u8) {
+    (u32::from_be_bytes([a, b, c, d]), slot)
+}
+
+/// Whether a file of [`FileSet::Totals`] has this version's format. Older versions also kept columns under such keys.
+pub fn has_totals_format(key: &TotalsKey, payload: Vec<u8>) -> bool {
+    day_and_slot(key).0 == NO_DAY || Part::from_payload(payload).is_some()
+}
 
 /// How long a file of an SQL table is kept. None outlives the records of its day.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,8 +73,6 @@ pub enum Lifetime {
     UntilExpiry,
     /// For [`SQL_COLUMN_DAYS`].
     Recent,
-    /// Until its day has ended.
-    Today,
 }
 
 impl<S> CostHistory<'_, S> {
@@ -50,30 +87,27 @@ impl<S> CostHistory<'_, S> {
             Layer::Single => "",
             Layer::Joint => "joint ",
             Layer::Sessions => "sessions ",
+            Layer::Billing => "billing ",
         };
         self.key(day, slot, &format!("{prefix}{}-{}-{}", from.at.0, from.index.0, from.part))
     }
 
-    pub(crate) fn cursor_key(&self, lane: Lane) -> TotalsKey {
-        let name = match lane {
-            Lane::Recent => "recent",
-            Lane::Older => "older",
-        };
-        self.key(0, CURSOR, name)
+    /// Returns the key of the file that lists the tenant's days.
+    pub fn days_key(&self, set: FileSet) -> TotalsKey {
+        self.key(NO_DAY, if set == FileSet::Totals { DAY } else { SUMMARIES }, "days")
     }
 
     /// Returns the key of a report in memory. `description` names its start, groups and filter.
     pub(crate) fn report_key(&self, description: &str) -> TotalsKey {
-        self.key(0, CURSOR, &format!("report {} {description}", self.expired_before.0))
+        self.key(0, UNSTORED, &format!("report {} {description}", self.expired_before.0))
     }
 
     /// Returns the key of a file that an SQL table derives from the records from `from` on. Returns `None` if its
     /// lifetime is already over.
     pub fn table_key(&self, from: CostPosition, lifetime: Lifetime, name: &str) -> Option<TotalsKey> {
         let slot = match lifetime {
-            Lifetime::UntilExpiry => DAY,
-            Lifetime::Recent => RECENT,
-            Lifetime::Today => TODAY,
+            Lifetime::UntilExpiry => SUMMARIES,
+            Lifetime::Recent => COLUMNS,
         };
         let day = u32::try_from(from.at.0 / DAY_MS).ok()?;
         let key = self.key(day, slot, &format!("table {}-{}-{} {name}", from.at.0, from.index.0, from.part));
@@ -82,7 +116,7 @@ impl<S> CostHistory<'_, S> {
 
     fn key(&self, day: u32, slot: u8, name: &str) -> TotalsKey {
         let digest = mac(&self.secret, &format!("only1mcp cost totals\n{}\n{name}", self.tenant));
-        let tag = tenant_tag(&self.secret, self.tenant);
+        let tag = tenant_tag(&self.secret, self.tenant, FileSet::of(day, slot).unwrap_or(FileSet::Totals));
         let mut bytes = day.to_be_bytes().into_iter().chain([slot]).chain(tag).chain(digest.0);
         std::array::from_fn(|_| bytes.next().unwrap_or_default())
     }
@@ -90,8 +124,9 @@ impl<S> CostHistory<'_, S> {
 
 type TenantTag = [u8; 6];
 
-fn tenant_tag(secret: &Secret32, tenant: &TenantId) -> TenantTag {
-    let digest = mac(secret, &format!("only1mcp owner of cost totals\n{tenant}"));
+fn tenant_tag(secret: &Secret32, tenant: &TenantId, set: FileSet) -> TenantTag {
+    let files = if set == FileSet::Totals { "totals" } else { "columns" };
+    let digest = mac(secret, &format!("only1mcp owner of cost {files}\n{tenant}"));
     digest.0.first_chunk().copied().unwrap_or_default()
 }
 
@@ -100,17 +135,17 @@ pub struct FileOwners(BTreeSet<TenantTag>);
 
 impl FileOwners {
     /// Returns `None` before the cluster is formed.
-    pub fn of(state: &State) -> Option<Self> {
+    pub fn of(state: &State, set: FileSet) -> Option<Self> {
         let secret = &state.derived_files_key()?;
         let tenants = state.tenants.keys().filter(|id| state.purge_of(id).is_none());
-        Some(Self(tenants.map(|id| tenant_tag(secret, id)).collect()))
+        Some(Self(tenants.map(|id| tenant_tag(secret, id, set)).collect()))
     }
 
-    /// Whether the file belongs to none of them. That includes files whose keys have an older layout.
+    /// Whether a file of the set belongs to none of them. That includes files whose keys have an older layout.
     pub fn is_orphan(&self, key: &TotalsKey) -> bool {
-        let [_, _, _, _, slot, rest @ ..] = *key;
+        let [_, _, _, _, _, rest @ ..] = *key;
         let tag: Option<&TenantTag> = rest.first_chunk();
-        matches!(slot, 0..=TODAY | CURSOR) && tag.is_some_and(|tag| !self.0.contains(tag))
+        tag.is_some_and(|tag| !self.0.contains(tag))
     }
 }
 
@@ -121,15 +156,15 @@ pub fn is_obsolete(key: &TotalsKey, state: &State) -> bool {
 }
 
 fn is_obsolete_at(key: &TotalsKey, now: TimestampMs, expired_before: TimestampMs) -> bool {
-    let [a, b, c, d, slot, ..] = *key;
-    let day = TimestampMs(u64::from(u32::from_be_bytes([a, b, c, d])) * DAY_MS);
+    let (number, slot) = day_and_slot(key);
+    let day = TimestampMs(u64::from(number) * DAY_MS);
     let is_expired = day < expired_before;
     let age_days = now.since_ms(day) / DAY_MS;
     match slot {
         ..DAY => is_expired || !has_hourly_totals(day, now),
-        DAY => is_expired,
-        RECENT => is_expired || age_days > SQL_COLUMN_DAYS,
-        TODAY => is_expired || age_days > 0,
+        DAY | SUMMARIES => is_expired,
+        COLUMNS => is_expired || age_days > SQL_COLUMN_DAYS,
+        UNSTORED => number == 0,
         _ => false,
     }
 }

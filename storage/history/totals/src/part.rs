@@ -1,6 +1,6 @@
 //! The stored form of totals: a version byte, then a [`Part`].
 //!
-//! The totals of a span are a chain of parts, usually one. Each covers consecutive records and names the position at
+//! The totals of a span are a chain of parts. Each covers consecutive records and names the position at
 //! which the next begins. Each [`Layer`] has its own chain. A row of a part's table holds the sums of one key and one
 //! [`Class`]. Rows are in the order of their first records, so a report meets its groups in the same order as it would
 //! in the records, and keeps the same ones apart.
@@ -19,7 +19,7 @@ use crate::span::{DAY_MS, round_down};
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-const VERSION: u8 = 5;
+pub(crate) const VERSION: u8 = 5;
 
 /// The sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -31,6 +31,8 @@ pub(crate) enum Layer {
     Joint,
     /// Like `Joint`, with the agent session. Only a report that names sessions builds or reads it.
     Sessions,
+    /// Calls as statements group them, see `billing.rs`.
+    Billing,
 }
 
 /// The table whose keys are the kinds of records.
@@ -64,6 +66,17 @@ pub(crate) struct Part {
     /// The dictionary of joint totals.
     #[prost(string, repeated, tag = "7")]
     pub values: Vec<String>,
+    /// The times of the first and the last record. Older versions did not store them.
+    #[prost(uint64, optional, tag = "8")]
+    pub first_ms: Option<u64>,
+    #[prost(uint64, optional, tag = "9")]
+    pub last_ms: Option<u64>,
+    /// Whether it has room for further records. It is then replaced by a longer part.
+    #[prost(bool, tag = "10")]
+    pub is_open: bool,
+    /// In [`Layer::Billing`], whether it covers records that its rows leave out.
+    #[prost(bool, tag = "11")]
+    pub has_others: bool,
 }
 
 /// What decides whether and how records count in a report. Most records of a tenant share a few classes, so totals do
@@ -118,19 +131,19 @@ pub(crate) struct Selected {
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Table {
     #[prost(string, tag = "1")]
-    name: String,
+    pub name: String,
     /// Length-delimited [`Row`] messages. A report decodes only the tables that it needs.
     #[prost(bytes = "bytes", tag = "2")]
-    rows: Bytes,
+    pub rows: Bytes,
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Row {
     /// An index into the part's classes.
     #[prost(uint64, tag = "1")]
-    class: u64,
+    pub class: u64,
     #[prost(string, tag = "2")]
-    key: String,
+    pub key: String,
     #[prost(uint64, tag = "3")]
     records: u64,
     /// The low and high 64 bits of each amount. Units: pico-USD.
@@ -190,7 +203,13 @@ impl Row {
         Self { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units, codes, shares }
     }
 
-    fn sums(&self) -> Option<Sums> {
+    /// Replaces this row by the first of `rows`, and reuses its memory. Returns `None` if that is malformed.
+    pub(crate) fn read_next(&mut self, rows: &mut &[u8]) -> Option<()> {
+        self.clear();
+        self.merge_length_delimited(rows).ok()
+    }
+
+    pub(crate) fn sums(&self) -> Option<Sums> {
         let mut units = Amounts::default();
         for [meter, count] in self.units.as_chunks::<2>().0 {
             units.set(Meter::from_number(u32::try_from(*meter).ok()?)?, *count);
@@ -204,16 +223,6 @@ impl Row {
                 Share { cost: join(low, high.cast_signed()), added, withdrawn };
         }
         Some(Sums { records: self.records, cost, corrected, units, shares })
-    }
-}
-
-impl Table {
-    pub(crate) fn new(name: String, rows: impl Iterator<Item = Row>) -> Self {
-        let mut bytes = Vec::new();
-        for row in rows {
-            bytes.extend(row.encode_length_delimited_to_vec());
-        }
-        Self { name, rows: bytes.into() }
     }
 }
 
@@ -252,8 +261,12 @@ impl Part {
         let mut selected = Vec::new();
         let mut take = |table: &str, key_of: &dyn Fn(&Class, String) -> Option<String>| {
             self.visit_rows(table, limit, |class, row| {
-                let (sums, corrected_ms) = (class.sums(&row, expired_before)?, class.corrected_ms);
-                selected.extend(key_of(class, row.key).map(|key| Selected { key, sums, corrected_ms }));
+                let (sums, corrected_ms) = (class.sums(row, expired_before)?, class.corrected_ms);
+                selected.extend(key_of(class, row.key.clone()).map(|key| Selected {
+                    key,
+                    sums,
+                    corrected_ms,
+                }));
                 Some(())
             })
         };
@@ -280,7 +293,7 @@ impl Part {
     pub(crate) fn accounts(&self) -> Option<Vec<Selected>> {
         let mut selected = Vec::new();
         self.visit_rows(ACCOUNT_TABLE, "", |_, row| {
-            row.sums().map(|sums| selected.push(Selected { key: row.key, sums, corrected_ms: None }))
+            row.sums().map(|sums| selected.push(Selected { key: row.key.clone(), sums, corrected_ms: None }))
         })?;
         Some(selected)
     }
@@ -291,15 +304,16 @@ impl Part {
         &self,
         table: &str,
         limit: &str,
-        mut visit: impl FnMut(&Class, Row) -> Option<()>,
+        mut visit: impl FnMut(&Class, &Row) -> Option<()>,
     ) -> Option<()> {
         let table = self.tables.iter().find(|stored| stored.name == table);
         let mut rows = table.map_or(&[][..], |table| &table.rows[..]);
+        let mut row = Row::default();
         while !rows.is_empty() {
-            let row = Row::decode_length_delimited(&mut rows).ok()?;
+            row.read_next(&mut rows)?;
             let class = self.classes.get(usize::try_from(row.class).ok()?)?;
             if class.limits.iter().any(|counted| counted == limit) {
-                visit(class, row)?;
+                visit(class, &row)?;
             }
         }
         Some(())

@@ -1,6 +1,5 @@
-//! Adds up the costs of a period: whole days and hours from their totals, and the rest from the records.
+//! Adds up the costs of a period: from totals where there are any, and the rest from the records.
 
-use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::TimestampMs;
 
@@ -9,11 +8,12 @@ use crate::breakdown::{Condition, holds, write_key};
 use crate::dimension::{Calendar, Dimension};
 use crate::groups::Groups;
 use crate::history::{CostHistory, Source};
-use crate::joint::Columns;
+use crate::joint::{self, Columns};
 use crate::part::{Layer, Part, Selected};
 use crate::posting::Posting;
-use crate::span::{DAY_MS, HOUR_MS, QUARTER_HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::span::{DAY_MS, QUARTER_HOUR_MS, first_position, has_hourly_totals, round_down};
 use crate::sums::{Sums, TotalsError, amount};
+use crate::walk::{Visited, Visitor};
 
 #[derive(Clone)]
 pub struct Query<'a> {
@@ -46,6 +46,7 @@ struct Tally<'a> {
     limit: Option<&'a LimitId>,
     /// The start of the period.
     start: TimestampMs,
+    expired_before: TimestampMs,
     report: Report,
     /// One for each dimension.
     calendars: Vec<Calendar>,
@@ -74,129 +75,66 @@ impl<S: Source> CostHistory<'_, S> {
         let earlier = cache.and_then(|(cache, key)| cache.find(key, ended)).filter(|earlier| {
             earlier.until >= round_down(ended, DAY_MS) || has_hourly_totals(earlier.until, self.now)
         });
+        let earlier =
+            earlier.filter(|earlier| self.is_worth_continuing(earlier.until, earlier.newest, ended));
         let resumed_at = earlier.as_ref().map_or(start, |earlier| earlier.until);
         let dimensions = if let Grouping::Joint { by, .. } = grouping { by.len() } else { 1 };
         let mut tally = Tally {
             grouping,
             limit,
             start,
+            expired_before: self.expired_before,
             report: match earlier {
                 Some(earlier) => Report::clone(&earlier.report),
                 None => Report { groups: Groups::new(self.bounds), records: 0 },
             },
             calendars: vec![Calendar::default(); dimensions],
         };
-        let at = self.add_ended(&mut tally, resumed_at, ended).await?;
+        let at = self.visit_ended(&mut tally, resumed_at, ended, resumed_at > start).await?;
         if let Some((cache, key)) = cache.filter(|_| resumed_at < ended) {
-            cache.keep(key, ended, &tally.report);
+            cache.keep(key, ended, self.newest(), &tally.report);
         }
         // More records may still be posted at the current log time, so these are not cached.
-        self.add_records(&mut tally, first_position(at), to).await?;
+        self.visit_records(&mut tally, first_position(at), first_position(to)).await?;
         Ok(tally.report)
     }
+}
 
-    /// Adds the records of `at..ended`, to which no more can be posted. Returns the time at which the report continues.
-    async fn add_ended(
-        &self,
-        tally: &mut Tally<'_>,
-        mut at: TimestampMs,
-        ended: TimestampMs,
-    ) -> Result<TimestampMs, S::Error> {
-        while at < ended {
-            let unbroken = tally.grouping.unbroken_until(at, ended)?;
-            if let Some(day @ Span::Day(_)) = Span::longest(at, ended, self.now)
-                && day.end() > unbroken
-                && let Some(next) = self.skip_empty_days(day, ended).await?
-            {
-                at = next;
-                continue;
-            }
-            if let Some(span) = Span::longest(at, unbroken, self.now) {
-                at = self.add_totals(tally, span, ended).await?;
-                continue;
-            }
-            let until = round_down(at, HOUR_MS).plus_ms(HOUR_MS).min(ended);
-            self.add_records(tally, first_position(at), until).await?;
-            at = until;
+impl<E: From<TotalsError>> Visitor<E> for Tally<'_> {
+    fn layer(&self) -> Layer {
+        match self.grouping {
+            Grouping::Joint { by, filter } => joint::layer(by, filter),
+            Grouping::Single(_) | Grouping::Accounts => Layer::Single,
         }
-        Ok(at)
     }
 
-    async fn add_records(
-        &self,
-        tally: &mut Tally<'_>,
-        from: CostPosition,
-        to: TimestampMs,
-    ) -> Result<(), S::Error> {
-        let mut scan = self.scan_from(from, to);
-        while let Some(records) = scan.page().await? {
-            for record in &records {
-                let original = self.original(record).await?;
-                tally.add_record(Posting { record, original: original.as_ref() })?;
-            }
-        }
-        Ok(())
+    fn unbroken_until(&self, at: TimestampMs, until: TimestampMs) -> Result<TimestampMs, TotalsError> {
+        self.grouping.unbroken_until(at, until)
     }
 
-    /// If a day has no records, returns the time up to which there are none. Otherwise a long period would be searched
-    /// hour by hour.
-    async fn skip_empty_days(&self, day: Span, ended: TimestampMs) -> Result<Option<TimestampMs>, S::Error> {
-        let from = first_position(day.start());
-        let part = match self.load_part(Layer::Single, day, from).await? {
-            Some(part) => part,
-            None => self.build_part(Layer::Single, day, from, ended, true).await?,
-        };
-        Ok((part.records == 0).then(|| part.next().at))
-    }
-
-    /// Adds the totals of a span. Returns the time at which the report continues.
-    async fn add_totals(
-        &self,
-        tally: &mut Tally<'_>,
-        span: Span,
-        ended: TimestampMs,
-    ) -> Result<TimestampMs, S::Error> {
-        let (grouping, limit) = (tally.grouping, tally.limit.map(ToString::to_string).unwrap_or_default());
-        let (columns, single_group) = match grouping {
+    fn part(&mut self, part: &Part, at: TimestampMs) -> Result<Visited, E> {
+        let limit = self.limit.map(ToString::to_string).unwrap_or_default();
+        let rows = match self.grouping {
+            Grouping::Single(by) => part.select(by, &limit, self.expired_before),
             Grouping::Joint { by, filter } => {
-                let columns = Columns::of(by, filter, span.start())?;
-                let single_group = columns.single_group(filter);
-                (Some(columns), single_group)
+                let columns = Columns::of(by, filter, at)?;
+                match joint::only_condition(by, filter) {
+                    Some(condition) => columns.select_single(condition, part, &limit, self.expired_before),
+                    None => columns.select(part, &limit, self.expired_before),
+                }
             }
-            Grouping::Single(_) | Grouping::Accounts => (None, None),
+            Grouping::Accounts => part.accounts(),
         };
-        let layer = columns.as_ref().filter(|_| single_group.is_none()).map_or(Layer::Single, Columns::layer);
-        let select = |part: Part| {
-            let rows = match grouping {
-                Grouping::Single(by) => part.select(by, &limit, self.expired_before),
-                Grouping::Joint { .. } => match &single_group {
-                    Some((condition, key)) => {
-                        let rows = part.select(condition.dimension, &limit, self.expired_before)?;
-                        let matching = rows.into_iter().filter(|row| row.key == condition.value);
-                        Some(matching.map(|row| Selected { key: key.clone(), ..row }).collect())
-                    }
-                    None => columns.as_ref()?.select(&part, &limit, self.expired_before),
-                },
-                Grouping::Accounts => part.accounts(),
-            };
-            Some((rows?, part.records, part.next()))
-        };
-        let mut from = first_position(span.start());
-        while from.at < span.end() {
-            let stored = self.load_part(layer, span, from).await?.and_then(select);
-            let (rows, records, next) = match stored {
-                Some(selected) => selected,
-                None => select(self.build_part(layer, span, from, ended, true).await?)
-                    .ok_or(TotalsError::Malformed)?,
-            };
-            if tally.needs_records(&rows) {
-                self.add_records(tally, from, span.end()).await?;
-                return Ok(span.end());
-            }
-            tally.add_rows(rows, records, span.start())?;
-            from = next;
+        let Some(rows) = rows else { return Ok(Visited::Malformed) };
+        if self.needs_records(&rows) {
+            return Ok(Visited::NeedsRecords);
         }
-        Ok(from.at)
+        self.add_rows(rows, part.records, at)?;
+        Ok(Visited::Added)
+    }
+
+    fn record(&mut self, posting: Posting<'_>) -> Result<(), E> {
+        Ok(self.add_record(posting)?)
     }
 }
 

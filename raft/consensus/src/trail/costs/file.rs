@@ -20,7 +20,7 @@ fn push_field(out: &mut Vec<u8>, field: &[u8]) {
     out.extend_from_slice(field);
 }
 
-fn take_field<'a>(input: &mut &'a [u8]) -> Result<&'a [u8], String> {
+pub(super) fn take_field<'a>(input: &mut &'a [u8]) -> Result<&'a [u8], String> {
     let split = input
         .split_first_chunk()
         .and_then(|(length, rest)| rest.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?));
@@ -70,23 +70,29 @@ pub(super) fn decode(payload: &[u8], tenant: Option<&TenantId>) -> Result<Vec<Co
             continue;
         }
         while !section.is_empty() {
-            match codec::decode_row(Table::Costs, take_field(&mut section)?) {
-                Ok(RowValue::Cost(record)) if record.tenant.as_str().as_bytes() == owner => out.push(*record),
-                Ok(_) => return Err("a record is in another tenant's section".into()),
-                Err(error) => return Err(error.to_string()),
-            }
+            out.push(decode_record(take_field(&mut section)?, owner)?);
         }
     }
     Ok(out)
 }
 
+pub(super) fn decode_record(row: &[u8], owner: &[u8]) -> Result<CostRecord, String> {
+    match codec::decode_row(Table::Costs, row) {
+        Ok(RowValue::Cost(record)) if record.tenant.as_str().as_bytes() == owner => Ok(*record),
+        Ok(_) => Err("a record is in another tenant's section".into()),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::cost::CostKind;
+    use only1mcp_domain::cost::{CostKind, CostPosition};
     use only1mcp_domain::ids::{AuditIndex, NodeId};
+    use only1mcp_domain::model::{ClockRewind, Rewinds};
     use only1mcp_domain::time::TimestampMs;
 
     use super::*;
+    use crate::trail::costs::loaded::LoadedFile;
 
     fn record(tenant: &str, index: u64) -> CostRecord {
         CostRecord {
@@ -113,6 +119,22 @@ mod tests {
         for (tenant, expected) in [("a", &records[..2]), ("b", &records[2..]), ("c", &[][..])] {
             assert_eq!(decode(&payload, Some(&TenantId::new(tenant).unwrap())).unwrap(), expected);
         }
+    }
+
+    #[test]
+    fn pages_are_in_the_order_of_events_after_a_rewind() {
+        let dated = |(at, index)| CostRecord { log_time: TimestampMs(at), ..record("a", index) };
+        let payload = encode([(1, 1), (4, 4), (5, 5), (9, 2)].map(dated).into());
+        let rewind = ClockRewind { index: AuditIndex(3), from: TimestampMs(9), to: TimestampMs(4) };
+        let file = LoadedFile::new(payload, Rewinds([rewind].into()), AuditIndex(1)..=AuditIndex(5)).unwrap();
+        let expected = [(1, 1), (4, 2), (4, 4), (5, 5)].map(dated);
+        let page = |first: usize, to, limit| {
+            file.page(&expected[0].tenant, CostPosition::of(&expected[first]), TimestampMs(to), limit)
+                .unwrap()
+        };
+        assert_eq!(page(0, 6, 9), expected);
+        assert_eq!(page(1, 5, 9), expected[1..3]);
+        assert_eq!(page(2, 6, 1), expected[2..3]);
     }
 
     #[test]

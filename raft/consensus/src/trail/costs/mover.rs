@@ -146,7 +146,7 @@ fn expire_next_file(trail: &Trail, before: TimestampMs, now: TimestampMs) -> Res
         entry.costs = Some(CostFileName::empty(current.newest));
         true
     })?;
-    trail.costs.decoded().clear();
+    trail.costs.loaded().clear();
     trail.notify_lacking();
     tracing::info!(first = name.first.0, last = name.last.0, "removed the expired cost records of a segment");
     Ok(true)

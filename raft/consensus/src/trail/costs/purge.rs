@@ -85,7 +85,7 @@ impl Trail {
                 });
                 true
             })?;
-            self.costs.decoded().clear();
+            self.costs.loaded().clear();
             self.notify_lacking();
             // The file may have expired meanwhile.
             self.remove_unused_costs(&rewrite.address)?;

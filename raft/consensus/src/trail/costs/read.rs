@@ -9,25 +9,25 @@ use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::model::Rewinds;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::read_blob;
-use only1mcp_storage::{FileKind, SegmentCopy, StorageError};
+use only1mcp_storage::{FileKind, SegmentCopy, StorageError, StoredFile};
 use tokio::task::yield_now;
 
 use super::file;
-use super::rewinds::corrected;
+use super::loaded::LoadedFile;
 use super::rows::tenant_records;
 use super::tenants::TenantsOfFiles;
 use crate::handle::Handle;
 use crate::trail::{Trail, TrailError};
 
-/// The number of decoded files that stay in memory, because readers take a file in several pages.
-const DECODED_MAX: usize = 4;
+/// The number of files that stay in memory, because readers take a file in several pages.
+const LOADED_MAX: usize = 6;
 
 /// A file is identified by its address and by the last rewind that its times reflect.
-type Decoded = VecDeque<((Digest, AuditIndex), TenantId, Arc<[CostRecord]>)>;
+type Loaded = VecDeque<((Digest, AuditIndex), Arc<LoadedFile>)>;
 
 #[derive(Default)]
 pub(in crate::trail) struct CostState {
-    decoded: Mutex<Decoded>,
+    loaded: Mutex<Loaded>,
     tenants: Mutex<TenantsOfFiles>,
     pub(super) rewinds: Mutex<Rewinds>,
     /// The number of snapshots that are reading cost rows. No row is deleted meanwhile.
@@ -39,8 +39,8 @@ impl CostState {
         self.tenants.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn decoded(&self) -> MutexGuard<'_, Decoded> {
-        self.decoded.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn loaded(&self) -> MutexGuard<'_, Loaded> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -121,26 +121,29 @@ impl Trail {
         if rewinds.corrected(last, costs.oldest) >= to {
             return Ok((Vec::new(), false));
         }
-        let id = (costs.address, rewinds.last_index());
-        let cached = self.costs.decoded().iter().find_map(|(known, owner, records)| {
-            (*known == id && owner == tenant).then(|| Arc::clone(records))
-        });
-        let records = match cached {
-            Some(records) => records,
-            None if costs.bytes == 0 || !self.costs.tenants().may_contain(&costs.address, tenant) => {
-                return Ok((Vec::new(), true));
-            }
+        if costs.bytes == 0 || !self.costs.tenants().may_contain(&costs.address, tenant) {
+            return Ok((Vec::new(), true));
+        }
+        let Some((stored, location)) = self.file_at(place, FileKind::Costs) else {
+            return Ok((Vec::new(), true));
+        };
+        let damaged = |detail| self.cost_file_damaged(&stored, detail);
+        let id = (stored.address, rewinds.last_index());
+        let cached =
+            self.costs.loaded().iter().find_map(|(known, file)| (*known == id).then(|| Arc::clone(file)));
+        let file = match cached {
+            Some(file) => file,
             None => {
-                let records: Arc<[CostRecord]> =
-                    corrected(self.read_cost_file(place, Some(tenant))?, &rewinds).into();
-                let mut decoded = self.costs.decoded();
-                decoded.push_front((id, tenant.clone(), Arc::clone(&records)));
-                decoded.truncate(DECODED_MAX);
-                records
+                self.ensure_readable(&stored, location)?;
+                let file = LoadedFile::new(self.cost_payload(&stored)?, rewinds, stored.first..=stored.last);
+                let file = Arc::new(file.map_err(damaged)?);
+                let mut loaded = self.costs.loaded();
+                loaded.push_front((id, Arc::clone(&file)));
+                loaded.truncate(LOADED_MAX);
+                file
             }
         };
-        let later = records.iter().skip(records.partition_point(|record| CostPosition::of(record) < from));
-        Ok((later.take_while(|record| record.log_time < to).take(limit).cloned().collect(), true))
+        Ok((file.page(tenant, from, to, limit).map_err(damaged)?, true))
     }
 
     /// Returns the records of one tenant, or of all, in the cost file of the segment at `place`.
@@ -151,15 +154,26 @@ impl Trail {
     ) -> Result<Vec<CostRecord>, TrailError> {
         let Some((stored, location)) = self.file_at(place, FileKind::Costs) else { return Ok(Vec::new()) };
         self.ensure_readable(&stored, location)?;
-        let corrupt =
-            |detail| StorageError::Corrupt { what: format!("cost file {}", stored.address), detail };
-        let records = read_blob(self.files(), &stored.address, SegmentCopy::Whole).and_then(|payload| {
-            let payload = payload.ok_or_else(|| corrupt("it does not exist".into()))?;
-            let sections = file::sections(&payload).map_err(corrupt)?;
-            let tenants: Vec<&[u8]> = sections.iter().map(|(tenant, _)| *tenant).collect();
-            self.costs.tenants().insert(stored.address, &tenants);
-            file::decode(&payload, tenant).map_err(corrupt)
-        });
-        records.map_err(|error| self.read_failed(&stored, error))
+        file::decode(&self.cost_payload(&stored)?, tenant)
+            .map_err(|detail| self.cost_file_damaged(&stored, detail))
+    }
+
+    fn cost_payload(&self, stored: &StoredFile) -> Result<Vec<u8>, TrailError> {
+        let damaged = |detail: String| self.cost_file_damaged(stored, detail);
+        let payload = read_blob(self.files(), &stored.address, SegmentCopy::Whole)
+            .map_err(|error| self.read_failed(stored, error))?
+            .ok_or_else(|| damaged("it does not exist".into()))?;
+        let sections = file::sections(&payload).map_err(damaged)?;
+        let tenants: Vec<&[u8]> = sections.iter().map(|(tenant, _)| *tenant).collect();
+        self.costs.tenants().insert(stored.address, &tenants);
+        Ok(payload)
+    }
+
+    fn cost_file_damaged(&self, stored: &StoredFile, detail: String) -> TrailError {
+        self.costs.loaded().retain(|((address, _), _)| *address != stored.address);
+        self.read_failed(
+            stored,
+            StorageError::Corrupt { what: format!("cost file {}", stored.address), detail },
+        )
     }
 }

@@ -72,6 +72,9 @@ impl Trail {
     ) -> Result<Vec<CostRecord>, LoadError> {
         // Memory is read first, because rows move from there to the disk.
         let mut all = self.unstored_costs(from, to, limit);
+        if all.is_empty() {
+            return self.stored_costs(from, to, limit);
+        }
         all.extend(self.stored_costs(from, to, limit)?.into_iter().map(|record| (key_of(&record), record)));
         Ok(all.into_values().take(limit).collect())
     }

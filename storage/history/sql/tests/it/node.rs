@@ -10,10 +10,10 @@ use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_tables::costs::CostScan;
+use only1mcp_tables::costs::{ChunkedFile, ColumnSource, CostScan};
 use only1mcp_tables::protocol::{Event, Failure, FromEngine, NextBatch, Scan, Start, frame};
 use only1mcp_tables::{AuditRow, Batch, BatchBuilder, CallRow, Row, Type};
-use only1mcp_totals::{CostHistory, Source, TotalsError, TotalsKey};
+use only1mcp_totals::{Bounds, CostHistory, Source, TotalsError, TotalsKey};
 use prost::Message as _;
 
 use crate::sample::{self, NOW_MS};
@@ -24,10 +24,11 @@ pub const ROW_BYTES_MAX: usize = 1 << 20;
 pub struct Node {
     pub state: State,
     pub records: Vec<CostRecord>,
-    pub files: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
+    pub files: Mutex<BTreeMap<TotalsKey, Vec<Vec<u8>>>>,
     pub records_read: AtomicUsize,
     pub uses_summaries: bool,
     pub only_principal: Option<String>,
+    pub since: TimestampMs,
     pub part_rows: u64,
 }
 
@@ -78,14 +79,28 @@ impl Source for Node {
         Ok(found)
     }
 
-    async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, TotalsError> {
-        Ok(self.files.lock().unwrap().get(&key).cloned())
+    async fn load(&self, _: TotalsKey) -> Result<Option<Vec<u8>>, TotalsError> {
+        Ok(None)
     }
 
-    async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), TotalsError> {
-        self.files.lock().unwrap().insert(key, payload);
+    async fn save(&self, _: TotalsKey, _: Vec<u8>) -> Result<(), TotalsError> {
         Ok(())
     }
+}
+
+impl ColumnSource for Node {
+    fn open(&self, key: TotalsKey) -> Option<Box<dyn ChunkedFile>> {
+        Some(Box::new(self.files.lock().unwrap().get(&key)?.clone()))
+    }
+
+    async fn save_chunks(&self, key: TotalsKey, chunks: Vec<Vec<u8>>) -> Result<(), TotalsError> {
+        self.files.lock().unwrap().insert(key, chunks);
+        Ok(())
+    }
+}
+
+pub fn block_on<T>(future: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
 }
 
 impl Node {
@@ -101,6 +116,7 @@ impl Node {
             records_read,
             uses_summaries: true,
             only_principal: None,
+            since: TimestampMs(0),
             part_rows: 1_000,
         }
     }
@@ -173,14 +189,24 @@ impl Node {
         }
     }
 
+    pub fn history<'a>(&'a self, tenant: &'a TenantId) -> CostHistory<'a, Self> {
+        let bounds = Bounds { part_records_max: self.part_rows, hour_records_min: 1, ..Bounds::default() };
+        CostHistory::new(self, &self.state, tenant).with_bounds(bounds)
+    }
+
     fn scan_costs(&self, scan: &Scan) -> Vec<Batch> {
         let tenant = sample::tenant();
-        let history = CostHistory::new(self, &self.state, &tenant);
+        let history = self.history(&tenant);
         let scan = Scan { allows_summaries: scan.allows_summaries && self.uses_summaries, ..scan.clone() };
         let scan = CostScan::new(&history, &scan, self.only_principal.clone()).unwrap();
-        let mut scan = scan.with_part_rows(self.part_rows);
-        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        std::iter::from_fn(|| runtime.block_on(scan.next(&history)).unwrap()).collect()
+        let (mut scan, mut batches) = (scan.since(self.since), Vec::new());
+        while let Some(unit) = block_on(scan.plan(&history)).unwrap() {
+            match unit.read() {
+                Ok(batch) => batches.push(batch),
+                Err(damaged) => scan.rebuild(damaged).unwrap(),
+            }
+        }
+        batches
     }
 }
 

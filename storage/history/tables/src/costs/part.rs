@@ -1,224 +1,180 @@
-//! A part: consecutive cost records of one day, hour or slice, as a head and pieces. A piece is one column or one summary.
-//! Small pieces are stored inside the head, and each other in a file of its own, so a query reads only what it needs.
+//! The files of a part. Each begins with a [`Head`] that names its records, so it is valid without the others.
+//! Each further chunk is one column or one summary, so a query reads only what it needs.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+use only1mcp_cluster::ChunkedFile;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Lifetime, Source, TotalsError, TotalsKey, round_down};
+use only1mcp_totals::{CostHistory, DAY_MS, Lifetime, Source, TotalsKey, first_position, round_down};
 use prost::Message;
-use tokio::task::yield_now;
 
-use super::row::{COST_RECORDS, CostRow};
+use super::packed::Packed;
+use super::row::{COST_RECORDS, CostRow, ID, TIME};
 use super::summary::{SUMMARIES, Summary};
-use crate::batch::{Batch, BatchBuilder};
+use crate::{Malformed, Row as _, Vector};
 
 /// Increase this when the encoding or the meaning of a column changes. Stored parts are then rebuilt.
-const REVISION: u64 = 1;
-const INLINE_BYTES_MAX: usize = 4 << 10;
+const REVISION: u64 = 2;
 
-/// Precedes every file. It also changes with the names and the order of the columns and summaries.
-static FORMAT: LazyLock<[u8; 8]> = LazyLock::new(|| {
+/// Also changes with the names and the order of the columns and summaries.
+pub static COLUMNS_FORMAT: LazyLock<u64> = LazyLock::new(|| {
     let names = COST_RECORDS
         .columns
         .iter()
         .map(|column| column.name)
         .chain(SUMMARIES.iter().flat_map(Summary::columns));
     let bytes = names.flat_map(|name| name.bytes().chain([0]));
-    bytes.fold(REVISION, |hash, byte| hash.wrapping_mul(257).wrapping_add(byte.into())).to_le_bytes()
+    bytes.fold(REVISION, |hash, byte| hash.wrapping_mul(257).wrapping_add(byte.into()))
 });
 
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Piece {
-    Column(usize),
-    Summary(usize),
+/// A record's id is stored as numbers: its event in place of [`ID`], and its number in that event at this position.
+pub(super) const NUMBER_IN_EVENT: usize = CostRow::COLUMNS.len();
+
+/// A source that also stores files of chunks.
+pub trait ColumnSource: Source {
+    /// Returns `None` if the file is missing or damaged.
+    fn open(&self, key: TotalsKey) -> Option<Box<dyn ChunkedFile>>;
+
+    fn save_chunks(
+        &self,
+        key: TotalsKey,
+        chunks: Vec<Vec<u8>>,
+    ) -> impl Future<Output = Result<(), Self::Error>> + Send;
 }
 
-impl Piece {
-    fn name(self) -> String {
-        match self {
-            Self::Column(position) => format!("column {position}"),
-            Self::Summary(position) => format!("summary {position}"),
-        }
-    }
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct Head {
-    #[prost(uint64, tag = "1")]
-    rows: u64,
-    /// The times of the first and the last record.
-    #[prost(uint64, tag = "2")]
-    first_ms: u64,
-    #[prost(uint64, tag = "3")]
-    last_ms: u64,
-    /// The position at which the next part begins.
-    #[prost(uint64, tag = "4")]
-    next_ms: u64,
-    #[prost(uint64, tag = "5")]
-    next_index: u64,
-    #[prost(uint32, tag = "6")]
-    next_part: u32,
-    /// Encoded batches by name. They are decoded only when a query needs them.
-    #[prost(btree_map = "string, bytes", tag = "7")]
-    pieces: BTreeMap<String, Vec<u8>>,
-}
-
-/// Where a part is stored.
-#[derive(Clone, Copy)]
-pub(super) struct Address {
-    pub(super) from: CostPosition,
-    pub(super) extent: Extent,
-}
-
-/// The period within which a part lies. The longest one that has ended is used.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Extent {
-    Day,
-    Hour,
-    /// Five minutes, so that a query at the end of a busy hour need not decode all of it.
-    Slice,
+pub(super) enum Content {
+    Summaries,
+    Columns,
+    /// They are random, and so as large as all other columns together. Only a query that reads them stores them.
+    CallIds,
 }
 
-impl Extent {
-    /// Returns the extent of the part that holds `at`; `None` if even its slice has not ended.
-    pub(super) fn of(at: TimestampMs, now: TimestampMs) -> Option<Self> {
-        [Self::Day, Self::Hour, Self::Slice]
-            .into_iter()
-            .find(|extent| at < round_down(now, extent.length_ms()))
-    }
-
-    pub(super) fn length_ms(self) -> u64 {
+impl Content {
+    /// Returns `None` if the file is too old to be stored.
+    pub(super) fn key<S>(self, history: &CostHistory<'_, S>, from: CostPosition) -> Option<TotalsKey> {
         match self {
-            Self::Day => DAY_MS,
-            Self::Hour => HOUR_MS,
-            Self::Slice => HOUR_MS / 12,
+            Self::Summaries => history.table_key(from, Lifetime::UntilExpiry, "summaries"),
+            Self::Columns => history.table_key(from, Lifetime::Recent, "columns"),
+            Self::CallIds => history.table_key(from, Lifetime::Recent, "call ids"),
         }
     }
 }
 
-impl Address {
-    /// Returns the key of a piece, or of the head. `None` if it is too old to be stored.
-    fn key<S>(self, history: &CostHistory<'_, S>, piece: Option<Piece>) -> Option<TotalsKey> {
-        let lifetime = match piece {
-            _ if self.extent != Extent::Day => Lifetime::Today,
-            Some(Piece::Column(_)) => Lifetime::Recent,
-            Some(Piece::Summary(_)) | None => Lifetime::UntilExpiry,
-        };
-        let name = piece.map_or_else(|| "head".to_owned(), Piece::name);
-        let suffix = if self.extent == Extent::Slice { " of a slice" } else { "" };
-        history.table_key(self.from, lifetime, &(name + suffix))
-    }
+/// Returns the keys of files that exist once the parts of a day with records are built.
+pub fn day_keys<S>(history: &CostHistory<'_, S>, day: TimestampMs) -> Vec<TotalsKey> {
+    [Content::Summaries, Content::Columns]
+        .into_iter()
+        .filter_map(|content| content.key(history, first_position(day)))
+        .collect()
 }
 
-pub(super) struct Part {
-    address: Address,
-    head: Head,
+pub(super) fn day_end(at: TimestampMs) -> TimestampMs {
+    round_down(at, DAY_MS).plus_ms(DAY_MS)
 }
 
-impl Part {
-    /// Returns a part that holds all its pieces. `rows` must have all columns of the table.
-    /// It yields after each piece, because calls are served by the same threads. INVARIANT: P7
-    pub(super) async fn new(
-        address: Address,
-        rows: BatchBuilder<CostRow>,
-        (first, last): (TimestampMs, TimestampMs),
-        next: CostPosition,
-    ) -> Result<Self, TotalsError> {
-        let mut pieces = BTreeMap::new();
-        let count = rows.rows();
-        if count > 0 {
-            for (position, summary) in SUMMARIES.iter().enumerate() {
-                pieces.insert(Piece::Summary(position).name(), summary.build(&rows)?.encode_to_vec());
-                yield_now().await;
-            }
-            for (position, vector) in rows.vectors.into_iter().enumerate() {
-                let column = Batch { rows: count, vectors: vec![vector.finish()] };
-                pieces.insert(Piece::Column(position).name(), column.encode_to_vec());
-                yield_now().await;
-            }
-        }
-        let (next_ms, next_index, next_part) = (next.at.0, next.index.0, next.part);
-        let head =
-            Head { rows: count, first_ms: first.0, last_ms: last.0, next_ms, next_index, next_part, pieces };
-        Ok(Self { address, head })
-    }
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct Head {
+    #[prost(fixed64, tag = "1")]
+    format: u64,
+    #[prost(uint32, tag = "2")]
+    pub(super) rows: u32,
+    /// The times of the first and the last record, and the event of the last.
+    #[prost(uint64, tag = "3")]
+    pub(super) first_ms: u64,
+    #[prost(uint64, tag = "4")]
+    pub(super) last_ms: u64,
+    #[prost(uint64, tag = "5")]
+    pub(super) last_index: u64,
+    /// The position before which it has all records.
+    #[prost(uint64, tag = "6")]
+    next_ms: u64,
+    #[prost(uint64, tag = "7")]
+    next_index: u64,
+    #[prost(uint32, tag = "8")]
+    next_part: u32,
+    /// Whether it has room for further records. It is then replaced by a longer part, and not followed by another.
+    #[prost(bool, tag = "9")]
+    pub(super) is_open: bool,
+    /// The time of the oldest record whose attributes a correction has. The part expires with that record.
+    #[prost(uint64, optional, tag = "10")]
+    pub(super) corrected_ms: Option<u64>,
+}
 
-    pub(super) fn rows(&self) -> u64 {
-        self.head.rows
-    }
-
-    /// Returns the times of the first and the last record.
-    pub(super) fn times(&self) -> (TimestampMs, TimestampMs) {
-        (TimestampMs(self.head.first_ms), TimestampMs(self.head.last_ms))
+impl Head {
+    pub(super) fn new(from: CostPosition) -> Self {
+        let mut head = Self { format: *COLUMNS_FORMAT, is_open: true, ..Self::default() };
+        head.set_next(from);
+        head
     }
 
     pub(super) fn next(&self) -> CostPosition {
-        let Head { next_ms, next_index, next_part, .. } = self.head;
-        CostPosition { at: TimestampMs(next_ms), index: AuditIndex(next_index), part: next_part }
+        CostPosition {
+            at: TimestampMs(self.next_ms),
+            index: AuditIndex(self.next_index),
+            part: self.next_part,
+        }
     }
 
-    /// Returns the stored part, if its head is usable.
-    pub(super) async fn load<S: Source>(
+    pub(super) fn set_next(&mut self, next: CostPosition) {
+        (self.next_ms, self.next_index, self.next_part) = (next.at.0, next.index.0, next.part);
+    }
+}
+
+pub(super) struct PartFile {
+    pub(super) head: Head,
+    pub(super) chunks: Box<dyn ChunkedFile>,
+}
+
+impl PartFile {
+    /// Opens a file of the part that begins at `from`, if its head is usable.
+    pub(super) fn open<S: ColumnSource>(
         history: &CostHistory<'_, S>,
-        address: Address,
-    ) -> Result<Option<Self>, S::Error> {
-        let head = load(history, address.key(history, None)).await?;
-        Ok(head.map(|head| Self { address, head }).filter(|part| part.next() > address.from))
+        from: CostPosition,
+        content: Content,
+    ) -> Option<Self> {
+        let chunks = history.source().open(content.key(history, from)?)?;
+        let head = Head::decode(chunks.read(0).ok()?.as_slice()).ok()?;
+        let has_expired =
+            head.corrected_ms.is_some_and(|ms| history.expired_since(TimestampMs(ms)).is_some());
+        (head.format == *COLUMNS_FORMAT && head.next() > from && !has_expired)
+            .then_some(Self { head, chunks })
     }
 
-    /// Returns a piece, or `None` if its file is missing or unusable.
-    pub(super) async fn piece<S: Source>(
+    pub(super) fn rows(&self) -> usize {
+        self.head.rows as usize
+    }
+
+    /// Decodes the chunk at this position after the head.
+    pub(super) fn piece<M: Message + Default>(&self, position: usize) -> Result<M, Malformed> {
+        let bytes = self.chunks.read(position.saturating_add(1)).map_err(|_| Malformed)?;
+        M::decode(Bytes::from(bytes)).map_err(|_| Malformed)
+    }
+
+    pub(super) fn column(&self, position: usize) -> Result<Vector, Malformed> {
+        let mut packed: Packed = self.piece(position)?;
+        if let Some(other) = packed.same_as {
+            packed = self.piece(usize::try_from(other).map_err(|_| Malformed)?)?;
+        }
+        packed.unpack(self.rows())
+    }
+
+    /// Returns the positions of the records in these rows.
+    pub(super) fn positions(
         &self,
-        history: &CostHistory<'_, S>,
-        piece: Piece,
-    ) -> Result<Option<Batch>, S::Error> {
-        match self.head.pieces.get(&piece.name()) {
-            Some(bytes) => Ok(Batch::decode(bytes.as_slice()).ok()),
-            None => load(history, self.address.key(history, Some(piece))).await,
+        rows: impl Iterator<Item = usize>,
+    ) -> Result<Vec<CostPosition>, Malformed> {
+        fn number<T: TryFrom<i128>>(vector: &Vector, row: usize) -> Result<T, Malformed> {
+            vector.number(row)?.and_then(|number| T::try_from(number).ok()).ok_or(Malformed)
         }
+        let (times, events, parts) = (self.column(TIME)?, self.column(ID)?, self.column(NUMBER_IN_EVENT)?);
+        rows.map(|row| {
+            let (at, index) = (TimestampMs(number(&times, row)?), AuditIndex(number(&events, row)?));
+            Ok(CostPosition { at, index, part: number(&parts, row)? })
+        })
+        .collect()
     }
-
-    /// Stores a new part. The head is written last, so a part that is found is usually complete.
-    pub(super) async fn save<S: Source>(&self, history: &CostHistory<'_, S>) -> Result<(), S::Error> {
-        let mut head = Head { pieces: BTreeMap::new(), ..self.head };
-        let columns = (0..COST_RECORDS.columns.len()).map(Piece::Column);
-        let pieces: Vec<Piece> = columns.chain((0..SUMMARIES.len()).map(Piece::Summary)).collect();
-        for piece in pieces {
-            match self.head.pieces.get(&piece.name()) {
-                Some(bytes) if bytes.len() <= INLINE_BYTES_MAX => {
-                    head.pieces.insert(piece.name(), bytes.clone());
-                }
-                Some(bytes) => save(history, self.address.key(history, Some(piece)), bytes).await?,
-                None => {}
-            }
-        }
-        save(history, self.address.key(history, None), &head.encode_to_vec()).await
-    }
-
-    /// Whether a piece would be stored. Old parts keep no large columns.
-    pub(super) fn stores<S>(&self, history: &CostHistory<'_, S>, piece: Piece) -> bool {
-        self.address.key(history, Some(piece)).is_some()
-    }
-}
-
-async fn load<S: Source, M: Message + Default>(
-    history: &CostHistory<'_, S>,
-    key: Option<TotalsKey>,
-) -> Result<Option<M>, S::Error> {
-    let Some(key) = key else { return Ok(None) };
-    let payload = history.source().load(key).await?.filter(|payload| payload.starts_with(&*FORMAT));
-    Ok(payload.and_then(|payload| M::decode(Bytes::from(payload).slice(FORMAT.len()..)).ok()))
-}
-
-async fn save<S: Source>(
-    history: &CostHistory<'_, S>,
-    key: Option<TotalsKey>,
-    bytes: &[u8],
-) -> Result<(), S::Error> {
-    let Some(key) = key else { return Ok(()) };
-    history.source().save(key, [FORMAT.as_slice(), bytes].concat()).await
 }

@@ -22,6 +22,11 @@ pub static COST_RECORDS: Table = Table {
     view: None,
 };
 
+/// The positions of the columns that are stored in a form of their own.
+pub(super) const ID: usize = 0;
+pub(super) const TIME: usize = 1;
+pub(super) const CALL_ID: usize = 25;
+
 /// Formats the id of the record at a position: `TIME-INDEX`, and `-PART` if one event made several records.
 pub fn record_id(CostPosition { at, index, part }: CostPosition) -> String {
     if part == 0 { format!("{}-{index}", at.0) } else { format!("{}-{index}-{part}", at.0) }
@@ -85,6 +90,10 @@ impl CostRow {
     }
 }
 
+fn tags(cost: &Cost) -> Value<'_> {
+    if cost.tags.is_empty() { "{}".into() } else { Value::object(&cost.tags) }
+}
+
 columns! { row: CostRow;
     id: Text, "The record, as `ctl cost correct` names it." => record_id(CostPosition::of(&row.record));
     timestamp: Timestamp, "When the cost was posted." => row.record.log_time;
@@ -96,7 +105,7 @@ columns! { row: CostRow;
         => row.call().and_then(|cost| cost.project.as_ref()).map(|project| project.as_str());
     cost_center: Text, "The cost center at the time of the call." => row.call().map(|cost| cost.cost_center.as_str());
     team: Text, "The team at the time of the call." => row.call().map(|cost| cost.team.as_str());
-    tags: Json, "The call's tags, as an object of strings." => row.call().map(|cost| Value::object(&cost.tags));
+    tags: Json, "The call's tags, as an object of strings." => row.call().map(tags);
     request_type: Text, "tool, prompt, resource or model." => row.call().map(|cost| request_type(cost.kind));
     backend_server: Text, "The upstream." => row.call().map(|cost| cost.upstream.as_str());
     tool_name: Text, "The tool, prompt, resource or model." => row.call().map(|cost| cost.item.as_str());
@@ -115,7 +124,7 @@ columns! { row: CostRow;
     model_version: Text, "The model that the response names." => row.call().map(|cost| cost.model_answered.as_str());
     kind: Text, "call, correction, unattributed_restart, node_removed or force_closed." => row.record.kind.text();
     unpriced: Boolean, "True if some usage had no price, so the cost is incomplete." => row.is_unpriced();
-    call_id: Text, "The call." => row.record.call.as_ref().map(ToString::to_string);
+    call_id: Text, "The call." => row.record.call.as_ref().map(|call| call.to_hex());
     corrects: Text, "The id of the record that a correction refunds." => row.record.corrects.map(record_id);
     cost_basis: Text, "What the cost rests on: reported, estimated, hold or unpriced." => row.basis.code();
     net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0. \
@@ -129,4 +138,17 @@ columns! { row: CostRow;
         => row.call().map(|cost| cost.service.tier.as_str());
     speed: Text, "The speed at which it served the call." => row.call().map(|cost| cost.service.speed.as_str());
     geography: Text, "Where it served the call." => row.call().map(|cost| cost.service.geography.as_str());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn positions_are_those_of_their_columns() {
+        assert_eq!(
+            [ID, TIME, CALL_ID].map(|position| COST_RECORDS.columns[position].name),
+            ["id", "timestamp", "call_id"]
+        );
+    }
 }

@@ -1,20 +1,19 @@
-//! Reads `cost_records` part by part: from a summary where the query allows one, otherwise from the columns, and from
-//! the records themselves for the last minutes and for parts that are not stored yet.
+//! Plans a scan of `cost_records` part by part: a summary where the query allows one, otherwise the columns, and the
+//! records themselves after the last part. A part that is missing or damaged is built.
+
+use std::sync::Arc;
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Source, TotalsError, first_position, round_down};
+use only1mcp_totals::{CostHistory, DAY_MS, Source, TotalsError, first_position, round_down};
 
-use super::part::{Address, Extent, Part, Piece};
-use super::row::{COST_RECORDS, CostRow};
+use super::builder::{PART_ROWS, PART_TEXT_BYTES, PartBuilder, call_ids};
+use super::part::{ColumnSource, Content, Head, PartFile, day_end};
+use super::row::{CALL_ID, COST_RECORDS, CostRow};
 use super::summary::{COUNT_COLUMN, SUMMARIES};
-use crate::batch::{Batch, BatchBuilder, Malformed, Vector};
+use super::unit::{CostUnit, Damaged, Input, Projection};
 use crate::protocol::Scan;
-use crate::schema::TIME_COLUMN;
-
-/// A part ends at either bound. They limit the memory that building one takes.
-const PART_ROWS: u64 = 100_000;
-const PART_TEXT_BYTES: usize = 16 << 20;
+use crate::{Batch, BatchBuilder, Malformed};
 
 impl From<Malformed> for TotalsError {
     fn from(_: Malformed) -> Self {
@@ -23,25 +22,15 @@ impl From<Malformed> for TotalsError {
 }
 
 pub struct CostScan {
-    /// With `user_id` at the end if the rows are restricted to a principal.
-    columns: Vec<String>,
-    /// The positions of those columns in the table, without [`COUNT_COLUMN`].
-    positions: Vec<usize>,
+    projection: Arc<Projection>,
     summary: Option<usize>,
-    only_principal: Option<String>,
     from: TimestampMs,
     to: TimestampMs,
     next: CostPosition,
-    part_rows: u64,
-    /// Earlier rows are read from the records, because their parts include rows that must not be returned.
-    parts_from: TimestampMs,
-}
-
-/// Rows that were read from the records.
-struct Decoded {
-    rows: BatchBuilder<CostRow>,
-    times: (TimestampMs, TimestampMs),
-    next: CostPosition,
+    /// Up to here the scan reads records instead of parts.
+    records_until: CostPosition,
+    /// The last part that could not be read.
+    damaged: Option<CostPosition>,
 }
 
 impl CostScan {
@@ -59,165 +48,140 @@ impl CostScan {
             stored.map(|column| COST_RECORDS.position(column).ok_or(Malformed)).collect::<Result<_, _>>()?;
         let summary = SUMMARIES.iter().position(|summary| scan.allows_summaries && summary.covers(&columns));
         let from = history.expired_since(TimestampMs(scan.from_ms)).unwrap_or(TimestampMs(scan.from_ms));
-        let now = history.now();
-        let start = round_down(from, if from < round_down(now, DAY_MS) { DAY_MS } else { HOUR_MS });
-        let to = TimestampMs(scan.to_ms).min(now.plus_ms(1));
-        let next = first_position(if from < to { start } else { to });
-        Ok(Self {
+        let to = TimestampMs(scan.to_ms).min(history.now().plus_ms(1));
+        let next = first_position(round_down(from, DAY_MS));
+        let projection = Projection {
             columns,
             positions,
-            summary,
             only_principal,
+            since: TimestampMs(0),
+            newest: history.newest(),
+        };
+        Ok(Self {
+            projection: Arc::new(projection),
+            summary,
             from,
             to,
             next,
-            part_rows: PART_ROWS,
-            parts_from: TimestampMs(0),
+            records_until: next,
+            damaged: None,
         })
     }
 
     /// Returns no row before `since`, not even among those outside the period.
-    pub fn since(self, since: TimestampMs) -> Self {
-        if since <= self.next.at {
-            return self;
-        }
-        Self { next: first_position(since), parts_from: round_down(since, DAY_MS).plus_ms(DAY_MS), ..self }
+    pub fn since(mut self, since: TimestampMs) -> Self {
+        Arc::make_mut(&mut self.projection).since = since;
+        self.from = self.from.max(since);
+        self.next = first_position(round_down(self.from, DAY_MS));
+        self
     }
 
-    /// Sets the number of rows at which a part ends. It must be the same for all scans of one store.
-    pub fn with_part_rows(self, part_rows: u64) -> Self {
-        Self { part_rows, ..self }
+    /// Goes back to a damaged part, which is built again. The units that were planned after it must be dropped.
+    /// Errors: it has just been built.
+    pub fn rebuild(&mut self, Damaged(from): Damaged) -> Result<(), TotalsError> {
+        (self.next, self.records_until) = (from, from);
+        if self.damaged.replace(from) == Some(from) { Err(TotalsError::Malformed) } else { Ok(()) }
     }
 
-    /// Returns the rows of the next part, which may be none, and `None` at the end. It may include rows outside the
-    /// period. After an error the call can be repeated.
-    pub async fn next<S: Source>(&mut self, history: &CostHistory<'_, S>) -> Result<Option<Batch>, S::Error> {
-        if self.next.at >= self.to {
+    /// Returns the next unit, and `None` at the end. After an error the call can be repeated.
+    pub async fn plan<S: ColumnSource>(
+        &mut self,
+        history: &CostHistory<'_, S>,
+    ) -> Result<Option<CostUnit>, S::Error> {
+        let from = self.next;
+        if from.at.max(self.from) >= self.to {
             return Ok(None);
         }
-        let uses_parts = self.next.at >= self.parts_from;
-        let extent = Extent::of(self.next.at, history.now()).filter(|_| uses_parts);
-        let (batch, next) = if let Some(extent) = extent {
-            self.read_part(history, Address { from: self.next, extent }).await?
+        let (input, is_expensive) = if from < self.records_until {
+            (Input::Rows(self.read_records(history).await?), true)
         } else {
-            let to = if uses_parts { self.to } else { self.to.min(self.parts_from) };
-            let Decoded { rows, next, .. } = self.decode(history, &self.positions, to).await?;
-            (self.with_counts(rows.finish()), next)
+            self.plan_part(history).await?
         };
-        self.next = next;
-        match &self.only_principal {
-            Some(principal) if batch.rows > 0 => {
-                Ok(Some(batch.keep_rows_with(principal).map_err(TotalsError::from)?))
+        Ok(Some(CostUnit { projection: self.projection.clone(), from, input, is_expensive }))
+    }
+
+    /// Also returns whether it may have read records.
+    async fn plan_part<S: ColumnSource>(
+        &mut self,
+        history: &CostHistory<'_, S>,
+    ) -> Result<(Input, bool), S::Error> {
+        let from = self.next;
+        let stored = self.open(history).filter(|_| self.damaged != Some(from));
+        let mut is_expensive = stored.is_none();
+        let (content, file) = match stored {
+            Some(stored) => stored,
+            None => {
+                let mut builder = PartBuilder::new(from);
+                builder.fill(history).await?;
+                let [summaries, columns] = builder.finish(history).await?;
+                if self.needs_columns(&columns.head) {
+                    (Content::Columns, columns)
+                } else {
+                    (Content::Summaries, summaries)
+                }
             }
-            _ if batch.rows == 0 => Ok(Some(Batch::default())),
-            _ => Ok(Some(batch)),
-        }
-    }
-
-    async fn read_part<S: Source>(
-        &self,
-        history: &CostHistory<'_, S>,
-        address: Address,
-    ) -> Result<(Batch, CostPosition), S::Error> {
-        let mut is_worth_saving = true;
-        if let Some(part) = Part::load(history, address).await? {
-            match self.select(history, &part).await? {
-                Ok(batch) => return Ok((batch, part.next())),
-                Err(missing) => is_worth_saving = part.stores(history, missing),
+        };
+        let (head, needs_ids) = (file.head, self.projection.positions.contains(&CALL_ID));
+        let end = if head.is_open { first_position(day_end(from.at)) } else { head.next() };
+        let (input, next) = match (content, self.summary_for(&head)) {
+            _ if self.is_outside(&head) => (Input::Rows(Batch::default()), head.next()),
+            (Content::Summaries, Some(position)) => (Input::Summary(file, position), head.next()),
+            (Content::Columns, _) if !needs_ids => (Input::Columns(file, None), head.next()),
+            (Content::Columns, _) if head.last_index <= history.newest().0 => {
+                is_expensive = true;
+                (Input::Columns(file, Some(call_ids(history, from, head).await?)), head.next())
             }
-        }
-        let part = self.build(history, address).await?;
-        if is_worth_saving {
-            part.save(history).await?;
-        }
-        let batch = self.select(history, &part).await?.map_err(|_| TotalsError::Malformed)?;
-        Ok((batch, part.next()))
+            // Too old for columns, or too new for call ids.
+            _ => (Input::Rows(Batch::default()), from),
+        };
+        (self.next, self.records_until) = (next, end);
+        Ok((input, is_expensive))
     }
 
-    /// Returns the scan's columns of a part, or a piece that is missing.
-    async fn select<S: Source>(
-        &self,
-        history: &CostHistory<'_, S>,
-        part: &Part,
-    ) -> Result<Result<Batch, Piece>, S::Error> {
-        let (first, last) = part.times();
-        if part.rows() == 0 || last < self.from || first >= self.to {
-            return Ok(Ok(Batch::default()));
+    /// Opens the most useful file of the next part. Returns `None` if building the part would give a better one.
+    fn open<S: ColumnSource>(&self, history: &CostHistory<'_, S>) -> Option<(Content, PartFile)> {
+        let open = |content| Some((content, PartFile::open(history, self.next, content)?));
+        let summaries = || {
+            open(Content::Summaries).filter(|(_, file)| {
+                !self.needs_columns(&file.head) || Content::Columns.key(history, self.next).is_none()
+            })
+        };
+        match self.summary {
+            Some(_) => summaries().or_else(|| open(Content::Columns)),
+            None => open(Content::Columns).or_else(summaries),
         }
-        if let Some(position) = self.summary.filter(|_| self.from <= first && last < self.to) {
-            let piece = Piece::Summary(position);
-            let summary = part.piece(history, piece).await?;
-            return Ok(summary.and_then(|summary| self.project(position, &summary, first)).ok_or(piece));
-        }
-        let mut batch = Batch { rows: part.rows(), vectors: Vec::new() };
-        for position in &self.positions {
-            let piece = Piece::Column(*position);
-            let Some(column) = part.piece(history, piece).await?.filter(|column| column.rows == batch.rows)
-            else {
-                return Ok(Err(piece));
-            };
-            batch.vectors.extend(column.vectors);
-        }
-        Ok(Ok(self.with_counts(batch)))
     }
 
-    /// Returns the scan's columns of the summary at `position`.
-    fn project(&self, position: usize, summary: &Batch, at: TimestampMs) -> Option<Batch> {
-        let layout = SUMMARIES.get(position)?;
-        let vectors = self.columns.iter().map(|column| match column.as_str() {
-            TIME_COLUMN => Some(Vector::constant(at.0.into())),
-            name => summary.vectors.get(layout.columns().position(|own| own == name)?).cloned(),
-        });
-        Some(Batch { rows: summary.rows, vectors: vectors.collect::<Option<_>>()? })
+    fn is_outside(&self, head: &Head) -> bool {
+        head.rows == 0 || head.last_ms < self.from.0 || head.first_ms >= self.to.0
     }
 
-    /// Inserts [`COUNT_COLUMN`] into a batch of single records, if the scan has it.
-    fn with_counts(&self, batch: Batch) -> Batch {
-        let mut stored = batch.vectors.into_iter();
-        let vectors = self.columns.iter().filter_map(|column| match column.as_str() {
-            COUNT_COLUMN => Some(Vector::constant(1)),
-            _ => stored.next(),
-        });
-        Batch { rows: batch.rows, vectors: vectors.collect() }
+    fn summary_for(&self, head: &Head) -> Option<usize> {
+        self.summary.filter(|_| {
+            self.from.0 <= head.first_ms && head.last_ms < self.to.0 && self.projection.allows_all(head)
+        })
     }
 
-    /// Builds a part from the records. That of a day without records also covers the following days without any.
-    async fn build<S: Source>(
-        &self,
-        history: &CostHistory<'_, S>,
-        address: Address,
-    ) -> Result<Part, S::Error> {
-        let length_ms = address.extent.length_ms();
-        let end = round_down(address.from.at, length_ms).plus_ms(length_ms);
-        let all: Vec<usize> = (0..COST_RECORDS.columns.len()).collect();
-        let Decoded { rows, times, mut next } = self.decode(history, &all, end).await?;
-        if rows.rows() == 0 && address.extent == Extent::Day {
-            next = first_position(history.next_day_with_records(end, history.now()).await?);
-        }
-        Ok(Part::new(address, rows, times, next).await?)
+    fn needs_columns(&self, head: &Head) -> bool {
+        !self.is_outside(head) && self.summary_for(head).is_none()
     }
 
-    /// Reads the next records before `end`, as many as one part holds.
-    async fn decode<S: Source>(
-        &self,
-        history: &CostHistory<'_, S>,
-        positions: &[usize],
-        end: TimestampMs,
-    ) -> Result<Decoded, S::Error> {
-        let mut rows = BatchBuilder::new(positions).map_err(TotalsError::from)?;
-        let mut times = (end, self.next.at);
-        let mut scan = history.scan_from(self.next, end);
+    /// Reads the next records, as many as one part holds.
+    async fn read_records<S: Source>(&mut self, history: &CostHistory<'_, S>) -> Result<Batch, S::Error> {
+        let mut rows = BatchBuilder::new(&self.projection.positions).map_err(TotalsError::from)?;
+        let end = self.records_until.min(first_position(self.to));
+        let mut scan = history.scan_between(self.next.max(first_position(self.from)), end);
         while let Some(records) = scan.page().await? {
             for record in records {
-                let position = CostPosition::of(&record);
-                times = (times.0.min(position.at), position.at);
-                let original = history.original(&record).await?;
+                let (position, original) = (CostPosition::of(&record), history.original(&record).await?);
                 rows.push(&CostRow::new(record, original).map_err(TotalsError::from)?);
-                if rows.rows() >= self.part_rows || rows.text_bytes() >= PART_TEXT_BYTES {
-                    return Ok(Decoded { rows, times, next: position.following() });
+                if rows.rows() >= PART_ROWS || rows.text_bytes() >= PART_TEXT_BYTES {
+                    self.next = position.following();
+                    return Ok(rows.finish());
                 }
             }
         }
-        Ok(Decoded { rows, times, next: first_position(end) })
+        self.next = end;
+        Ok(rows.finish())
     }
 }

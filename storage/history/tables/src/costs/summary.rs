@@ -1,12 +1,13 @@
 //! Summaries: the rows of a part, added up by a few columns. Each is narrow, because one over all columns would have
 //! almost as many rows as the part.
 
+use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use only1mcp_totals::TotalsError;
 
-use super::row::{COST_RECORDS, CostRow};
-use crate::batch::{Batch, BatchBuilder, Vector, VectorBuilder};
+use super::row::COST_RECORDS;
 use crate::schema::TIME_COLUMN;
+use crate::{Batch, Dictionary, Vector, VectorBuilder};
 
 /// A further column of scans that allow summaries: the number of records that a row stands for.
 pub const COUNT_COLUMN: &str = "$records";
@@ -72,16 +73,16 @@ impl Summary {
         columns.iter().all(|column| column == TIME_COLUMN || self.columns().any(|own| own == column))
     }
 
-    /// Adds up `rows`, which must hold all columns of the table.
-    pub(super) fn build(&self, rows: &BatchBuilder<CostRow>) -> Result<Batch, TotalsError> {
+    /// Adds up the rows of all columns of the table.
+    pub(super) fn build(&self, columns: &[VectorBuilder]) -> Result<Batch, TotalsError> {
         let vectors = |names: &[&str]| -> Result<Vec<&VectorBuilder>, TotalsError> {
-            let found = names.iter().map(|name| rows.vectors.get(COST_RECORDS.position(name)?));
+            let found = names.iter().map(|name| columns.get(COST_RECORDS.position(name)?));
             found.collect::<Option<_>>().ok_or(TotalsError::Malformed)
         };
         let (keys, sums) = (vectors(self.keys)?, vectors(self.sums)?);
         let number =
             |vector: &VectorBuilder, row: usize| vector.numbers.get(row).copied().unwrap_or_default();
-        let mut groups: IndexMap<Vec<i128>, Vec<i128>> = IndexMap::new();
+        let mut groups: IndexMap<Vec<i128>, Vec<i128>, RandomState> = IndexMap::default();
         let mut key = Vec::new();
         for row in 0..keys.first().map_or(0, |vector| vector.numbers.len()) {
             key.clear();
@@ -95,11 +96,12 @@ impl Summary {
                 *total = total.checked_add(value).ok_or(TotalsError::Overflow)?;
             }
         }
-        let key_vectors = keys.iter().enumerate().map(|(position, vector)| {
-            Vector::encode(&column(groups.keys(), position), vector.dictionary.iter().cloned().collect())
-        });
-        let sum_vectors =
-            (0..=sums.len()).map(|position| Vector::encode(&column(groups.values(), position), Vec::new()));
+        let key_vectors = keys
+            .iter()
+            .enumerate()
+            .map(|(position, vector)| Vector::encode(&column(groups.keys(), position), vector.dictionary()));
+        let sum_vectors = (0..=sums.len())
+            .map(|position| Vector::encode(&column(groups.values(), position), Dictionary::default()));
         Ok(Batch { rows: groups.len() as u64, vectors: key_vectors.chain(sum_vectors).collect() })
     }
 }

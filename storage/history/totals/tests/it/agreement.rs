@@ -11,8 +11,8 @@ use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_totals::{
-    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, ReportCache,
-    Sums, is_obsolete,
+    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Listing, Query, ReportCache, Sums,
+    is_obsolete,
 };
 use proptest::prelude::*;
 
@@ -70,8 +70,13 @@ fn time() -> impl Strategy<Value = u64> {
         .prop_map(|(at, step, before)| at - at % step - before)
 }
 
-fn records() -> impl Strategy<Value = Vec<CostRecord>> {
-    prop::collection::vec((time(), any::<u64>(), 0..8), 0..80).prop_map(|mut drawn| {
+/// A time within an hour of the start of April, often a whole minute.
+fn time_near_midnight() -> impl Strategy<Value = u64> {
+    (0..120_u64, 0..2_u64).prop_map(|(minute, ms)| APRIL - HOUR_MS + minute * 60_000 + ms)
+}
+
+fn records(time: impl Strategy<Value = u64>) -> impl Strategy<Value = Vec<CostRecord>> {
+    prop::collection::vec((time, any::<u64>(), 0..8), 0..80).prop_map(|mut drawn| {
         drawn.sort_unstable();
         let mut records: Vec<CostRecord> = Vec::new();
         for (index, (at, seed, kind)) in (1..).zip(drawn) {
@@ -207,10 +212,35 @@ fn bounds() -> impl Strategy<Value = Bounds> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
+    /// Parts grow between the reports, and a report's state may be older or newer than they are.
+    #[test]
+    fn extended_report_from_growing_totals_equals_report_from_records(
+        records in records(time_near_midnight()),
+        bounds in bounds(),
+        by in prop::collection::vec(any::<prop::sample::Index>(), 0..3),
+        mut steps in prop::collection::vec(prop::array::uniform4(time_near_midnight()), 1..5),
+    ) {
+        let bounds = Bounds { hour_records_min: bounds.hour_records_min.min(2), ..bounds };
+        let mut world = World { bounds, ..World::new(records, 0) };
+        let all = dimensions("Asia/Kathmandu");
+        let by: Vec<_> = by.iter().map(|index| *index.get(&all)).collect();
+        steps.sort_unstable();
+        for [built, seen, from, to] in steps {
+            world.set_time(built);
+            world.build_ahead().unwrap();
+            world.set_time(seen);
+            for period in [[APRIL - DAY_MS, u64::MAX], [from.min(to), from.max(to) + 1]] {
+                let [from, to] = period.map(TimestampMs);
+                let query = Breakdown { from, to, by: &by, filter: &[], limit: None };
+                prop_assert_eq!(world.breakdown(&query), naive_report(&world, &query));
+            }
+        }
+    }
+
     /// Time passes and records expire between the reports, so later ones use totals and reports from another state.
     #[test]
     fn report_from_totals_equals_report_from_records(
-        records in records(),
+        records in records(time()),
         bounds in bounds(),
         has_cache in any::<bool>(),
         combination in prop::collection::vec(any::<prop::sample::Index>(), 0..5),
@@ -222,7 +252,7 @@ proptest! {
             world.set_time(world.state.log_time.0 + elapsed_ms);
             let (mut from, mut to) = (TimestampMs(one.min(other)), TimestampMs(one.max(other) + 1));
             match event {
-                0 => world.build_ahead(Lane::Recent).unwrap(),
+                0 => world.build_ahead().unwrap(),
                 1 => {
                     let expired_before = &mut world.state.retention.costs_expired_before;
                     *expired_before = TimestampMs(expired_before.0.max(APRIL - 5 * DAY_MS) + DAY_MS);

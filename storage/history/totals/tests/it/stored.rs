@@ -4,7 +4,7 @@ use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
-    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Query, ReportCache, is_obsolete,
+    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Query, ReportCache, is_obsolete,
 };
 
 use crate::world::{APRIL, Failure, World, call};
@@ -30,15 +30,14 @@ fn stored(world: &World) -> usize {
 fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
     let (march, may) = (APRIL - 31 * DAY_MS, APRIL + 30 * DAY_MS);
     let world = busy(march - DAY_MS, may + 14 * DAY_MS + 15 * HOUR_MS + 40 * MINUTE_MS, 30 * MINUTE_MS);
-    world.build_ahead(Lane::Recent).unwrap();
-    world.build_ahead(Lane::Older).unwrap();
+    world.build_ahead().unwrap();
     world.take_reads();
     for (period, from, to, reads) in [
         ("March in UTC", march, APRIL, 0),
         ("March in Berlin", march - HOUR_MS, APRIL - 2 * HOUR_MS, 0),
         ("April in Los Angeles", APRIL + 7 * HOUR_MS, may + 7 * HOUR_MS, 0),
         ("April in Delhi", APRIL - 330 * MINUTE_MS, may - 330 * MINUTE_MS, 2),
-        ("May so far in Berlin", may - 2 * HOUR_MS, may + 31 * DAY_MS - 2 * HOUR_MS, 2),
+        ("May so far in Berlin", may - 2 * HOUR_MS, may + 31 * DAY_MS - 2 * HOUR_MS, 0),
     ] {
         let (_, records) = world.report(&by_principal(from, to)).unwrap();
         let posted = world.records.iter().filter(|record| (from..to).contains(&record.log_time.0));
@@ -49,7 +48,7 @@ fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
 #[test]
 fn report_by_several_dimensions_reads_no_records_of_recent_days() {
     let world = busy(APRIL - DAY_MS, APRIL + 32 * DAY_MS, HOUR_MS);
-    world.build_ahead(Lane::Recent).unwrap();
+    world.build_ahead().unwrap();
     world.take_reads();
     let by = [Attribute::CostCenter, Attribute::Team, Attribute::Model].map(Dimension::Attribute);
     let filter = [Condition { dimension: Dimension::Attribute(Attribute::Principal), value: "ann" }];
@@ -102,29 +101,70 @@ fn repeated_report_continues_where_it_failed() {
 }
 
 #[test]
-fn building_ahead_continues_where_it_failed_and_reads_nothing_twice() {
-    let start = APRIL + DAY_MS;
-    let mut world = busy(start, start + 10 * DAY_MS - 1, HOUR_MS);
-    world.set_time(APRIL + 400 * DAY_MS);
-    world.deadline = 120;
-    assert_eq!(world.build_ahead(Lane::Older), Err(Failure::Deadline));
-    world.deadline = usize::MAX;
-    world.build_ahead(Lane::Older).unwrap();
-    assert_eq!(world.take_reads(), 241, "the first record is also read to find the first day");
-    assert_eq!(stored(&world), 11, "ten days and the cursor");
-    world.stored.lock().unwrap().retain(|key, _| key[4] == 255);
-    world.build_ahead(Lane::Older).unwrap();
-    assert_eq!(world.take_reads(), 0, "the cursor is past these days");
+fn building_ahead_reads_each_record_once_and_a_first_report_only_the_newest() {
+    let start = APRIL - 2 * HOUR_MS;
+    let [mut world, mut plain] = [(); 2].map(|()| busy(start, APRIL + HOUR_MS, MINUTE_MS));
+    let by = [Attribute::Team, Attribute::Model].map(Dimension::Attribute);
+    let mut built = 0;
+    // Also just after an hour and a day have ended, before anything is built for that.
+    for minutes in [10, 30, 59, 70, 119, 125] {
+        world.set_time(start + minutes * MINUTE_MS);
+        world.build_ahead().unwrap();
+        assert_eq!(world.take_reads() as u64, minutes - built);
+        built = minutes;
+        for world in [&mut world, &mut plain] {
+            world.set_time(start + (minutes + 2) * MINUTE_MS);
+        }
+        let files = world.stored.lock().unwrap().clone();
+        for by in [&by[..1], &by[..]] {
+            let query = Breakdown {
+                from: TimestampMs(APRIL - DAY_MS),
+                to: world.state.log_time.plus_ms(1),
+                by,
+                filter: &[],
+                limit: None,
+            };
+            assert_eq!(
+                (world.breakdown(&query), world.take_reads()),
+                (plain.breakdown(&query), 3),
+                "{minutes}"
+            );
+        }
+        *world.stored.lock().unwrap() = files;
+    }
+    assert_eq!(stored(&world), 3 * 4, "three layers of three hours and a day");
 }
 
 #[test]
-fn building_ahead_leaves_archived_days_to_reports() {
-    let mut world = busy(APRIL, APRIL + 10 * DAY_MS - 1, HOUR_MS);
-    world.set_time(APRIL + 400 * DAY_MS);
-    world.archived_until = TimestampMs(APRIL + 7 * DAY_MS + HOUR_MS);
-    world.build_ahead(Lane::Older).unwrap();
-    assert_eq!(world.take_reads(), 2 * 24);
-    assert_eq!(world.report(&by_principal(APRIL, APRIL + 10 * DAY_MS)).unwrap().1, 240);
+fn a_malformed_hour_is_not_merged_into_its_day() {
+    let [mut world, plain] = [(); 2].map(|()| busy(APRIL, APRIL + DAY_MS, HOUR_MS));
+    world.set_time(APRIL + DAY_MS - 1);
+    world.build_ahead().unwrap();
+    for payload in world.stored.lock().unwrap().values_mut().skip(30) {
+        if let Some(key) = payload.windows(3).position(|bytes| bytes == b"ann") {
+            payload[key] = 0xff;
+        }
+    }
+    world.set_time(APRIL + DAY_MS);
+    world.build_ahead().unwrap();
+    let query = by_principal(APRIL, APRIL + DAY_MS);
+    assert_eq!(world.report(&query), plain.report(&query));
+}
+
+#[test]
+fn cached_report_gives_way_to_totals_after_many_events() {
+    for (events, reads) in [(50_000, 41), (50_001, 1)] {
+        let mut world =
+            World { cache: Some(ReportCache::new(0)), ..busy(APRIL, APRIL + 50 * MINUTE_MS, MINUTE_MS) };
+        let query = by_principal(APRIL, u64::MAX);
+        world.set_time(APRIL + 10 * MINUTE_MS);
+        world.report(&query).unwrap();
+        world.state.log_time = TimestampMs(APRIL + 50 * MINUTE_MS);
+        world.state.chain.index.0 += events;
+        world.build_ahead().unwrap();
+        world.take_reads();
+        assert_eq!((world.report(&query).unwrap().1, world.take_reads()), (51, reads));
+    }
 }
 
 #[test]
@@ -201,15 +241,15 @@ fn tenants_do_not_share_totals() {
 fn expired_days_and_old_hours_are_obsolete() {
     let mut world = busy(APRIL, APRIL + 3 * DAY_MS - 1, HOUR_MS);
     world.set_time(APRIL + 3 * DAY_MS);
-    world.build_ahead(Lane::Recent).unwrap();
+    world.build_ahead().unwrap();
     let kept = |world: &World| {
         world.stored.lock().unwrap().keys().filter(|key| !is_obsolete(key, &world.state)).count()
     };
-    assert_eq!(kept(&world), 2 * 3 * 25 + 1, "two layers and the cursor");
+    assert_eq!(kept(&world), 3 * 3 * 25, "three layers");
     world.set_time(APRIL + 40 * DAY_MS);
-    assert_eq!(kept(&world), 2 * (3 + 24) + 1, "the first day of a month keeps its hours");
+    assert_eq!(kept(&world), 3 * (3 + 24), "the first day of a month keeps its hours");
     world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
-    assert_eq!(kept(&world), 2 * 2 + 1);
+    assert_eq!(kept(&world), 3 * 2);
 }
 
 #[test]
@@ -232,7 +272,7 @@ fn only_a_report_by_session_stores_totals_of_sessions() {
         record.cost.as_mut().unwrap().agent_session = format!("run-{number}");
     }
     for world in [&same, &world] {
-        world.build_ahead(Lane::Recent).unwrap();
+        world.build_ahead().unwrap();
         world.take_reads();
     }
     assert!(*same.stored.lock().unwrap() == *world.stored.lock().unwrap());

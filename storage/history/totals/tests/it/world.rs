@@ -1,6 +1,6 @@
 //! Cost records and stored totals in memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
@@ -16,7 +16,7 @@ use only1mcp_domain::price::Meter;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
-    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, ReportCache, Selection, Source,
+    Bounds, Breakdown, CostHistory, DAY_MS, Listing, Query, ReportCache, Selection, Source, TotalsCursor,
     TotalsError, TotalsKey, first_position,
 };
 
@@ -45,7 +45,6 @@ pub struct World {
     pub records_read: AtomicUsize,
     /// Reading fails once `records_read` has reached this.
     pub deadline: usize,
-    pub archived_until: TimestampMs,
 }
 
 impl Source for World {
@@ -83,16 +82,8 @@ impl World {
     pub fn new(records: Vec<CostRecord>, now: u64) -> Self {
         let bounds = Bounds { hour_records_min: 1, ..Bounds::default() };
         let (state, stored, records_read) = Default::default();
-        let mut world = Self {
-            state,
-            bounds,
-            cache: None,
-            records,
-            stored,
-            records_read,
-            deadline: usize::MAX,
-            archived_until: TimestampMs(0),
-        };
+        let mut world =
+            Self { state, bounds, cache: None, records, stored, records_read, deadline: usize::MAX };
         world.set_time(now);
         world
     }
@@ -146,10 +137,16 @@ impl World {
         amounts
     }
 
-    pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {
+    /// Builds every day with records, as a node does after a restart.
+    pub fn build_ahead(&self) -> Result<(), Failure> {
         let tenant = acme();
         let history = self.history(&tenant);
-        while history.build_ahead(lane, self.archived_until).now_or_never().unwrap()? {}
+        let kept = self.state.retention.costs_expired_before..=self.state.log_time;
+        let times = self.records.iter().map(|record| record.log_time).filter(|at| kept.contains(at));
+        for day in BTreeSet::from_iter(times.map(|at| at.0 / DAY_MS)) {
+            let mut cursor = TotalsCursor::new(TimestampMs(day * DAY_MS));
+            while history.build_ahead(&mut cursor).now_or_never().unwrap()? {}
+        }
         Ok(())
     }
 
