@@ -55,7 +55,7 @@ impl Caller {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             let calls = scope.spawn(move || runtime.block_on(calling));
             while let Some(query) = query.filter(|_| !calls.is_finished()) {
-                super::sql(server, query);
+                super::queries::sql(server, query);
             }
         });
         latencies

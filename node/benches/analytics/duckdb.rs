@@ -1,4 +1,4 @@
-//! Exports the cost records to an S3 server, and times DuckDB on local copies of the files.
+//! Exports the tables to an S3 server, and times DuckDB on local copies of the files.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -32,7 +32,7 @@ impl Lake {
         lake.python(&["create"]);
         let records = format!(
             "sinks: [{{id: lake, type: s3, form: reports, url: 's3://lake', endpoint: '{}', user: bench, secret: bench}}]\n\
-             schedules: [{{id: tables, report: tables, tables: [cost_records], frequency: daily, sinks: [lake]}}]\n",
+             schedules: [{{id: tables, report: tables, tables: [cost_records, calls, audit_log], frequency: daily, sinks: [lake]}}]\n",
             lake.url
         );
         std::fs::write(site.root().join("lake.yaml"), records).unwrap();

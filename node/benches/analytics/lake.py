@@ -13,7 +13,8 @@ REPETITIONS = 5
 
 def time_query(directory: str, query: str) -> tuple[float, int]:
     database = duckdb.connect(config={"autoinstall_known_extensions": False})
-    database.read_parquet(f"{directory}/**/*.parquet").create_view("cost_records")
+    for table in ("cost_records", "calls", "audit_log"):
+        database.read_parquet(f"{directory}/**/{table}/*/*.parquet").create_view(table)
     times: list[float] = []
     rows = 0
     for _ in range(REPETITIONS):

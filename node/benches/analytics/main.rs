@@ -1,8 +1,8 @@
 //! Benchmark of SQL on a month of a large company: dashboard queries, full scans beside DuckDB, and what a scan does to
 //! the latency of calls.
 //!
-//! `cargo xtask bench analytics [--calls N]`. Queries are timed through `ctl sql`, so each time includes two process
-//! starts and a TLS handshake.
+//! `cargo xtask bench analytics [--calls N]`. Queries are timed through `ctl sql`, so each time includes its start
+//! and a TLS handshake.
 
 #![allow(
     clippy::unwrap_used,
@@ -22,6 +22,7 @@ mod duckdb;
 mod filled;
 #[path = "../../src/dev/mcp_client.rs"]
 mod mcp_client;
+mod queries;
 #[path = "../history/server.rs"]
 mod server;
 #[path = "../../../storage/history/sql/tests/it/specification.rs"]
@@ -33,68 +34,28 @@ use std::time::Instant;
 use common::{Args, Table, temp_dir};
 use filled::History;
 use only1mcp_company::{TENANT, Workload};
-use serde_json::Value;
+use queries::{EMPTY_QUERY, SCANS, Timing};
 use server::Server;
 
 const DAYS: usize = 30;
 const CALLS_PER_SESSION: usize = 25;
-const REPETITIONS: usize = 5;
-const QUERY_SECONDS_MAX: u64 = 600;
-const REPORT_ATTEMPTS_MAX: usize = 30;
-const DASHBOARD_QUERIES: [&str; 5] =
-    ["total_spend_mtd", "spend_by_department", "trend_analysis", "team_spend", "model_usage"];
-/// No summary answers these, so they read every row.
-const SCANS: [(&str, &str); 2] = [
-    (
-        "scan by person",
-        "SELECT user_id, max(total_cost) AS most, sum(input_tokens) AS tokens FROM cost_records GROUP BY 1 ORDER BY 1",
-    ),
-    (
-        "scan with a filter",
-        "SELECT backend_server, count(*) AS calls, sum(total_cost) AS cost FROM cost_records \
-         WHERE input_tokens % 7 < 6 GROUP BY 1 ORDER BY 1",
-    ),
-];
-
-fn sql(server: &Server<'_>, query: &str) -> Value {
-    server.ctl_words(&["sql", "--tenant", TENANT, query], QUERY_SECONDS_MAX).unwrap()
-}
-
-/// Returns the median time of a query in milliseconds, and its rows.
-fn timed(server: &Server<'_>, query: &str) -> (f64, Value) {
-    let run = |_| {
-        let (began, rows) = (Instant::now(), sql(server, query));
-        (began.elapsed().as_secs_f64() * 1e3, rows)
-    };
-    let mut runs: Vec<(f64, Value)> = (0..REPETITIONS).map(run).collect();
-    runs.sort_by(|left, right| left.0.total_cmp(&right.0));
-    runs.swap_remove(REPETITIONS / 2)
-}
-
-/// Builds the daily totals, which the node would otherwise do during the measurements. Returns the seconds that it took.
-fn build_totals(server: &Server<'_>) -> f64 {
-    let began = Instant::now();
-    for _ in 0..REPORT_ATTEMPTS_MAX {
-        match server.ctl(&format!("cost report --tenant {TENANT} --by project,principal --period 40d")) {
-            Ok(_) => return began.elapsed().as_secs_f64(),
-            // The next request continues where this one timed out.
-            Err(error) => assert!(error.contains("PERIOD_TOO_LONG"), "{error}"),
-        }
-    }
-    panic!("the daily totals were not built after {REPORT_ATTEMPTS_MAX} requests");
-}
 
 fn main() {
     let args = Args::parse(
         "bench analytics: dashboard queries, full scans beside DuckDB, and call latency during a scan",
         &[
-            ("--calls", "N", "the number of calls in 30 days (10000000)"),
+            ("--calls", "N", "the number of calls in 30 days (4000000)"),
             ("--cache", "DIR", "keep the filled data directory there, and reuse it in later runs"),
             ("--program", "FILE", "measure this build of only1mcp"),
+            (
+                "--baseline",
+                "FILE",
+                "compare with this build; if its feature level is lower, fill --cache from its checkout",
+            ),
         ],
     );
     let is_quick = args.measured.as_secs() == 0;
-    let (calls, people, upstreams) = if is_quick { (3_000, 50, 20) } else { (10_000_000, 5_000, 500) };
+    let (calls, people, upstreams) = if is_quick { (3_000, 50, 20) } else { (4_000_000, 5_000, 500) };
     let calls: usize = args.own.get("--calls").map_or(Ok(calls), |text| text.parse()).unwrap_or_else(|_| {
         eprintln!("error: --calls takes a whole number");
         std::process::exit(2)
@@ -103,46 +64,89 @@ fn main() {
     let workload = Workload { people, upstreams, sessions_per_day, calls_per_session: CALLS_PER_SESSION };
     let program =
         PathBuf::from(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
-    let (directory, cache) = (temp_dir(), args.own.get("--cache").map(Path::new));
+    let (directory, own_cache) = (temp_dir(), temp_dir());
+    // Both builds get a copy of the same directory.
+    let cache =
+        args.own.get("--cache").map(Path::new).or(args.own.get("--baseline").map(|_| own_cache.path()));
+    let mut figures = Table::new(&["", ""]);
+    let mut row = |name: &str, value: f64| figures.row(vec![name.to_owned(), format!("{value:.1}")]);
+
+    let baseline = args.own.get("--baseline").map(|program| {
+        let directory = temp_dir();
+        let History { site, filled, .. } = History::prepare(directory.path(), cache, workload, DAYS as u64);
+        let server = Server::start(Path::new(program), &site, 1, &filled.operator_key).unwrap();
+        let timings = queries::time_all(&server);
+        row("disk use of the baseline, bytes a call", disk_bytes(site.root()) / filled.calls as f64);
+        timings
+    });
+
     let History { site, filled, .. } = History::prepare(directory.path(), cache, workload, DAYS as u64);
-    let server = Server::start(&program, &site, 1, &filled.operator_key).unwrap();
+    let mut server = Server::start(&program, &site, 1, &filled.operator_key).unwrap();
+    let began = Instant::now();
     // A cached directory may have an earlier feature level. Otherwise there is nothing to finish.
     let _ = server.ctl("cluster upgrade finish");
+    server.wait_until("its derived data is built", Server::has_caught_up).unwrap();
+    row("building the derived data, s", began.elapsed().as_secs_f64());
+    let timings = queries::time_all(&server);
+    row("disk use, bytes a call", disk_bytes(site.root()) / filled.calls as f64);
 
-    let mut table = Table::new(&["", "Only1MCP", "DuckDB", "ratio", "goal"]);
-    let mut row = |name: &str, ours: f64, theirs: Option<f64>, goal: &str| {
-        eprintln!("{name}: {ours:.1} {theirs:?}");
-        let compared = theirs.map(|theirs| [format!("{theirs:.0}"), format!("{:.2}", ours / theirs)]);
-        let [theirs, ratio] = compared.unwrap_or_default();
-        table.row(vec![name.to_owned(), format!("{ours:.1}"), theirs, ratio, goal.to_owned()]);
-    };
-    row("first cost report, which builds the daily totals, s", build_totals(&server), None, "");
-    let began = Instant::now();
-    sql(&server, "SELECT count(*) FROM cost_records");
-    row("first query, which builds the columns, s", began.elapsed().as_secs_f64(), None, "");
-    row("`SELECT 1`, ms", timed(&server, "SELECT 1").0, None, "");
-    for name in DASHBOARD_QUERIES {
-        // The company has no projects, so the dashboard of one project covers all calls.
-        let query = specification::query(name).replace("= $project_id", "IS NULL");
-        row(&format!("{name}, ms"), timed(&server, &query).0, None, "under 200");
+    let caller = calls::Caller::prepare(&program, &server);
+    for (name, query) in [("alone", None), ("during scans", Some(SCANS[0].query))] {
+        let mut latencies = caller.latencies(&server, args.measured * 2, query);
+        row(&format!("call p50 {name}, ms"), latencies.at_ms(500));
+        row(&format!("call p99 {name}, ms"), latencies.at_ms(990));
     }
 
     let lake = duckdb::Lake::start(&server, &site);
-    row("Parquet export of cost_records, s", lake.export(&server).as_secs_f64(), None, "");
-    for (name, query) in SCANS {
-        let ((ours_ms, ours), (theirs_ms, theirs)) = (timed(&server, query), lake.query(query));
-        assert_eq!(ours.as_array().unwrap().len(), theirs, "{name}: the numbers of rows differ");
-        row(&format!("{name}, ms"), ours_ms, Some(theirs_ms), "ratio at most 1.5");
-    }
-    drop(lake);
-
-    let caller = calls::Caller::prepare(&program, &server);
-    let measure = |query| caller.latencies(&server, args.measured * 2, query);
-    for (name, query) in [("alone", None), ("during scans", Some(SCANS[0].1))] {
-        let mut latencies = measure(query);
-        row(&format!("call p50 {name}, ms"), latencies.at_ms(500), None, "");
-        row(&format!("call p99 {name}, ms"), latencies.at_ms(990), None, "");
-    }
+    row("Parquet export of the three tables, s", lake.export(&server).as_secs_f64());
     println!("{} calls in {DAYS} days, {people} people, {upstreams} upstreams; one node\n", filled.calls);
-    table.print();
+    compare(&timings, &baseline.unwrap_or_default(), &lake).print();
+    println!();
+    figures.print();
+}
+
+/// Also checks that the results of the scans agree.
+fn compare(timings: &[Timing], baseline: &[Timing], lake: &duckdb::Lake) -> Table {
+    let mut table = Table::new(&[
+        "ms",
+        "first",
+        "again",
+        "DuckDB",
+        "ratio without the start",
+        "baseline first",
+        "baseline again",
+        "speedup",
+    ]);
+    let start_ms = timings.iter().find(|timing| timing.name == EMPTY_QUERY).unwrap().again_ms;
+    for Timing { name, first_ms, again_ms, result } in timings {
+        let scan = SCANS.iter().find(|scan| scan.name == *name);
+        let must_agree = scan.is_some_and(|scan| scan.is_repeatable);
+        let peer = scan.map(|scan| lake.query(scan.query)).map(|(peer_ms, rows)| {
+            assert!(
+                !must_agree || result.as_array().unwrap().len() == rows,
+                "{name}: DuckDB has {rows} rows"
+            );
+            [format!("{peer_ms:.0}"), format!("{:.2}", (again_ms - start_ms) / peer_ms)]
+        });
+        let before = baseline.iter().find(|old| old.name == *name).map(|old| {
+            assert!(!must_agree || old.result == *result, "{name}: the baseline has other rows");
+            [
+                format!("{:.0}", old.first_ms),
+                format!("{:.0}", old.again_ms),
+                format!("{:.1}", old.again_ms / again_ms),
+            ]
+        });
+        let own = [(*name).to_owned(), format!("{first_ms:.0}"), format!("{again_ms:.0}")];
+        table
+            .row(own.into_iter().chain(peer.unwrap_or_default()).chain(before.unwrap_or_default()).collect());
+    }
+    table
+}
+
+fn disk_bytes(path: &Path) -> f64 {
+    match path.read_dir() {
+        Ok(entries) => entries.flatten().map(|entry| disk_bytes(&entry.path())).sum(),
+        // The node may have removed the file meanwhile.
+        Err(_) => path.metadata().map_or(0.0, |file| file.len() as f64),
+    }
 }

@@ -85,6 +85,15 @@ impl<'a> Server<'a> {
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
     }
 
+    /// Whether every kind of derived data is complete. A kind has no count until it has listed its files.
+    pub fn has_caught_up(&self) -> bool {
+        let Some(metrics) = self.get("/metrics") else { return false };
+        let series = |name: &'static str| metrics.lines().filter(move |line| line.starts_with(name));
+        let is_zero = |line: &&str| line.rsplit(' ').next().is_some_and(|value| value.parse() == Ok(0.0));
+        series("only1mcp_derived_pending{").filter(is_zero).count()
+            == series("only1mcp_derived_failing{").count()
+    }
+
     /// Runs a `ctl` command in the site's directory, and returns its JSON output.
     pub fn ctl(&self, line: &str) -> Result<Value, String> {
         self.ctl_words(&line.split(' ').collect::<Vec<_>>(), STEP_SECONDS)

@@ -406,8 +406,7 @@ impl Joined {
             metrics: self.metrics.clone(),
         });
         let proofs = Arc::new(Proofs(self.checkpoints.clone()));
-        let disk = enforcer.clone();
-        let totals = Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low()));
+        let totals = Arc::new(TotalsBlobs::new(self.segments.clone(), self.handle.derived().clone()));
         let node = SinksNode {
             totals: totals.clone(),
             cluster: cluster.clone(),
@@ -460,10 +459,12 @@ impl Joined {
             totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
-            sql: super::ports::sql::engine(processes),
+            sql: super::ports::sql::engine(processes, &mut self.tasks),
+            trail_columns: Arc::default(),
             sql_slots: Arc::default(),
             gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
             traffic: Arc::default(),
+            derived: self.handle.derived().clone(),
         };
         if let Some(archive) = config.archive.as_ref().filter(|archive| archive.rotate_days > 0) {
             let input = (self.handle.clone(), archive.rotate_days);
@@ -478,6 +479,8 @@ impl Joined {
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
         self.tasks.restarting("run_jobs", runner.with_reports(reports), only1mcp_sinks::Runner::run);
         self.tasks.restarting("cost_totals", ports.clone(), only1mcp_admin::maintain_cost_totals);
+        self.tasks.restarting("cost_columns", ports.clone(), only1mcp_admin::maintain_cost_columns);
+        self.tasks.restarting("audit_columns", ports.clone(), only1mcp_admin::maintain_audit_columns);
         self.tasks.restarting("earlier_usage", ports.clone(), only1mcp_admin::count_earlier_usage);
         self.tasks.restarting("call_summaries", ports.clone(), only1mcp_admin::maintain_call_summaries);
         self.tasks.restarting("check_controls", ports.clone(), only1mcp_admin::check_controls);
@@ -642,6 +645,7 @@ async fn start_consensus(
     identity.runs_with(options.timing, directory)?;
     options.background =
         Background::on(threads.background.clone()).with_supervisor(threads.supervisor.clone());
+    options.derived = super::ports::derived::scheduler(config, threads);
     options.seeds = identity.seeds();
     options.contacts = config.listed_peers();
     options.pending_writes = only1mcp_storage::PendingWrites::of_files().clone();

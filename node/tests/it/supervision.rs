@@ -12,13 +12,13 @@ const NOT_SERVING: &str = "
 
 /// The direct spawns in each file, and why they need no `Tasks`.
 const DIRECT_SPAWNS: &str = "
-    api/admin/src/audit/batches.rs 1 one request or stream
     api/admin/src/audit/watch.rs 1 one request or stream
     api/admin/src/budgets/earlier.rs 1 one count, repeated by a supervised task
     api/admin/src/cluster/watch.rs 1 one request or stream
     api/admin/src/health.rs 1 one request or stream
     api/admin/src/long_read.rs 1 one request or stream
     api/admin/src/principals/mail.rs 1 one request or stream
+    api/admin/src/read_ahead.rs 1 one unit of a scan
     api/admin/src/records/watch.rs 1 one request or stream
     api/mcp/gateway/src/adoption/adopt.rs 1 one call or session
     api/mcp/gateway/src/call/conclude.rs 1 one call or session
@@ -65,6 +65,7 @@ const DIRECT_SPAWNS: &str = "
     node/src/telemetry/logging.rs 1 in ESSENTIAL_THREADS
     node/tls/src/tls/accept.rs 2 one handshake; the accept loop, whose end also ends its port's essential task
     node/tls/src/tls/http.rs 1 one connection
+    raft/cluster/src/derived/worker.rs 1 one unit, awaited by a supervised task
     raft/cluster/src/tasks.rs 3 spawns supervised tasks
     raft/enforcer/src/delivered_tokens.rs 1 the pending tokens of one key
     raft/consensus/src/snapshot.rs 1 one snapshot

@@ -1,11 +1,13 @@
 //! The interface between the cluster and the crates above it: results and errors of proposals, reads and membership
 //! changes, notifications of applied entries, and the results of enforcement.
 //!
-//! It contains data types, the ports for personal data, sinks and statements, the executor for slow work, and the supervisor
-//! of tasks. It depends on neither consensus, enforcement nor the gateway, which implement them.
+//! It contains data types, the ports for personal data, sinks and statements, the executor for slow work, the supervisor
+//! of tasks, and the scheduler of derived data. It depends on neither consensus, enforcement nor the gateway, which implement them.
 
 mod background;
 mod calls;
+pub mod derived;
+mod files;
 mod model_demand;
 mod notes;
 mod personal;
@@ -25,6 +27,7 @@ mod watchdog;
 
 pub use background::Background;
 pub use calls::{NodeRecall, Recalled, Receipt, Refused, ReportedUsage};
+pub use files::{ChunkedFile, SegmentPayloads};
 pub use model_demand::{HeldLimits, ModelDemand, ToolLoop};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};

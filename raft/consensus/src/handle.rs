@@ -194,6 +194,10 @@ impl Handle {
         &self.shared.options.background
     }
 
+    pub fn derived(&self) -> &only1mcp_cluster::derived::Scheduler {
+        &self.shared.options.derived
+    }
+
     /// Whether this node leads, and Raft knows no other member.
     pub fn is_alone(&self) -> bool {
         let (metrics, node) = (self.raft().server_metrics(), self.node().0);

@@ -40,7 +40,7 @@ mod segments;
 mod tally;
 
 pub use encryptor::{CiphertextHeader, Encryptor, SEALED_BYTES, SaltSource};
-pub(crate) use encryptor::{Kind, Stream, data_key_of};
+pub(crate) use encryptor::{FileDecryptor, Kind, Stream, data_key_of};
 pub use journal::EncryptedJournal;
 pub use keys::{EncryptionKeys, Key32};
 pub use log::EncryptedLog;

@@ -251,6 +251,10 @@ impl<S: Segments> Segments for EncryptedSegments<S> {
         self.inner.exists(address)
     }
 
+    fn stored_bytes(&self, address: &Digest) -> Result<Option<u64>, StorageError> {
+        self.inner.stored_bytes(address)
+    }
+
     fn read(
         &self,
         address: &Digest,

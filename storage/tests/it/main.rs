@@ -28,6 +28,7 @@ mod golden_file;
 mod journal_suite;
 mod log_suite;
 mod object;
+mod open_files;
 mod preallocated_log;
 mod reencrypted;
 mod released_log;

@@ -1,15 +1,15 @@
 //! The Costs service: what was charged, from the stored cost records.
 //!
-//! `only1mcp-totals` reads and adds up the records. `source.rs` connects it to the ports, and `maintain.rs` keeps the
-//! totals of this node up to date.
+//! `only1mcp-totals` reads and adds up the records. `source.rs` connects it to the ports, and `derived/` keeps the
+//! totals and columns of this node up to date.
 
 pub(crate) mod correct;
 pub(crate) mod cost_record;
+pub(crate) mod derived;
 pub(crate) mod export;
 pub(crate) mod forecast;
 mod id;
 pub(crate) mod list;
-pub(crate) mod maintain;
 mod page_token;
 pub(crate) mod period;
 pub(crate) mod repair;

@@ -12,11 +12,14 @@ use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_privacy::export::{Encrypted, EventSelection, ExportWriter, Person, sections, write_records};
 use only1mcp_privacy::json;
 use only1mcp_proto::admin as pb;
+use only1mcp_tables::costs::ColumnLocator;
 use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension, Posting};
 use tokio::time::{Duration, Instant};
 
 use super::output::{Forms, Output};
-use crate::audit::archive::scan_waiting;
+use crate::audit::Trail;
+use crate::audit::row_filter::{Related, RowFilter};
+use crate::audit::search::Search;
 use crate::audit_event::read_event;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -164,12 +167,12 @@ impl Export {
     /// Reads the next events that may match, and moves `left` past them.
     async fn next_events(
         &self,
-        probe: &Probe,
+        search: &mut Search<'_>,
         left: &mut Span,
     ) -> Result<Vec<(ChainedEvent, AuditEvent)>, AdminError> {
         let since = self.since();
         let mut events = Vec::new();
-        for sealed in scan_waiting(&self.core, probe, left).await? {
+        for sealed in search.next_waiting(&self.core, left).await? {
             *left = left.after(sealed.index.0, false);
             if let Some(event) = read_event(&self.core, &sealed).filter(|event| event.log_time >= since) {
                 events.push((sealed, event));
@@ -182,6 +185,11 @@ impl Export {
         Selector::tenants([&self.person.tenant])
     }
 
+    fn own_rows(&self, related: Related) -> RowFilter {
+        let rows = RowFilter::new(Trail::Of(self.person.tenant.clone()), related);
+        rows.principal_and_item(self.person.id.as_str(), "")
+    }
+
     async fn events(&self, out: &mut Output<'_>) -> Result<(u64, RecordedCalls), AdminError> {
         let id = Some(self.person.id.as_str());
         let probe = Probe::any_of([
@@ -191,12 +199,14 @@ impl Export {
             self.of_tenant().field("kind", &format!("!{FREQUENT_KINDS}")).field("action", "!session.end"),
         ]);
         let probe = probe.during(self.since().0, u64::MAX);
+        let rows = self.own_rows(Related::CompletionsAndOtherEvents);
+        let mut search = Search::new(&probe, &rows);
         let mut left = Span { from: 1, to: self.view.state.chain.index.0 };
         let (mut selection, mut recorded) = (EventSelection::new(&self.person), RecordedCalls::default());
         let mut list = out.writer.begin(&sections::EVENTS);
         let context = if self.may_read(Context::PERMISSION) { Context::Shown } else { Context::Withheld };
         while !left.is_empty() {
-            let events = self.next_events(&probe, &mut left).await?;
+            let events = self.next_events(&mut search, &mut left).await?;
             let state = self.authorized_view()?.state;
             for (sealed, event) in events {
                 if self.person.has_recording(&self.view.state, &event) {
@@ -220,7 +230,7 @@ impl Export {
             dimension: Dimension::Attribute(Attribute::Principal),
             value: self.person.id.as_str(),
         }];
-        let mut scan = history.scan(self.since(), TimestampMs(u64::MAX));
+        let mut scan = history.scan_located(self.since(), ColumnLocator::new(&filter));
         let mut list = out.writer.begin(&sections::COSTS);
         while let Some(page) = scan.page().await? {
             self.authorized_view()?;
@@ -244,10 +254,12 @@ impl Export {
     async fn recordings(&self, out: &mut Output<'_>, recorded: &RecordedCalls) -> Result<u64, AdminError> {
         let (core, person) = (&*self.core, &self.person);
         let probe = Probe::from(self.of_tenant().actor_and_item(Some(person.id.as_str()), None, false));
+        let rows = self.own_rows(Related::Nothing);
+        let mut search = Search::new(&probe, &rows);
         let mut left = Span { from: recorded.first, to: recorded.last };
         let mut list = out.writer.begin(&sections::RECORDINGS);
         while !left.is_empty() {
-            for (sealed, event) in self.next_events(&probe, &mut left).await? {
+            for (sealed, event) in self.next_events(&mut search, &mut left).await? {
                 let Some(id) = event.call.filter(|_| person.has_recording(&self.view.state, &event)) else {
                     continue;
                 };

@@ -4,6 +4,7 @@
 //! reads the tables. The engine is behind the port in `port.rs`.
 
 mod access;
+mod costs;
 mod error;
 mod events;
 pub(crate) mod handlers;
@@ -12,6 +13,7 @@ mod query;
 mod slots;
 mod source;
 mod table_reader;
+mod trail;
 
 pub use error::SqlError;
 pub use port::{EngineExit, EngineProcess, SqlPort};

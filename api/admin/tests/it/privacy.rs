@@ -46,7 +46,7 @@ async fn own_export(world: &World, key: &str) -> Result<Value, Status> {
     receive(SelfServiceClient::new(world.api(Some(key))).export_own_data(request).await).await
 }
 
-async fn export(world: &World, principal: &str) -> Result<Value, Status> {
+pub async fn export(world: &World, principal: &str) -> Result<Value, Status> {
     let request = pb::ExportSubjectRequest { principal: principal.into(), json: true, ..Default::default() };
     receive(PrivacyClient::new(world.api(Some(world.key("acme/admin")))).export_subject(request).await).await
 }

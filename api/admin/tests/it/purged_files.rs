@@ -35,16 +35,16 @@ async fn files(world: &World) -> BTreeSet<TotalsKey> {
 }
 
 #[tokio::test]
-async fn purge_removes_cost_totals() {
+async fn purge_removes_cost_totals_and_columns() {
     let world = crate::costs::world().await;
+    tokio::spawn(only1mcp_admin::maintain_cost_columns(world.ports.clone()));
     tokio::spawn(only1mcp_admin::maintain_cost_totals(world.ports.clone()));
     let before = files(&world).await;
     purge_acme(&world);
     let after = files(&world).await;
-    // Other tenants have no records, so only their cursors remain.
-    let is_cursor = |key: &TotalsKey| key.starts_with(&[0; 4]);
-    assert!(!before.iter().all(is_cursor));
-    assert!(!after.is_empty() && after.iter().all(is_cursor));
+    // Other tenants have no records, so only their lists of days may remain.
+    let of_days = |keys: &BTreeSet<TotalsKey>| keys.iter().filter(|key| !key.starts_with(&[0xff; 4])).count();
+    assert_eq!((of_days(&before), of_days(&after)), (2 * (3 + 2), 0));
 }
 
 #[tokio::test]

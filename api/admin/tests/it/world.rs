@@ -188,9 +188,11 @@ impl World {
             sinks: Arc::new(crate::no_sinks::NoSinks),
             recordings: Arc::new(crate::no_recordings::NoRecordings),
             sql: Some(Arc::new(crate::scripted_engine::ScriptedEngine)),
+            trail_columns: Arc::default(),
             sql_slots: Arc::default(),
             gateway: Arc::new(crate::scripted_gateway::ScriptedGateway),
             traffic: Arc::default(),
+            derived: Default::default(),
         };
         let routes = only1mcp_admin::routes(ports.clone()).unwrap();
         let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));

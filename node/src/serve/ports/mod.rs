@@ -4,6 +4,7 @@ pub mod admin;
 pub mod archive;
 pub mod backup;
 pub mod console;
+pub mod derived;
 pub mod gateway;
 pub mod issuers;
 pub mod log_damage;

@@ -33,7 +33,7 @@ impl Span {
         rest.map_or(Self::EMPTY, |rest| self.intersect(rest))
     }
 
-    pub(crate) fn intersect(self, other: Self) -> Self {
+    pub fn intersect(self, other: Self) -> Self {
         Self { from: self.from.max(other.from), to: self.to.min(other.to) }
     }
 }

@@ -12,11 +12,14 @@ mod conditions;
 mod errors;
 mod functions;
 mod planner;
+mod prefetch;
 mod query;
 mod session;
 mod statement;
 mod summaries;
 mod table;
 mod values;
+mod warm_up;
 
 pub use query::run;
+pub use warm_up::warm_up;

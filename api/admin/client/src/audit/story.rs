@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::activity::CALL_ACTIONS;
 use only1mcp_domain::audit::EventOutcome;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Glob;
@@ -136,8 +137,10 @@ impl<'s> Story<'s> {
         self.add("did", &[], &AuditFilter { principal: id.to_owned(), ..period.clone() }, all).await?;
         self.add_results(to_ms.saturating_add(HOUR_MS)).await?;
         self.add("done to them", &[("resource_kind", "principal"), ("item", id)], &period, all).await?;
-        self.add("done to them", &[], &AuditFilter { text: format!("\"principal\":\"{id}\""), ..period }, all)
-            .await
+        // Calls change no record. Ruling them out spares a search through the text of each.
+        let no_calls = format!("!{CALL_ACTIONS}|call.complete");
+        let in_records = AuditFilter { text: format!("\"principal\":\"{id}\""), ..period };
+        self.add("done to them", &[("action", &no_calls)], &in_records, all).await
     }
 
     pub async fn of_approval(&mut self, id: &str) -> Result<(), AuditError> {

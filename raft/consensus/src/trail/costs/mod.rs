@@ -2,10 +2,11 @@
 //! segment's cost file, so that neither the rows nor snapshots grow with the number of calls.
 //!
 //! `file.rs` is the format, `read.rs` reads files and rows as one sequence, `mover.rs` writes and expires the files,
-//! `purge.rs` removes purged tenants from them,
+//! `purge.rs` removes purged tenants from them, `loaded.rs` is a file in memory,
 //! `rows.rs` finds the rows, `tenants.rs` lets readers skip files, and `snapshot.rs` provides the records that a snapshot must carry.
 
 mod file;
+mod loaded;
 mod mover;
 mod purge;
 mod read;
