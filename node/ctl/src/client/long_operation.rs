@@ -20,15 +20,25 @@ const METHODS: [(&str, &str); 12] = [
     ("ReplayAlert", "replaying the audit trail"),
 ];
 
-pub(crate) fn is_long(method: &str) -> bool {
-    METHODS.iter().any(|(name, _)| *name == method)
+/// Marks the request of a long method, because an interceptor does not see its path.
+#[derive(Clone, Copy)]
+pub(super) struct LongOperation;
+
+pub(super) fn mark(request: &mut http::Request<tonic::body::Body>) {
+    if activity_at(request.uri().path()).is_some() {
+        request.extensions_mut().insert(LongOperation);
+    }
+}
+
+fn activity_at(path: &str) -> Option<&'static str> {
+    let method = path.rsplit('/').next()?;
+    METHODS.iter().find(|(name, _)| *name == method).map(|(_, activity)| *activity)
 }
 
 /// Awaits the request to `path`. If it is a long one, it shows its progress.
 pub(crate) async fn with_progress<T>(path: &str, request: impl Future<Output = T>) -> T {
-    let method = path.rsplit('/').next().unwrap_or_default();
-    let Some((_, activity)) = METHODS.iter().find(|(name, _)| *name == method) else { return request.await };
-    showing_progress(|| (*activity).to_owned(), request).await
+    let Some(activity) = activity_at(path) else { return request.await };
+    showing_progress(|| activity.to_owned(), request).await
 }
 
 /// Awaits `request`. Meanwhile the activity and the time go to standard error: each second on a terminal, and otherwise

@@ -14,6 +14,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::grpc::progress::WAIT_HEADER;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
+use tonic::body::Body;
+use tonic::codegen::StdError;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
 use tonic::service::interceptor::InterceptedService;
@@ -90,6 +92,21 @@ pub struct Credentials {
     timeout: Option<Duration>,
 }
 
+impl Credentials {
+    fn added_to<S>(self, service: S) -> Api
+    where
+        S: tower::Service<
+                http::Request<Body>,
+                Response = http::Response<Body>,
+                Error = StdError,
+                Future: Send,
+            >,
+        S: Clone + Send + Sync + 'static,
+    {
+        Api::new(InterceptedService::new(service, self)).with(long_operation::mark)
+    }
+}
+
 impl Interceptor for Credentials {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         if let Some(bearer) = &self.bearer {
@@ -101,8 +118,7 @@ impl Interceptor for Credentials {
         }
         // Some streams set a longer deadline of their own.
         if request.metadata().get("grpc-timeout").is_none() {
-            let method = request.extensions().get::<tonic::GrpcMethod<'static>>();
-            let is_long = method.is_some_and(|method| long_operation::is_long(method.method()));
+            let is_long = request.extensions().get::<long_operation::LongOperation>().is_some();
             request.set_timeout(self.timeout.unwrap_or(if is_long { WALK } else { TIMEOUT_DEFAULT }));
         }
         Ok(request)
@@ -162,7 +178,7 @@ impl Connection {
     pub async fn api(&self) -> anyhow::Result<Api> {
         let credentials =
             Credentials { bearer: self.bearer().await?, timeout: self.timeout.map(Duration::from_millis) };
-        Ok(Api::new(InterceptedService::new(Nodes::connect(self).await?, credentials)))
+        Ok(credentials.added_to(Nodes::connect(self).await?))
     }
 
     pub(crate) fn request_timeout(&self) -> Duration {
@@ -331,5 +347,18 @@ mod tests {
         assert_eq!(read("\u{feff}o1_a_b\r\n\r\n").as_deref(), Ok("o1_a_b"));
         assert!(read(" \n").unwrap_err().contains("is empty"));
         assert!(read("key k1 is made\no1_a_b\n").unwrap_err().contains("one line"));
+    }
+
+    #[tokio::test]
+    async fn only_long_operations_get_the_long_timeout() {
+        let echo = tower::service_fn(|request: http::Request<Body>| async move {
+            let timeout = request.headers()["grpc-timeout"].to_str().unwrap();
+            Err(StdError::from(Status::aborted(timeout)))
+        });
+        let client =
+            AdminClient::new(Credentials { bearer: None, timeout: None }.added_to(echo), TIMEOUT_DEFAULT);
+        let long = client.records().apply(pb::ApplyRequest::default()).await.unwrap_err();
+        let short = client.records().get_record(pb::GetRecordRequest::default()).await.unwrap_err();
+        assert_eq!([long.message(), short.message()], ["110000m", "10000000u"]);
     }
 }
