@@ -9,4 +9,4 @@ mod wait;
 
 pub(crate) use only1mcp_proto::admin::read_progress::Stage;
 pub(crate) use tracker::Progress;
-pub(crate) use wait::{Backlog, FetchWait, STALL_TIMEOUT, when_fetched};
+pub(crate) use wait::{Backlog, FetchWait, STALL_TIMEOUT, is_catching_up, when_fetched};

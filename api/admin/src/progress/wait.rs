@@ -89,6 +89,11 @@ pub(super) fn catching_up(code: &str) -> Option<&'static str> {
         .find(|known| *known == code)
 }
 
+/// Whether a read failed only because its files have not arrived yet.
+pub(crate) fn is_catching_up(error: &AdminError) -> bool {
+    catching_up(&error.code()).is_some()
+}
+
 /// Runs `read`. Within [`Progress::waiting_scope`], it is repeated until its files are on this node.
 pub(crate) async fn when_fetched<T, F>(
     cluster: &dyn ClusterPort,
@@ -100,7 +105,7 @@ where
     let mut wait = FetchWait::default();
     loop {
         let error = match read().await {
-            Err(error) if Progress::current().reads_wait && catching_up(&error.code()).is_some() => error,
+            Err(error) if Progress::current().reads_wait && is_catching_up(&error) => error,
             result => return result,
         };
         Box::pin(wait.after(cluster, error)).await?;

@@ -14,6 +14,7 @@ use super::summary::ByTenant;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Ports;
+use crate::progress::is_catching_up;
 
 pub(super) struct CallSummaries(pub(super) Arc<Core>);
 
@@ -82,7 +83,10 @@ impl Kind for CallSummaries {
         };
         let summaries = match sum {
             Some(sum) => sum,
-            None => summarize(&self.0, *slice).await.map_err(|error| error.to_string())?,
+            None => match summarize(&self.0, *slice).await {
+                Err(error) if is_catching_up(&error) => return Ok(Built::Waiting),
+                read => read.map_err(|error| error.to_string())?,
+            },
         };
         store.save(*slice, &summaries).await.map(|()| Built::Done)
     }

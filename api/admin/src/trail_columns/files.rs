@@ -44,7 +44,12 @@ impl ColumnsState {
     }
 
     fn report(&self, scheduler: &Scheduler, key: FileKey) {
-        self.damaged().insert(key);
+        if self.damaged().insert(key) {
+            tracing::warn!(
+                code = "AUDIT_COLUMNS_DAMAGED",
+                "audit columns cannot be read and will be rebuilt"
+            );
+        }
         scheduler.replan(KIND);
     }
 }

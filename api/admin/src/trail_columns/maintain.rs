@@ -41,13 +41,14 @@ impl Kind for AuditColumns {
     async fn plan(&self, stored: &BTreeSet<FileKey>) -> Result<Plan<u64>, String> {
         let Ports { cluster, trail_columns, .. } = &self.0;
         let (state, damaged) = (cluster.view().state, std::mem::take(&mut *trail_columns.damaged()));
-        let (mut unused, mut missing, mut done, mut next) = (stored.clone(), Vec::new(), 0, 1);
+        let (mut unused, mut plan, mut next) = (stored.clone(), Plan::default(), 1);
         for count in 1_u64.. {
             let Some(segment) = cluster.audit_segment(next) else { break };
             match segment.key(&state) {
-                Some(key) if !damaged.contains(&key) && unused.remove(&key) => done += 1,
-                Some(_) if segment.is_readable => missing.push((next, next)),
-                _ => {}
+                Some(key) if !damaged.contains(&key) && unused.remove(&key) => plan.done += 1,
+                Some(_) if segment.is_readable => plan.missing.push((next, next)),
+                Some(_) => plan.awaited += 1,
+                None => {}
             }
             next = segment.span.to + 1;
             if count.is_multiple_of(STEP) {
@@ -55,7 +56,10 @@ impl Kind for AuditColumns {
             }
         }
         trail_columns.open().retain(|first, _| *first >= next);
-        Ok(Plan { missing, done, obsolete: unused.into_iter().collect() })
+        // Archived segments are not fetched.
+        plan.awaited = plan.awaited.min(cluster.segments_lacking());
+        plan.obsolete.extend(unused);
+        Ok(plan)
     }
 
     async fn build(&self, first: &u64) -> Result<Built, String> {

@@ -122,14 +122,18 @@ async fn background_task_builds_columns_once_it_can_read_the_records() {
     let world = world().await;
     set_level(&world, FEATURE_LEVEL_ANALYTICS);
     tokio::spawn(only1mcp_admin::maintain_cost_columns(world.ports.clone()));
-    for (failure, days) in [(fetching(), 0), (None, 2)] {
+    let unreadable = Some(AuditReadError::Unreadable("I/O error".to_owned()));
+    for (failure, days, is_failing) in [(fetching(), 0, false), (unreadable, 0, true), (None, 2, false)] {
         fail_reads(&world, failure);
         tokio::time::pause();
         tokio::time::sleep(Duration::from_mins(10)).await;
         tokio::time::resume();
         let status = world.ports.derived.status().kinds.remove(0);
         let counts = status.counts.unwrap();
-        assert_eq!((counts.done, counts.pending > 0, status.failure.is_some()), (days, days == 0, days == 0));
+        assert_eq!(
+            (counts.done, counts.pending > 0, status.failure.is_some()),
+            (days, days == 0, is_failing)
+        );
     }
     fail_reads(&world, fetching());
     let scan = format!("scan cost_records total_cost {START} {}", START + 2 * DAY_MS);

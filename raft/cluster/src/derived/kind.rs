@@ -35,12 +35,14 @@ pub struct Plan<U> {
     pub missing: Vec<(u64, U)>,
     /// The number of units that exist.
     pub done: u64,
+    /// The number of further units whose source the node is still fetching. They count as pending.
+    pub awaited: u64,
     pub obsolete: Vec<FileKey>,
 }
 
 impl<U> Default for Plan<U> {
     fn default() -> Self {
-        Self { missing: Vec::new(), done: 0, obsolete: Vec::new() }
+        Self { missing: Vec::new(), done: 0, awaited: 0, obsolete: Vec::new() }
     }
 }
 
@@ -49,6 +51,8 @@ pub enum Built {
     Done,
     /// The unit continues after the others of its position.
     More,
+    /// The node is still fetching its source. It is retried like a failed unit, but not reported.
+    Waiting,
 }
 
 /// One kind of derived data. Several of its units may be built at once, but none during [`Kind::plan`].

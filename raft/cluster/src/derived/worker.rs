@@ -39,6 +39,7 @@ pub(super) struct Worker<K: Kind> {
     queue: Queue<K::Unit>,
     /// `None` before the first plan.
     done: Option<u64>,
+    awaited: u64,
     /// The version and time of the plan; `None` if a new one is needed.
     planned: Option<(K::Version, Instant)>,
     plan_not_before: Instant,
@@ -61,6 +62,7 @@ impl<K: Kind> Worker<K> {
             kind: Arc::new(kind),
             queue: Queue::new(),
             done: None,
+            awaited: 0,
             planned: None,
             plan_not_before: Instant::now(),
             sweep_at: None,
@@ -136,6 +138,7 @@ impl<K: Kind> Worker<K> {
         // A sweep adds no work. Otherwise a unit that grows with each call would be rewritten without end.
         if self.planned.is_none() {
             self.queue.replace(plan.missing);
+            self.awaited = plan.awaited;
             (self.done, self.planned) = (Some(plan.done), Some((version, began)));
         }
         if is_sweep {
@@ -251,6 +254,7 @@ impl<K: Kind> Worker<K> {
         let failed_builds = take(&mut self.failed_builds);
         match result {
             Ok(Built::Done) => self.done = self.done.map(|done| done + 1),
+            Ok(Built::Waiting) => self.queue.retry_later(job),
             Err(error) if fits(job.position, self.oldest_admitted()) => {
                 self.failed_builds = failed_builds.saturating_add(1);
                 self.queue.retry_later(job);
@@ -274,7 +278,8 @@ impl<K: Kind> Worker<K> {
     }
 
     fn publish(&self, oldest: Option<u64>) {
-        let (pending, over_budget) = self.queue.counts(oldest);
+        let (queued, over_budget) = self.queue.counts(oldest);
+        let pending = queued + self.awaited;
         let bytes = self.scheduler.budget().account(K::INFO).bytes;
         let is_failing = self.upkeep_retry.is_some() || self.queue.count_failed(oldest) > 0;
         self.scheduler.update(K::INFO.name, |status| {

@@ -23,6 +23,7 @@ enum Fault {
     Fails,
     Panics,
     Hangs,
+    Waits,
     Damaged,
     Undeletable,
 }
@@ -34,6 +35,7 @@ struct Machine {
     /// Since then, calls have used all CPUs.
     loaded_at: Option<Instant>,
     sources: BTreeSet<u8>,
+    awaited: u64,
     files: BTreeMap<FileKey, u64>,
     faults: BTreeMap<FileKey, Fault>,
     /// The steps of 10 ms that a unit takes.
@@ -176,6 +178,7 @@ impl<const KIND: u8> Kind for Numbered<KIND> {
         Ok(Plan {
             missing: wanted.difference(stored).map(|key| (u64::from(key[1]), key[1])).collect(),
             done: wanted.intersection(stored).count() as u64,
+            awaited: self.0.machine().awaited,
             obsolete: stored.difference(&wanted).copied().collect(),
         })
     }
@@ -190,6 +193,7 @@ impl<const KIND: u8> Kind for Numbered<KIND> {
             Some(Fault::Fails) => Err("cannot read".to_owned()),
             Some(Fault::Panics) => std::panic::resume_unwind(Box::new("a bug")),
             Some(Fault::Hangs) => pending().await,
+            Some(Fault::Waits) => Ok(Built::Waiting),
             _ => self
                 .0
                 .write(key(KIND, *unit), FILE_BYTES)
@@ -258,6 +262,22 @@ async fn failures_block_no_other_unit_or_kind_and_are_retried() {
     world.machine().faults.clear();
     pass(40).await;
     assert_eq!((world.stored(COLUMNS), world.status(COLUMNS).failure), (vec![1, 2, 3, 4], None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn units_whose_source_is_being_fetched_are_pending_and_not_failing() {
+    let world = World::new(3, u64::MAX);
+    world.machine().awaited = 2;
+    world.machine().faults.insert(key(COLUMNS, 3), Fault::Waits);
+    world.keep::<COLUMNS>();
+    pass(100).await;
+    let status = world.status(COLUMNS);
+    assert_eq!((world.counts(COLUMNS), status.failures, status.failure), ([3, 2, 0, 200], 0, None));
+    world.machine().faults.clear();
+    world.machine().awaited = 0;
+    world.machine().sources.extend([4, 5]);
+    pass(40).await;
+    assert_eq!(world.counts(COLUMNS), [0, 5, 0, 500]);
 }
 
 #[tokio::test(start_paused = true)]

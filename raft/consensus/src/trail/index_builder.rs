@@ -79,6 +79,8 @@ impl Kind for AuditIndexes {
                     plan.done += 1;
                 } else if self.is_obtainable(&trail, name) {
                     self.indexes.enqueue(name);
+                } else if matches!(location(&trail, name), Some(Location::Lacking)) {
+                    plan.awaited += 1;
                 }
             }
         }

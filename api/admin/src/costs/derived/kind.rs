@@ -14,9 +14,10 @@ use only1mcp_totals::{
 use tokio::time::{Duration, Instant};
 
 use super::sets::DayCursor;
-use super::source::StrictSource;
+use super::source::{Failure, StrictSource};
 use super::tenant::TenantDays;
 use crate::ports::Ports;
+use crate::progress::is_catching_up;
 
 /// Each round writes the last parts again. One begins after a segment's worth of events, and after fewer if the trail
 /// pauses or the last round is old.
@@ -84,6 +85,27 @@ impl<C: DayCursor> CostKind<C> {
         let archived = self.source.ports.cluster.costs_archived_until();
         let local = round_down(archived, DAY_MS).plus_ms(if archived.0 > 0 { DAY_MS } else { 0 });
         local.max(state.retention.costs_expired_before)
+    }
+
+    async fn advance(&self, unit: &Unit) -> Result<Built, Failure> {
+        let (state, tenant, day) = (self.source.ports.cluster.view().state, &unit.tenant, unit.day);
+        let history = CostHistory::new(&self.source, &state, tenant);
+        let cursor = {
+            let (key, tenants) = &*lock(&self.tenants);
+            tenants.get(tenant).filter(|_| *key == state.derived_files_key()).map(|days| days.cursor(day))
+        };
+        let has_source = state.purge_of(tenant).is_none() && day >= self.first_day(&state);
+        let Some(mut cursor) = cursor.filter(|_| has_source) else { return Ok(Built::Done) };
+        if unit.is_search {
+            history.next_day_with_records(day, history.now()).await?;
+            self.source.ports.derived.replan(C::INFO.name);
+            return Ok(Built::Done);
+        }
+        let has_more = Box::pin(cursor.advance(&history)).await?;
+        if let Some(days) = lock(&self.tenants).1.get_mut(tenant) {
+            days.advance(day, cursor, (!has_more).then_some(history.now()));
+        }
+        Ok(if has_more { Built::More } else { Built::Done })
     }
 }
 
@@ -160,24 +182,10 @@ impl<C: DayCursor> Kind for CostKind<C> {
     }
 
     async fn build(&self, unit: &Unit) -> Result<Built, String> {
-        let (state, tenant, day) = (self.source.ports.cluster.view().state, &unit.tenant, unit.day);
-        let history = CostHistory::new(&self.source, &state, tenant);
-        let cursor = {
-            let (key, tenants) = &*lock(&self.tenants);
-            tenants.get(tenant).filter(|_| *key == state.derived_files_key()).map(|days| days.cursor(day))
-        };
-        let has_source = state.purge_of(tenant).is_none() && day >= self.first_day(&state);
-        let Some(mut cursor) = cursor.filter(|_| has_source) else { return Ok(Built::Done) };
-        if unit.is_search {
-            history.next_day_with_records(day, history.now()).await.map_err(|error| error.to_string())?;
-            self.source.ports.derived.replan(C::INFO.name);
-            return Ok(Built::Done);
+        match self.advance(unit).await {
+            Err(Failure::Read(error)) if is_catching_up(&error) => Ok(Built::Waiting),
+            built => built.map_err(|error| error.to_string()),
         }
-        let has_more = Box::pin(cursor.advance(&history)).await.map_err(|error| error.to_string())?;
-        if let Some(days) = lock(&self.tenants).1.get_mut(tenant) {
-            days.advance(day, cursor, (!has_more).then_some(history.now()));
-        }
-        Ok(if has_more { Built::More } else { Built::Done })
     }
 }
 
