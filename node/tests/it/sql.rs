@@ -144,7 +144,6 @@ async fn spare_process_serves_one_query_and_is_replaced(cluster: &Cluster) {
     kill(&second);
     let third = spare(cluster, Some(&second)).await;
     kill(&third);
-    eventually("it has ended", async || !engines(cluster).contains(&third)).await;
     assert_eq!(sql(cluster, "SELECT 2 AS n").await, json!([{"n": 2}]));
 }
 

@@ -78,7 +78,7 @@ impl SqlError {
     pub(super) fn of_exit(exit: EngineExit, limit_ms: u64) -> Self {
         match exit {
             EngineExit::OutOfTime => Self::Timeout { limit_ms },
-            EngineExit::OutOfMemory => Self::Memory,
+            EngineExit::OutOfMemory | EngineExit::Killed => Self::Memory,
             EngineExit::NodeMemoryLow => Self::NodeMemoryLow,
             EngineExit::StackOverflow => Self::Invalid("the query is nested too deeply".to_owned()),
             EngineExit::Other(status) => {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncBufRead, AsyncWrite};
 
 /// Starts confined processes that run the SQL engine, one for each query.
 pub trait SqlPort: Send + Sync + 'static {
@@ -14,7 +14,7 @@ pub trait SqlPort: Send + Sync + 'static {
 /// A process that exchanges the messages of [`only1mcp_tables::protocol`].
 pub struct EngineProcess {
     pub input: Box<dyn AsyncWrite + Send + Unpin>,
-    pub output: Box<dyn AsyncRead + Send + Unpin>,
+    pub output: Box<dyn AsyncBufRead + Send + Unpin>,
     /// Resolves when the process has ended. Dropping it kills the process.
     pub exit: BoxFuture<'static, EngineExit>,
 }
@@ -23,6 +23,8 @@ pub struct EngineProcess {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EngineExit {
     OutOfMemory,
+    /// By a signal from outside the node, usually because the host has run out of memory.
+    Killed,
     /// It reached its limit of CPU time.
     OutOfTime,
     /// The node ended it to stay within its own memory limit.

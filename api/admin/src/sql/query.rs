@@ -8,12 +8,12 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_tables::protocol::{self, Event, FromEngine, NextBatch, ResultColumn, ResultRow, Start};
 use prost::Message;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::Instant;
 
 use super::access::{Access, describe};
 use super::error::SqlError;
-use super::port::EngineProcess;
+use super::port::{EngineExit, EngineProcess};
 use super::slots::Slot;
 use super::source::TableScan;
 use crate::call::AdminCall;
@@ -95,14 +95,9 @@ impl RunningQuery {
         if own_costs == OwnCosts::Allowed {
             access.allow_own_costs(&core, &view);
         }
-        let engine = core.ports.sql.as_ref().ok_or(SqlError::NotBuilt)?;
         let slot = core.watched.queue(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
         let slot = slot.ok_or(SqlError::Busy { limit_ms })?;
-        let process = engine.start(Duration::from_millis(limit_ms));
-        let process = process.map_err(|error| match error.kind() {
-            std::io::ErrorKind::OutOfMemory => SqlError::NodeMemoryLow,
-            _ => SqlError::Failed(format!("cannot start a process for the query: {error}")),
-        })?;
+        let process = start_process(&core, limit_ms)?;
         let start = Start { query: text, parameters, now_ms: view.now.0.max(view.state.log_time.0) };
         let (columns, scans) = Default::default();
         let mut running = Self {
@@ -156,7 +151,7 @@ impl RunningQuery {
     /// Answers the engine until it reports something about the result.
     async fn serve(&mut self, start: Option<Start>) -> Result<Output, AdminError> {
         if let Some(start) = start {
-            self.send(protocol::frame(&start)).await?;
+            self.begin(&protocol::frame(&start)).await?;
         }
         loop {
             match self.receive().await? {
@@ -175,6 +170,22 @@ impl RunningQuery {
                 Event::Failed(failure) => return Err(SqlError::from(failure).into()),
             }
         }
+    }
+
+    /// Sends the query. A process that was started ahead may have been killed a moment ago, so one that is killed before
+    /// it responds is replaced once.
+    async fn begin(&mut self, start: &[u8]) -> Result<(), AdminError> {
+        let EngineProcess { input, output, exit } = &mut self.process;
+        if input.write_all(start).await.is_ok()
+            && output.fill_buf().await.is_ok_and(|bytes| !bytes.is_empty())
+        {
+            return Ok(());
+        }
+        match exit.await {
+            EngineExit::Killed => self.process = start_process(&self.core, self.limit_ms)?,
+            exit => return Err(SqlError::of_exit(exit, self.limit_ms).into()),
+        }
+        self.send(start.to_vec()).await
     }
 
     async fn send_batch(&mut self, id: u32) -> Result<(), AdminError> {
@@ -212,4 +223,12 @@ impl RunningQuery {
     async fn ended(&mut self) -> AdminError {
         SqlError::of_exit(self.process.exit.as_mut().await, self.limit_ms).into()
     }
+}
+
+fn start_process(core: &Core, limit_ms: u64) -> Result<EngineProcess, SqlError> {
+    let engine = core.ports.sql.as_ref().ok_or(SqlError::NotBuilt)?;
+    engine.start(Duration::from_millis(limit_ms)).map_err(|error| match error.kind() {
+        std::io::ErrorKind::OutOfMemory => SqlError::NodeMemoryLow,
+        _ => SqlError::Failed(format!("cannot start a process for the query: {error}")),
+    })
 }

@@ -1,17 +1,21 @@
 //! Stands in for the SQL engine, so that tests decide what a node is asked for. The text of a query is a command:
 //!
 //! - `scan TABLE COLUMN,… FROM_MS TO_MS [COLUMN=TEXT]` returns exactly the rows that the node sends;
+//! - `killed TOTAL` ends without a response, until so many processes have;
 //! - `open COUNT` opens so many scans;
 //! - `rows COUNT BYTES` returns rows of one value.
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use only1mcp_admin::ports::{EngineProcess, SqlPort};
+use only1mcp_admin::ports::{EngineExit, EngineProcess, SqlPort};
 use only1mcp_tables::protocol::{
     Cell, Event, FromEngine, Header, NextBatch, ResultRow, Rows, Scan, Start, frame,
 };
 use only1mcp_tables::{Batch, Vector};
 use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
+
+static KILLED: AtomicU32 = AtomicU32::new(0);
 
 pub struct ScriptedEngine;
 
@@ -22,8 +26,8 @@ impl SqlPort for ScriptedEngine {
         tokio::spawn(run(Pipe(engine)));
         Ok(EngineProcess {
             input: Box::new(input),
-            output: Box::new(output),
-            exit: Box::pin(std::future::pending()),
+            output: Box::new(io::BufReader::new(output)),
+            exit: Box::pin(std::future::ready(EngineExit::Killed)),
         })
     }
 }
@@ -63,6 +67,10 @@ async fn run(mut pipe: Pipe) -> io::Result<()> {
                 let NextBatch { batch: Some(batch) } = pipe.receive().await? else { break };
                 pipe.send(Event::Rows(rows(&batch))).await?;
             }
+        }
+        ["killed", total] if KILLED.load(Ordering::SeqCst) < total.parse().unwrap() => {
+            KILLED.fetch_add(1, Ordering::SeqCst);
+            return Ok(());
         }
         ["open", count] => {
             for id in 0..count.parse().unwrap() {

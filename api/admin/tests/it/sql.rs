@@ -23,7 +23,7 @@ fn request(query: &str) -> pb::RunQueryRequest {
 }
 
 /// Runs a command of the scripted engine, and passes each row on.
-async fn stream(
+pub async fn stream(
     world: &World,
     key: &str,
     request: pb::RunQueryRequest,
@@ -278,4 +278,11 @@ async fn extended_sql_open_calls_max() {
     assert_eq!(outcome(&world, request("scan calls role 0 end")).await, "");
     journal.post(vec![admission(SQL_OPEN_CALLS_MAX)]);
     assert_eq!(outcome(&world, request("scan calls role 0 end")).await, "SQL_TOO_LARGE");
+}
+
+#[tokio::test]
+async fn process_that_is_killed_before_it_responds_is_replaced_once() {
+    let world = World::new().await;
+    assert_eq!(outcome(&world, request("killed 1")).await, "");
+    assert_eq!(outcome(&world, request("killed 3")).await, "SQL_MEMORY");
 }

@@ -169,7 +169,7 @@ async fn exit(mut child: Child, watched: Arc<ChildStatus>) -> EngineExit {
             EngineExit::OutOfMemory
         }
         // The kernel picks this process first when the host runs out of memory.
-        Ok(status) if status.signal() == Some(Signal::KILL.as_raw()) => EngineExit::OutOfMemory,
+        Ok(status) if status.signal() == Some(Signal::KILL.as_raw()) => EngineExit::Killed,
         Ok(status) if status.signal() == Some(Signal::XCPU.as_raw()) => EngineExit::OutOfTime,
         Ok(status) => EngineExit::Other(status.to_string()),
         Err(error) => EngineExit::Other(error.to_string()),
