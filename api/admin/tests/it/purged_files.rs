@@ -8,6 +8,7 @@ use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{NodeId, PrincipalId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY;
 use only1mcp_domain::model::TenantStatus;
+use only1mcp_proto::admin as pb;
 
 use crate::audit_calls::{Journal, admitted};
 use crate::budgets::by_node;
@@ -45,6 +46,23 @@ async fn purge_removes_cost_totals_and_columns() {
     // Other tenants have no records, so only their lists of days may remain.
     let of_days = |keys: &BTreeSet<TotalsKey>| keys.iter().filter(|key| !key.starts_with(&[0xff; 4])).count();
     assert_eq!((of_days(&before), of_days(&after)), (2 * (3 + 2), 0));
+}
+
+#[tokio::test]
+async fn sql_returns_no_cost_record_of_a_purged_tenant() {
+    let world = crate::costs::world().await;
+    let count = async || {
+        let (query, mut rows) = ("scan cost_records user_id 0 -".to_owned(), 0);
+        let request = pb::RunQueryRequest { tenant: "acme".into(), query, ..Default::default() };
+        crate::sql::stream(&world, &world.root_key, request, |_| rows += 1).await.unwrap();
+        rows
+    };
+    assert!(count().await > 0);
+    // The purge is in the middle of a day.
+    let observed_at = world.memory.state().log_time.plus_ms(1_234);
+    world.memory.apply(&Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }).outcome.unwrap();
+    purge_acme(&world);
+    assert_eq!(count().await, 0);
 }
 
 #[tokio::test]

@@ -92,6 +92,10 @@ impl CostScan {
         if from.at.max(self.from) >= self.to {
             return Ok(None);
         }
+        // A purge expires records in the middle of a day, whose parts can then be neither used nor built.
+        if history.expired_since(from.at).is_some() {
+            self.records_until = first_position(day_end(from.at));
+        }
         let (input, is_expensive) = if from < self.records_until {
             (Input::Rows(self.read_records(history).await?), true)
         } else {
