@@ -14,6 +14,8 @@ pub(super) struct ResultWriter<W> {
     rows: u64,
     format: Output,
     columns: Vec<pb::SqlColumn>,
+    /// What precedes the value of each column in a JSON object.
+    json_prefixes: Vec<String>,
     /// The rows of a table, which is laid out at the end.
     held: Vec<Vec<String>>,
     out: W,
@@ -24,7 +26,11 @@ impl<W: Write> ResultWriter<W> {
         if printer.is_csv() {
             out.write_all(csv_header(&columns).as_bytes())?;
         }
-        Ok(Self { rows: 0, format: printer.format(), columns, held: Vec::new(), out })
+        let prefix = |(position, column): (usize, &pb::SqlColumn)| {
+            format!("{}{}: ", if position == 0 { "" } else { ", " }, Value::from(column.name.as_str()))
+        };
+        let json_prefixes = columns.iter().enumerate().map(prefix).collect();
+        Ok(Self { rows: 0, format: printer.format(), columns, json_prefixes, held: Vec::new(), out })
     }
 
     pub(super) fn write(&mut self, row: pb::SqlRow) -> anyhow::Result<()> {
@@ -35,11 +41,12 @@ impl<W: Write> ResultWriter<W> {
             }
             Output::Csv => self.out.write_all(csv_row(&row).as_bytes())?,
             Output::Json => {
-                let members = self.columns.iter().zip(values).map(|(column, text)| {
-                    format!("{}: {}", Value::from(column.name.as_str()), json_value(column, text))
-                });
-                let separator = if self.rows == 0 { '[' } else { ',' };
-                write!(self.out, "{separator}\n  {{{}}}", members.collect::<Vec<_>>().join(", "))?;
+                self.out.write_all(if self.rows == 0 { b"[\n  {" } else { b",\n  {" })?;
+                for ((column, prefix), text) in self.columns.iter().zip(&self.json_prefixes).zip(values) {
+                    self.out.write_all(prefix.as_bytes())?;
+                    write_json(&mut self.out, column, text)?;
+                }
+                self.out.write_all(b"}")?;
             }
             Output::Yaml => {
                 let members = self
@@ -77,10 +84,12 @@ impl<W: Write> ResultWriter<W> {
 }
 
 /// JSON columns are embedded unparsed, so that their numbers keep all digits.
-fn json_value(column: &pb::SqlColumn, text: Option<String>) -> String {
+fn write_json(out: &mut impl Write, column: &pb::SqlColumn, text: Option<String>) -> std::io::Result<()> {
     match text {
-        Some(text) if column.r#type == "json" && serde_json::from_str::<&RawValue>(&text).is_ok() => text,
-        text => typed(column, text).to_string(),
+        Some(text) if column.r#type == "json" && serde_json::from_str::<&RawValue>(&text).is_ok() => {
+            out.write_all(text.as_bytes())
+        }
+        text => Ok(serde_json::to_writer(out, &typed(column, text))?),
     }
 }
 

@@ -1,8 +1,9 @@
 //! Joins completions with admissions of earlier segments. It takes the segments' selections in order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use indexmap::IndexMap;
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::limits;
 
@@ -14,12 +15,12 @@ use crate::{Batch, Malformed, Value, VectorBuilder};
 pub struct CallJoin {
     plan: Arc<ScanPlan>,
     /// The admissions whose completion has not been read.
-    running: BTreeMap<CallId, Values>,
+    running: IndexMap<CallId, Values, foldhash::fast::RandomState>,
 }
 
 impl CallJoin {
     pub fn new(plan: Arc<ScanPlan>) -> Self {
-        Self { plan, running: BTreeMap::new() }
+        Self { plan, running: IndexMap::default() }
     }
 
     fn is_of_calls(&self) -> bool {
@@ -62,7 +63,7 @@ impl CallJoin {
             rows.push(row);
         }
         for call in &selection.ended {
-            self.running.remove(call);
+            self.running.swap_remove(call);
         }
         // Forgotten admissions are searched again when they are missing.
         if !self.is_of_calls() && self.running.len() > limits::SQL_OPEN_CALLS_MAX {

@@ -49,6 +49,9 @@ enum Rows {
     List(Vec<usize>),
 }
 
+/// Rows of events, and in `findings` the row of each finding.
+type EventRows = (Vec<usize>, Vec<usize>);
+
 /// Which events meet some conditions. `None`: all.
 #[derive(Default)]
 struct Mask(Option<Vec<bool>>);
@@ -176,28 +179,10 @@ impl ScanPlan {
         of_admission: &Mask,
         own: &Mask,
     ) -> Result<Selection, Malformed> {
-        let candidates = match self.table {
-            TrailTable::Findings => events.finding_events()?,
-            _ if self.inputs.iter().any(|input| matches!(input.field(), Field::Index | Field::Time)) => {
-                in_chain_order(events)?
-            }
-            _ => (0..events.count()).collect(),
-        };
-        let (needs_admissions, continued) = (!self.admission_inputs().is_empty(), events.continued());
-        // Each has the rows of events, and their positions among the candidates, which are the rows of findings.
-        let [mut here, mut later]: [(Vec<usize>, Vec<usize>); 2] = Default::default();
-        for (position, row) in candidates.into_iter().enumerate().filter(|(_, row)| own.has(*row)) {
-            let (rows, positions) = match continued.contains(&row) {
-                true if needs_admissions => &mut later,
-                false if !of_admission.has(row) => continue,
-                _ => &mut here,
-            };
-            rows.push(row);
-            if self.table == TrailTable::Findings {
-                positions.push(position);
-            }
-        }
-        let take = |field: Field, (rows, positions): &(Vec<usize>, Vec<usize>)| {
+        let needs_admissions = !self.admission_inputs().is_empty();
+        let deferred = if needs_admissions { events.continued() } else { 0..0 };
+        let [here, later] = self.partition_events(events, of_admission, own, deferred)?;
+        let take = |field: Field, (rows, positions): &EventRows| {
             pick(&events.vector(field)?, if field.is_of_findings() { positions } else { rows })
         };
         let open = self.of_wanted_calls(events, if needs_admissions { events.open() } else { 0..0 });
@@ -208,6 +193,40 @@ impl ScanPlan {
             continued: with_calls(events, &later.0, ends)?,
             ..Selection::default()
         })
+    }
+
+    /// Returns the selected events outside of `deferred`, and those within.
+    fn partition_events(
+        &self,
+        events: &TenantColumns,
+        of_admission: &Mask,
+        own: &Mask,
+        deferred: Range<usize>,
+    ) -> Result<[EventRows; 2], Malformed> {
+        let candidates = match self.table {
+            TrailTable::Findings => events.finding_events()?,
+            _ if self.inputs.iter().any(|input| matches!(input.field(), Field::Index | Field::Time)) => {
+                in_chain_order(events)?
+            }
+            _ if of_admission.0.is_none() && own.0.is_none() => {
+                let here = (0..deferred.start).chain(deferred.end..events.count());
+                return Ok([(here.collect(), Vec::new()), (deferred.collect(), Vec::new())]);
+            }
+            _ => (0..events.count()).collect(),
+        };
+        let ([mut here, mut later], continued) = (<[EventRows; 2]>::default(), events.continued());
+        for (position, row) in candidates.into_iter().enumerate().filter(|(_, row)| own.has(*row)) {
+            let (rows, positions) = match continued.contains(&row) {
+                true if deferred.contains(&row) => &mut later,
+                false if !of_admission.has(row) => continue,
+                _ => &mut here,
+            };
+            rows.push(row);
+            if self.table == TrailTable::Findings {
+                positions.push(position);
+            }
+        }
+        Ok([here, later])
     }
 
     fn of_wanted_calls(&self, events: &TenantColumns, rows: Range<usize>) -> Vec<usize> {
