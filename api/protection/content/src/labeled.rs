@@ -1,5 +1,7 @@
 //! The values of chosen labels. Structure is read only near those labels, which most texts lack.
 
+use std::cell::OnceCell;
+
 use memchr::memmem;
 
 use crate::bytes::{Offsets, Span, shifted};
@@ -19,17 +21,42 @@ pub fn labeled_value(label: &str, text: &str, visit: &mut dyn FnMut(&Field<'_>))
     Reader::new(visit).forms(Layers::new(text), Style::Bare, &[&plain(label)], &|span| span);
 }
 
-pub(crate) fn labeled(
-    text: &str,
-    labels: &[usize],
-    origin: Origin<'_>,
-    visit: &mut dyn FnMut(&Field<'_>),
-) -> Result<(), Unread> {
-    let mut reader = Reader::new(visit);
-    if prefixes::has_diff(text) || may_have_values(text, labels) {
-        reader.near(text, labels, origin, LEVELS_MAX);
+/// A text in which several searches read labels.
+pub(crate) struct LabeledText<'t> {
+    text: &'t str,
+    /// Without the prefixes of its lines, unless it is a diff.
+    stripped: OnceCell<Layers<'t>>,
+}
+
+impl<'t> LabeledText<'t> {
+    pub(crate) fn new(text: &'t str) -> Self {
+        Self { text, stripped: OnceCell::new() }
     }
-    reader.outcome
+
+    /// Visits the values of the labels at the offsets `labels`.
+    pub(crate) fn read(
+        &self,
+        labels: &[usize],
+        origin: Origin<'_>,
+        visit: &mut dyn FnMut(&Field<'_>),
+    ) -> Result<(), Unread> {
+        let mut reader = Reader::new(visit);
+        if prefixes::has_diff(self.text) {
+            reader.near(self.text, labels, origin, LEVELS_MAX);
+        } else if may_have_values(self.text, labels) {
+            reader.in_stripped(
+                self.stripped.get_or_init(|| strip(self.text, None)),
+                labels,
+                origin,
+                LEVELS_MAX,
+            );
+        }
+        reader.outcome
+    }
+}
+
+fn strip(text: &str, omitted: Option<u8>) -> Layers<'_> {
+    Layers::new(text).with(characters::without_controls).with(|text| prefixes::strip_side(text, omitted))
 }
 
 /// Tries the paragraphs around each label, since in prose and source code few have a value.
@@ -82,17 +109,24 @@ impl<'r> Reader<'r> {
         let splits = !was_in_diff && prefixes::has_diff(text) && text.contains("\n-") && text.contains("\n+");
         self.is_in_diff |= splits;
         for omitted in if splits { [Some(b'+'), Some(b'-')].as_slice() } else { &[None] } {
-            let layers = Layers::new(text)
-                .with(characters::without_controls)
-                .with(|text| prefixes::strip_side(text, *omitted));
-            let offsets: Vec<usize> = offsets.iter().map(|at| layers.to_decoded(*at..*at).start).collect();
-            self.cells(
-                &Cells::read(layers.text(), Some(&offsets)),
-                &|span| origin(layers.to_source(span)),
-                levels_left,
-            );
+            self.in_stripped(&strip(text, *omitted), offsets, origin, levels_left);
         }
         self.is_in_diff = was_in_diff;
+    }
+
+    fn in_stripped(
+        &mut self,
+        layers: &Layers<'_>,
+        offsets: &[usize],
+        origin: Origin<'_>,
+        levels_left: usize,
+    ) {
+        let offsets: Vec<usize> = offsets.iter().map(|at| layers.to_decoded(*at..*at).start).collect();
+        self.cells(
+            &Cells::read(layers.text(), Some(&offsets)),
+            &|span| origin(layers.to_source(span)),
+            levels_left,
+        );
     }
 
     fn cells(&mut self, cells: &Cells<'_>, origin: Origin<'_>, levels_left: usize) {

@@ -10,7 +10,7 @@ use crate::decode::layer::{Layer, Layers};
 use crate::decode::runs::{RUN_BYTES_MIN, may_continue, runs, whole};
 use crate::decode::{characters, escapes, percent, prefixes};
 use crate::fields::Field;
-use crate::labeled::labeled;
+use crate::labeled::LabeledText;
 use crate::structure::codes;
 use crate::unread::{LEVELS_MAX, Unread};
 
@@ -26,11 +26,13 @@ pub struct View<'v> {
     origin: Origin<'v>,
     /// Found once for all searches of this view.
     landmarks: OnceCell<Vec<usize>>,
+    source: LabeledText<'v>,
 }
 
 impl<'v> View<'v> {
     fn new(layers: &'v Layers<'v>, is_plain: bool, origin: Origin<'v>) -> Self {
-        Self { text: layers.text(), is_plain, layers, origin, landmarks: OnceCell::new() }
+        let source = LabeledText::new(layers.source);
+        Self { text: layers.text(), is_plain, layers, origin, landmarks: OnceCell::new(), source }
     }
 
     pub fn to_source(&self, range: Range<usize>) -> Range<usize> {
@@ -55,7 +57,7 @@ impl<'v> View<'v> {
         labels.sort_unstable();
         labels.dedup();
         labels.iter_mut().for_each(|at| *at = self.layers.to_source(*at..*at).start);
-        labeled(self.layers.source, &labels, self.origin, visit)
+        self.source.read(&labels, self.origin, visit)
     }
 }
 
