@@ -1,4 +1,4 @@
-//! The missing units of one kind: the newest first, and failed ones after a delay.
+//! The missing units of one kind: the newest first, and those that could not be built after a delay.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -12,14 +12,27 @@ pub(super) const RETRY: Backoff = Backoff::new(Duration::from_secs(1), Duration:
 pub(super) struct Job<U> {
     pub position: u64,
     pub unit: U,
-    failures: u32,
+    attempts: u32,
+}
+
+/// Why a unit was not built.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    Failure,
+    /// Its source is being fetched.
+    Fetch,
+}
+
+struct Delay {
+    cause: Cause,
+    attempts: u32,
+    until: Instant,
 }
 
 /// Its methods take `oldest`, the oldest position for which the budget has room.
 pub(super) struct Queue<U> {
     ready: VecDeque<(u64, U)>,
-    /// With the number of failures, and the time of the next attempt.
-    failed: BTreeMap<(u64, U), (u32, Instant)>,
+    delayed: BTreeMap<(u64, U), Delay>,
 }
 
 pub(super) fn fits(position: u64, oldest: Option<u64>) -> bool {
@@ -28,33 +41,30 @@ pub(super) fn fits(position: u64, oldest: Option<u64>) -> bool {
 
 impl<U: Clone + Ord> Queue<U> {
     pub fn new() -> Self {
-        Self { ready: VecDeque::new(), failed: BTreeMap::new() }
+        Self { ready: VecDeque::new(), delayed: BTreeMap::new() }
     }
 
-    /// Replaces all units. Those that have failed keep their delay.
+    /// Replaces all units. Delayed ones keep their delay.
     pub fn replace(&mut self, mut missing: Vec<(u64, U)>) {
-        let mut failed = std::mem::take(&mut self.failed);
-        self.failed = missing.iter().filter_map(|unit| failed.remove_entry(unit)).collect();
-        missing.retain(|unit| !self.failed.contains_key(unit));
+        let mut delayed = std::mem::take(&mut self.delayed);
+        self.delayed = missing.iter().filter_map(|unit| delayed.remove_entry(unit)).collect();
+        missing.retain(|unit| !self.delayed.contains_key(unit));
         missing.sort_by_key(|(position, _)| Reverse(*position));
         self.ready = missing.into();
     }
 
     pub fn take_ready(&mut self, oldest: Option<u64>) -> Option<Job<U>> {
         self.ready.front().filter(|(position, _)| fits(*position, oldest))?;
-        self.ready.pop_front().map(|(position, unit)| Job { position, unit, failures: 0 })
+        self.ready.pop_front().map(|(position, unit)| Job { position, unit, attempts: 0 })
     }
 
-    /// Takes the failed unit that has been due longest.
-    pub fn take_failed(&mut self, oldest: Option<u64>) -> Option<Job<U>> {
+    /// Takes the unit with this cause that has been due longest.
+    pub fn take_delayed(&mut self, cause: Cause, oldest: Option<u64>) -> Option<Job<U>> {
         let now = Instant::now();
-        let due = self.failed.iter().filter(|((position, _), (_, at))| fits(*position, oldest) && *at <= now);
-        let key = due.min_by_key(|(_, (_, at))| *at)?.0.clone();
-        self.failed.remove_entry(&key).map(|((position, unit), (failures, _))| Job {
-            position,
-            unit,
-            failures,
-        })
+        let due = self.delayed_within(oldest).filter(|(_, delay)| delay.cause == cause && delay.until <= now);
+        let key = due.min_by_key(|(_, delay)| delay.until)?.0.clone();
+        let ((position, unit), Delay { attempts, .. }) = self.delayed.remove_entry(&key)?;
+        Some(Job { position, unit, attempts })
     }
 
     /// Queues a unit behind the others of its position.
@@ -63,19 +73,23 @@ impl<U: Clone + Ord> Queue<U> {
         self.ready.insert(place, (job.position, job.unit));
     }
 
-    pub fn retry_later(&mut self, job: Job<U>) {
-        let at = Instant::now() + RETRY.delay(job.failures);
-        self.failed.insert((job.position, job.unit), (job.failures.saturating_add(1), at));
+    pub fn retry_later(&mut self, job: Job<U>, cause: Cause) {
+        let (attempts, until) = (job.attempts.saturating_add(1), Instant::now() + RETRY.delay(job.attempts));
+        self.delayed.insert((job.position, job.unit), Delay { cause, attempts, until });
     }
 
-    pub fn count_failed(&self, oldest: Option<u64>) -> usize {
-        self.failed.keys().filter(|(position, _)| fits(*position, oldest)).count()
+    pub fn has_failed(&self, oldest: Option<u64>) -> bool {
+        self.delayed_within(oldest).any(|(_, delay)| delay.cause == Cause::Failure)
     }
 
     /// Returns the numbers of units within the budget and beyond it.
     pub fn counts(&self, oldest: Option<u64>) -> (u64, u64) {
-        let within =
-            self.ready.partition_point(|(position, _)| fits(*position, oldest)) + self.count_failed(oldest);
-        (within as u64, (self.ready.len() + self.failed.len() - within) as u64)
+        let ready = self.ready.partition_point(|(position, _)| fits(*position, oldest));
+        let within = ready + self.delayed_within(oldest).count();
+        (within as u64, (self.ready.len() + self.delayed.len() - within) as u64)
+    }
+
+    fn delayed_within(&self, oldest: Option<u64>) -> impl Iterator<Item = (&(u64, U), &Delay)> {
+        self.delayed.iter().filter(move |((position, _), _)| fits(*position, oldest))
     }
 }

@@ -12,7 +12,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 use super::budget::Placed;
 use super::kind::{Answer, Built, FileKey, Kind};
 use super::pace::paced;
-use super::queue::{Job, Queue, RETRY, fits};
+use super::queue::{Cause, Job, Queue, RETRY, fits};
 use super::scheduler::Scheduler;
 use super::status::{Counts, Failure};
 
@@ -219,13 +219,15 @@ impl<K: Kind> Worker<K> {
         self.scheduler.budget().oldest_admitted(K::INFO, disk)
     }
 
-    /// After a failure an untried unit comes first, so that failing ones cannot take all turns.
+    /// After a failure other units come first, so that failing ones cannot take all turns. Units that wait for a fetch
+    /// always follow the untried ones.
     fn next_job(&mut self, oldest: Option<u64>) -> Option<Job<K::Unit>> {
         let queue = &mut self.queue;
-        match self.failed_builds {
-            0 => queue.take_failed(oldest).or_else(|| queue.take_ready(oldest)),
-            _ => queue.take_ready(oldest).or_else(|| queue.take_failed(oldest)),
-        }
+        let retry = if self.failed_builds == 0 { queue.take_delayed(Cause::Failure, oldest) } else { None };
+        retry
+            .or_else(|| queue.take_ready(oldest))
+            .or_else(|| queue.take_delayed(Cause::Fetch, oldest))
+            .or_else(|| queue.take_delayed(Cause::Failure, oldest))
     }
 
     /// Builds one unit in this task, and each other one in a task of its own.
@@ -254,10 +256,10 @@ impl<K: Kind> Worker<K> {
         let failed_builds = take(&mut self.failed_builds);
         match result {
             Ok(Built::Done) => self.done = self.done.map(|done| done + 1),
-            Ok(Built::Waiting) => self.queue.retry_later(job),
+            Ok(Built::Waiting) => self.queue.retry_later(job, Cause::Fetch),
             Err(error) if fits(job.position, self.oldest_admitted()) => {
                 self.failed_builds = failed_builds.saturating_add(1);
-                self.queue.retry_later(job);
+                self.queue.retry_later(job, Cause::Failure);
                 self.report(error);
             }
             // The budget has refused a write, which is no failure.
@@ -281,7 +283,7 @@ impl<K: Kind> Worker<K> {
         let (queued, over_budget) = self.queue.counts(oldest);
         let pending = queued + self.awaited;
         let bytes = self.scheduler.budget().account(K::INFO).bytes;
-        let is_failing = self.upkeep_retry.is_some() || self.queue.count_failed(oldest) > 0;
+        let is_failing = self.upkeep_retry.is_some() || self.queue.has_failed(oldest);
         self.scheduler.update(K::INFO.name, |status| {
             status.counts = self.done.map(|done| Counts { pending, done, over_budget, bytes });
             status.failure.take_if(|_| !is_failing);

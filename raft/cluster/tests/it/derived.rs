@@ -281,6 +281,29 @@ async fn units_whose_source_is_being_fetched_are_pending_and_not_failing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn failure_ends_while_other_units_wait_for_their_source() {
+    let world = World::new(2, u64::MAX);
+    world.machine().faults = [(key(COLUMNS, 1), Fault::Fails), (key(COLUMNS, 2), Fault::Waits)].into();
+    world.keep::<COLUMNS>();
+    pass(10).await;
+    assert!(world.status(COLUMNS).failure.is_some());
+    world.machine().faults.remove(&key(COLUMNS, 1));
+    pass(40).await;
+    assert_eq!((world.counts(COLUMNS), world.status(COLUMNS).failure), ([1, 1, 0, 100], None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn units_that_wait_for_their_source_are_retried_after_the_untried_ones() {
+    let world = World::new(100, u64::MAX);
+    world.machine().steps = 10;
+    world.machine().faults = (51..=100).map(|unit| (key(COLUMNS, unit), Fault::Waits)).collect();
+    world.keep::<COLUMNS>();
+    pass(60).await;
+    let first: BTreeSet<u8> = world.machine().attempts.iter().take(100).copied().collect();
+    assert_eq!(first, (1..=100).collect());
+}
+
+#[tokio::test(start_paused = true)]
 async fn new_data_displaces_the_oldest_which_is_not_rebuilt() {
     let world = World::new(20, 1_000);
     let task = world.keep::<COLUMNS>();
