@@ -23,6 +23,10 @@ pub enum SqlError {
         limits::SQL_MEMORY_BYTES_MAX >> 20
     )]
     Memory,
+    #[error(
+        "the query's process was killed, probably because the host ran out of memory: try again, or ask another node"
+    )]
+    Killed,
     #[error("this node has too little free memory for the query: try again, or ask another node")]
     NodeMemoryLow,
     #[error("the query has more than {max} {what}")]
@@ -37,7 +41,7 @@ impl SqlError {
             Self::Failed(_) => "SQL_FAILED",
             Self::Timeout { .. } => "SQL_TIMEOUT",
             Self::Busy { .. } => "SQL_BUSY",
-            Self::Memory => "SQL_MEMORY",
+            Self::Memory | Self::Killed => "SQL_MEMORY",
             Self::NodeMemoryLow => "NODE_MEMORY_LOW",
             Self::TooLarge { .. } => "SQL_TOO_LARGE",
         }
@@ -51,6 +55,7 @@ impl SqlError {
             Self::Timeout { .. }
             | Self::Busy { .. }
             | Self::Memory
+            | Self::Killed
             | Self::NodeMemoryLow
             | Self::TooLarge { .. } => Code::ResourceExhausted,
         }
@@ -78,12 +83,25 @@ impl SqlError {
     pub(super) fn of_exit(exit: EngineExit, limit_ms: u64) -> Self {
         match exit {
             EngineExit::OutOfTime => Self::Timeout { limit_ms },
-            EngineExit::OutOfMemory | EngineExit::Killed => Self::Memory,
+            EngineExit::OutOfMemory => Self::Memory,
+            EngineExit::Killed => Self::Killed,
             EngineExit::NodeMemoryLow => Self::NodeMemoryLow,
             EngineExit::StackOverflow => Self::Invalid("the query is nested too deeply".to_owned()),
             EngineExit::Other(status) => {
                 Self::Failed(format!("the process that ran the query ended: {status}"))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn killed_process_is_not_blamed_on_the_size_of_the_query() {
+        let error = SqlError::of_exit(EngineExit::Killed, 1_000);
+        assert_eq!(error.code(), "SQL_MEMORY");
+        assert!(error.to_string().contains("was killed"), "{error}");
     }
 }
