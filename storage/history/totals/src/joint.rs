@@ -153,12 +153,10 @@ impl<'a> Columns<'a> {
             }
             write_key(&mut key.0, values.iter());
             key.1 = class.corrected_ms;
-            let sums = class.sums(row, expired)?;
-            if let Some(group) = groups.get_mut(&key) {
-                return group.add(&sums).ok();
+            match groups.get_mut(&key) {
+                Some(group) => class.add_to(group, row, expired),
+                None => class.add_to(groups.entry(key.clone()).or_default(), row, expired),
             }
-            groups.insert(key.clone(), sums);
-            Some(())
         })?;
         Some(
             groups

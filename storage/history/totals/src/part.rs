@@ -9,7 +9,7 @@ use bytes::Bytes;
 use only1mcp_domain::cost::{CostBasis, CostPosition};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::{Amounts, Meter};
+use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
 use prost::Message;
 
@@ -115,6 +115,14 @@ impl Class {
         }
         Some(sums)
     }
+
+    /// Adds [`Self::sums`] to `total`. Returns `None` if the row is malformed or a sum overflows.
+    pub(crate) fn add_to(&self, total: &mut Sums, row: &Row, expired_before: TimestampMs) -> Option<()> {
+        match self.has_basis(expired_before) {
+            true => row.add_to(total),
+            false => total.add(&self.sums(row, expired_before)?).ok(),
+        }
+    }
 }
 
 /// The basis of a refund whose corrected record has expired.
@@ -210,19 +218,27 @@ impl Row {
     }
 
     pub(crate) fn sums(&self) -> Option<Sums> {
-        let mut units = Amounts::default();
+        let mut sums = Sums::default();
+        self.add_to(&mut sums).map(|()| sums)
+    }
+
+    /// Touches only the meters and shares that the row has, which are few of all.
+    fn add_to(&self, total: &mut Sums) -> Option<()> {
+        let cost = join(self.cost_low, self.cost_high);
+        total.records = total.records.checked_add(self.records)?;
+        total.cost = total.cost.checked_add(cost).ok()?;
+        total.corrected = total.corrected.checked_add(join(self.corrected_low, self.corrected_high)).ok()?;
         for [meter, count] in self.units.as_chunks::<2>().0 {
-            units.set(Meter::from_number(u32::try_from(*meter).ok()?)?, *count);
+            total.add_units(Meter::from_number(u32::try_from(*meter).ok()?)?, *count).ok()?;
         }
-        let (cost, corrected) =
-            (join(self.cost_low, self.cost_high), join(self.corrected_low, self.corrected_high));
-        let mut shares =
-            if self.shares.is_empty() { all_reported(self.records, cost) } else { BasisSums::default() };
+        if self.shares.is_empty() {
+            return total.shares.add(&all_reported(self.records, cost)).ok();
+        }
         for &[position, added, withdrawn, low, high] in self.shares.as_chunks::<5>().0 {
-            *shares.0.get_mut(usize::try_from(position).ok()?)? =
-                Share { cost: join(low, high.cast_signed()), added, withdrawn };
+            let share = Share { cost: join(low, high.cast_signed()), added, withdrawn };
+            total.shares.0.get_mut(usize::try_from(position).ok()?)?.add(&share).ok()?;
         }
-        Some(Sums { records: self.records, cost, corrected, units, shares })
+        Some(())
     }
 }
 
@@ -308,11 +324,12 @@ impl Part {
     ) -> Option<()> {
         let table = self.tables.iter().find(|stored| stored.name == table);
         let mut rows = table.map_or(&[][..], |table| &table.rows[..]);
+        let counts = |class: &&Class| class.limits.iter().any(|counted| counted == limit);
+        let counted: Vec<_> = self.classes.iter().map(|class| Some(class).filter(counts)).collect();
         let mut row = Row::default();
         while !rows.is_empty() {
             row.read_next(&mut rows)?;
-            let class = self.classes.get(usize::try_from(row.class).ok()?)?;
-            if class.limits.iter().any(|counted| counted == limit) {
+            if let Some(class) = counted.get(usize::try_from(row.class).ok()?)? {
                 visit(class, &row)?;
             }
         }

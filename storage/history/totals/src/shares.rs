@@ -22,6 +22,13 @@ impl Share {
     pub fn calls(self) -> u64 {
         self.added.saturating_sub(self.withdrawn)
     }
+
+    pub(crate) fn add(&mut self, other: &Self) -> Result<(), Overflow> {
+        self.cost = self.cost.checked_add(other.cost)?;
+        self.added = self.added.checked_add(other.added).ok_or(Overflow)?;
+        self.withdrawn = self.withdrawn.checked_add(other.withdrawn).ok_or(Overflow)?;
+        Ok(())
+    }
 }
 
 /// In the order of [`CostBasis::ALL`].
@@ -52,12 +59,7 @@ impl BasisSums {
     }
 
     pub fn add(&mut self, other: &Self) -> Result<(), Overflow> {
-        for (sum, share) in self.0.iter_mut().zip(&other.0) {
-            sum.cost = sum.cost.checked_add(share.cost)?;
-            sum.added = sum.added.checked_add(share.added).ok_or(Overflow)?;
-            sum.withdrawn = sum.withdrawn.checked_add(share.withdrawn).ok_or(Overflow)?;
-        }
-        Ok(())
+        self.0.iter_mut().zip(&other.0).try_for_each(|(sum, share)| sum.add(share))
     }
 
     /// Removes the numbers of calls, and returns them.

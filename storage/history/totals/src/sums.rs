@@ -65,7 +65,7 @@ impl Sums {
         other.units.iter().try_for_each(|(meter, units)| self.add_units(meter, units))
     }
 
-    fn add_units(&mut self, meter: Meter, units: u64) -> Result<(), TotalsError> {
+    pub(crate) fn add_units(&mut self, meter: Meter, units: u64) -> Result<(), TotalsError> {
         let sum = self.units.get(meter).unwrap_or(0).checked_add(units).ok_or(Overflow)?;
         self.units.set(meter, sum);
         Ok(())
