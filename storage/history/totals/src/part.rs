@@ -5,6 +5,8 @@
 //! [`Class`]. Rows are in the order of their first records, so a report meets its groups in the same order as it would
 //! in the records, and keeps the same ones apart.
 
+mod decode;
+
 use bytes::Bytes;
 use only1mcp_domain::cost::{CostBasis, CostPosition};
 use only1mcp_domain::ids::AuditIndex;
@@ -145,6 +147,7 @@ pub(crate) struct Table {
     pub rows: Bytes,
 }
 
+/// `decode.rs` repeats its tags.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Row {
     /// An index into the part's classes.
@@ -209,12 +212,6 @@ impl Row {
         let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
         let (class, records, shares) = (class as u64, sums.records, encode_shares(sums));
         Self { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units, codes, shares }
-    }
-
-    /// Replaces this row by the first of `rows`, and reuses its memory. Returns `None` if that is malformed.
-    pub(crate) fn read_next(&mut self, rows: &mut &[u8]) -> Option<()> {
-        self.clear();
-        self.merge_length_delimited(rows).ok()
     }
 
     pub(crate) fn sums(&self) -> Option<Sums> {
