@@ -44,11 +44,13 @@ pub(crate) fn write_key<T: AsRef<str>>(key: &mut String, values: impl ExactSizeI
     let count = values.len();
     for (position, value) in (1..).zip(values) {
         let value = value.as_ref();
-        if position == count {
-            key.push_str(value);
-        } else {
-            // Callers choose the names of resources.
+        // Callers choose the names of resources.
+        if position < count && value.contains(SEPARATOR) {
             key.extend(value.chars().map(|c| if c == SEPARATOR { char::REPLACEMENT_CHARACTER } else { c }));
+        } else {
+            key.push_str(value);
+        }
+        if position < count {
             key.push(SEPARATOR);
         }
     }
