@@ -2,7 +2,7 @@
 
 use super::cells::{Cells, Style};
 use super::tree::{Kind, Tree};
-use crate::bytes::{Offsets, Span, contains, is_one_of};
+use crate::bytes::{Offsets, Span, is_one_of};
 
 /// Elements that format their content, and do not name it.
 const TRANSPARENT: [&str; 17] = [
@@ -17,7 +17,7 @@ const UNCLOSED_MAX: usize = 8;
 
 pub(super) fn read(cells: &mut Cells<'_>) {
     let text = cells.text;
-    if !contains(text, "</") && !contains(text, "/>") && !contains(text, "<input") {
+    if !has_tags(text) {
         return;
     }
     let mut reader = Markup { text, tree: Tree::default(), open: Vec::new(), last_tag: "", caption: 0..0 };
@@ -53,6 +53,14 @@ pub(super) fn read(cells: &mut Cells<'_>) {
         reader.content(start..text.line_end(start), Style::Entities);
     }
     reader.tree.flush(cells);
+}
+
+/// Whether the text has an end tag, an empty-element tag or an input field.
+fn has_tags(text: &str) -> bool {
+    memchr::memchr2_iter(b'<', b'>', text.as_bytes()).any(|at| match text.tail(at) {
+        [b'>', ..] => text.before(at) == b'/',
+        rest => rest.starts_with(b"</") || rest.starts_with(b"<input"),
+    })
 }
 
 struct Markup<'t> {
