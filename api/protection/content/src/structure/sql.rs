@@ -1,19 +1,26 @@
 //! The rows in SQL dumps: `INSERT` and `COPY`, with the columns that they or an earlier `CREATE TABLE` name.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
 
 use super::cells::{Cells, Style};
 use super::columns::Columns;
 use super::rows::style;
-use crate::bytes::{Offsets, Span, contains, is_one_of, split};
+use crate::bytes::{Offsets, Span, is_one_of, split};
 
 const KEYWORDS: [&str; 5] = ["INTO ", "insert into ", "CREATE TABLE ", "create table ", "COPY "];
 
+static FINDERS: LazyLock<[Finder<'static>; KEYWORDS.len()]> = LazyLock::new(|| KEYWORDS.map(Finder::new));
+
 pub(super) fn read(cells: &mut Cells<'_>) {
     let text = cells.text;
-    let present = KEYWORDS.into_iter().filter(|keyword| contains(text, keyword));
+    let occurrences = |(keyword, finder): (_, &'static Finder<'_>)| {
+        finder.find_iter(text.as_bytes()).map(move |at| (at, keyword))
+    };
     let mut statements: Vec<(usize, &str)> =
-        present.flat_map(|keyword| text.match_indices(keyword)).collect();
+        KEYWORDS.into_iter().zip(&*FINDERS).flat_map(occurrences).collect();
     statements.sort_unstable();
     let (mut tables, mut next) = (BTreeMap::new(), 0);
     for (at, keyword) in statements {
