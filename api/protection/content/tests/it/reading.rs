@@ -34,6 +34,13 @@ fn replaced_names_stay_distinct() {
 }
 
 #[test]
+fn markup_is_recognized_by_any_kind_of_tag() {
+    for text in ["a > b <age>41</age>", "a < b <row age='41'/>", "a -> b <input name='age' value='41'>"] {
+        assert!(listed(text).iter().any(|field| field.ends_with("=41")), "{text}: {:?}", listed(text));
+    }
+}
+
+#[test]
 fn all_formats_yield_the_same_values() {
     for text in [
         r#"{"name":"Ann O\u0027Neil","age":41}"#,
