@@ -16,8 +16,8 @@ use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
 use crate::delivery::Deliveries;
 use crate::json::{
-    CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, notification, response, string_of,
-    tool_text,
+    CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, notification, object_response, response,
+    string_of, tool_text,
 };
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
@@ -203,9 +203,8 @@ impl Dispatcher {
         };
         if let Some(kind) = ListKind::of_method(method) {
             let _awaited_at_shutdown = self.lifecycle.calls.token();
-            return done(
-                Box::pin(self.catalogue.list(&sender.caller, sender.session.as_ref(), kind, &params)).await,
-            );
+            let page = Box::pin(self.catalogue.list(&sender.caller, sender.session.as_ref(), kind, &params));
+            return page.await.map_or_else(fail, |page| Reply::Now(object_response(&id.raw, &page)));
         }
         match method {
             "ping" => done(Ok(RawObject::default().to_raw())),

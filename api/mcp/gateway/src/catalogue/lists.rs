@@ -72,7 +72,7 @@ impl Catalogue {
         session: Option<&Arc<Session>>,
         kind: ListKind,
         params: &RawObject,
-    ) -> Result<Box<RawValue>, RpcError> {
+    ) -> Result<RawObject, RpcError> {
         let invalid = || RpcError::new(code::INVALID_PARAMS, "the cursor is not valid");
         let from = match params.get("cursor") {
             None => None,
@@ -103,14 +103,15 @@ impl Catalogue {
             }
         };
         let unavailable = &gathered.unavailable;
-        let mut result = RawObject::default().with(kind.member(), raw(&page));
+        let mut result = RawObject::default();
+        result.set_array(kind.member(), &page);
         if let Some(next) = next {
             result.set("nextCursor", string(&next.text(kind)));
         }
         if !unavailable.is_empty() {
             result.set("_meta", RawObject::default().with(UNAVAILABLE, raw(&unavailable)).to_raw());
         }
-        Ok(result.to_raw())
+        Ok(result)
     }
 
     pub(super) fn count_definitions<'a>(

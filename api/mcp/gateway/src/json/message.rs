@@ -182,6 +182,16 @@ pub(crate) fn response(id: &RawValue, result: Box<RawValue>) -> Bytes {
         .into_bytes()
 }
 
+/// Returns the same for a result whose members need not be parsed again.
+pub(crate) fn object_response(id: &RawValue, result: &RawObject) -> Bytes {
+    RawObject::default()
+        .with("jsonrpc", string("2.0"))
+        .with("id", id.to_owned())
+        .with("result", RawValue::NULL.to_owned())
+        .to_line_with("result", result)
+        .into_bytes()
+}
+
 #[cfg(test)]
 mod tests {
     use super::{BadMessage, Kind, Message};

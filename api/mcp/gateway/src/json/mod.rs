@@ -16,7 +16,8 @@ pub use error::is_temporary;
 pub(crate) use error::{RpcError, code};
 pub(crate) use line::Line;
 pub(crate) use message::{
-    BadMessage, CANCELLED, Kind, Message, RequestId, notification, request, request_line, response, tool_text,
+    BadMessage, CANCELLED, Kind, Message, RequestId, notification, object_response, request, request_line,
+    response, tool_text,
 };
 pub(crate) use object::{RawObject, number, raw, string, string_of};
 pub(crate) use send_state::SendState;

@@ -1,5 +1,7 @@
 //! A JSON object whose members are raw text. Members are changed by name, and all others keep their text and order.
 
+use std::borrow::Cow;
+
 use bytestring::ByteString;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
@@ -141,6 +143,19 @@ impl RawObject {
         }
     }
 
+    /// Does the same for an array, whose elements are copied once and not parsed again.
+    pub(crate) fn set_array(&mut self, name: &str, elements: &[Cow<'_, RawValue>]) {
+        let mut text =
+            String::with_capacity(elements.iter().map(|one| one.get().len() + 1).sum::<usize>() + 2);
+        text.push('[');
+        for (at, element) in elements.iter().enumerate() {
+            text.extend((at > 0).then_some(','));
+            text.push_str(element.get());
+        }
+        text.push(']');
+        self.set_json(name, text.into());
+    }
+
     pub(crate) fn remove(&mut self, name: &str) {
         self.members.retain(|member| &*member.name != name);
     }
@@ -225,6 +240,10 @@ impl Serialize for RawObject {
 
 #[cfg(test)]
 mod tests {
+    use std::borrow::Cow;
+
+    use serde_json::value::RawValue;
+
     use super::{RawObject, string};
     use crate::json::line::SHARED_BYTES_MIN;
 
@@ -273,6 +292,18 @@ mod tests {
             let line = object.to_line_with("result", &result);
             assert_eq!(line.clone().pieces().any(|piece| received.contains(&piece.as_ptr())), is_shared);
             assert_eq!((line.len(), line.into_bytes()), (whole.len(), whole.into()));
+        }
+    }
+
+    #[test]
+    fn an_array_keeps_the_text_of_its_elements() {
+        let long = format!("\"{}\"", "x".repeat(SHARED_BYTES_MIN));
+        for texts in [&[][..], &["1.00e2"], &["{\"a\":\n[]}", "null"], &[&long, "[\r\n]"]] {
+            let element = |text: &&str| Cow::Owned(RawValue::from_string((*text).to_owned()).unwrap());
+            let mut object = RawObject::default();
+            object.set_array("all", &texts.iter().map(element).collect::<Vec<_>>());
+            let expected = format!("{{\"all\":[{}]}}", texts.join(",")).replace(['\r', '\n'], " ");
+            assert_eq!(object.to_line().into_bytes(), expected);
         }
     }
 
