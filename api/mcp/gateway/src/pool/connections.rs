@@ -36,11 +36,6 @@ pub(super) struct PoolTable {
     pub(super) unsaved: Vec<Weak<Slot>>,
 }
 
-/// Whether `a` and `b` are the same upstream with the same definition.
-pub(crate) fn is_same_upstream(a: &Arc<Upstream>, b: &Arc<Upstream>) -> bool {
-    Arc::ptr_eq(a, b) || a == b
-}
-
 pub(crate) fn upstream_key(upstream: &Upstream) -> UpstreamKey {
     (upstream.tenant.clone(), upstream.id.clone())
 }
@@ -93,7 +88,7 @@ impl UpstreamPool {
         upstream: &Arc<Upstream>,
         session: Option<&Arc<Session>>,
     ) -> Option<Arc<Slot>> {
-        let fits = |slot: &Slot| is_same_upstream(&slot.state.upstream, upstream);
+        let fits = |slot: &Slot| slot.state.is_of(upstream);
         match upstream.session_mode {
             SessionMode::PerSession => {
                 let session = session?;
@@ -229,10 +224,8 @@ impl UpstreamPool {
 
     pub(crate) fn upstream_state(&self, upstream: &Arc<Upstream>) -> Arc<UpstreamState> {
         let mut upstreams = self.lock();
-        let known = upstreams
-            .upstream_states
-            .get(&upstream_key(upstream))
-            .filter(|known| is_same_upstream(&known.upstream, upstream));
+        let known =
+            upstreams.upstream_states.get(&upstream_key(upstream)).filter(|known| known.is_of(upstream));
         if let Some(known) = known {
             return known.clone();
         }
@@ -245,11 +238,11 @@ impl UpstreamPool {
     pub(crate) fn close_changed_upstreams(&self, tenant: &TenantId) {
         self.close_changed_listings(tenant);
         let current = self.directory.upstreams(tenant);
-        let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
-            owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))
+        let stays = |owner: &TenantId, state: &UpstreamState| {
+            owner != tenant || current.iter().any(|known| state.is_of(known))
         };
         let PoolTable { upstream_states, shared, draining, trials, .. } = &mut *self.lock();
-        upstream_states.retain(|(owner, _), state| stays(owner, &state.upstream));
+        upstream_states.retain(|(owner, _), state| stays(owner, state));
         draining.retain(|slot| slot.strong_count() > 0);
         for slot in draining.iter().filter_map(Weak::upgrade) {
             if slot.state.upstream.tenant == *tenant {
@@ -257,7 +250,7 @@ impl UpstreamPool {
             }
         }
         let mut stays = |(owner, _): &UpstreamKey, slot: &mut Arc<Slot>| {
-            let stays = stays(owner, &slot.state.upstream);
+            let stays = stays(owner, &slot.state);
             if !stays {
                 slot.close_outdated(&current);
                 draining.push(Arc::downgrade(slot));

@@ -14,7 +14,7 @@ use only1mcp_domain::model::{SessionMode, Upstream};
 use tokio::time::Instant;
 
 use crate::config::ms;
-use crate::pool::connections::{UpstreamKey, is_same_upstream, upstream_key};
+use crate::pool::connections::{UpstreamKey, upstream_key};
 use crate::pool::leases::Lease;
 use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::Version;
@@ -93,7 +93,7 @@ impl UpstreamPool {
     ///
     /// Forwarded headers and identity tokens do not count, because list requests never carry them.
     fn shared_slot(&self, upstream: &Arc<Upstream>, session: &Session) -> Option<Arc<Slot>> {
-        let fits = |slot: &Slot| is_same_upstream(&slot.state.upstream, upstream);
+        let fits = |slot: &Slot| slot.state.is_of(upstream);
         if upstream.session_mode != SessionMode::PerSession
             || upstream.is_personal()
             || upstream.handling.stateful
@@ -156,13 +156,10 @@ impl UpstreamPool {
     /// Closes the listing connections whose upstream was changed, removed or withdrawn by a change in `tenant`.
     pub(super) fn close_changed_listings(&self, tenant: &TenantId) {
         self.shared_listings.retain(|of, listing| {
-            let upstream = &listing.slot().state.upstream;
+            let state = &listing.slot().state;
             let is_affected = tenant.is_system() || of == tenant;
             !is_affected
-                || self
-                    .directory
-                    .upstream(of, &upstream.id)
-                    .is_some_and(|now| is_same_upstream(&now, upstream))
+                || self.directory.upstream(of, &state.upstream.id).is_some_and(|now| state.is_of(&now))
         });
     }
 

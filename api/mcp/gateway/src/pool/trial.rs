@@ -7,7 +7,7 @@ use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, sleep};
 
 use crate::json::RawObject;
-use crate::pool::connections::{is_same_upstream, upstream_key};
+use crate::pool::connections::upstream_key;
 use crate::pool::{Slot, UpstreamPool};
 use crate::session::Session;
 use crate::upstream::UpstreamState;
@@ -79,7 +79,7 @@ impl UpstreamPool {
             return None;
         }
         let trial = self.lock().trials.remove(&upstream_key(upstream))?;
-        if is_same_upstream(&trial.state.upstream, upstream) {
+        if trial.state.is_of(upstream) {
             return Some(trial);
         }
         trial.close();

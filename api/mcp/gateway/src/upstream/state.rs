@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
@@ -59,6 +59,8 @@ struct HealthRecord {
 
 pub(crate) struct UpstreamState {
     pub(crate) upstream: Arc<Upstream>,
+    /// The last equal copy of `upstream`. The policy makes a new one whenever any upstream or tenant changes.
+    equal_copy: Mutex<Weak<Upstream>>,
     /// It is only being tested, and has no record.
     pub(crate) is_unsaved: bool,
     pub(crate) known: Audiences,
@@ -98,6 +100,7 @@ impl UpstreamState {
             replicas: Replicas::new(&upstream),
             known: Audiences::new(upstream.is_personal()),
             upstream,
+            equal_copy: Mutex::default(),
             is_unsaved,
             document: Default::default(),
             reviewing: Default::default(),
@@ -109,6 +112,23 @@ impl UpstreamState {
             state,
             misreports_lost_sessions: AtomicBool::new(false),
         })
+    }
+
+    /// Whether this is the state of `upstream`, with the same definition.
+    pub(crate) fn is_of(&self, upstream: &Arc<Upstream>) -> bool {
+        if Arc::ptr_eq(&self.upstream, upstream) {
+            return true;
+        }
+        // The weak reference keeps the copy's address from being used again.
+        let mut copy = self.equal_copy.lock().unwrap_or_else(PoisonError::into_inner);
+        if std::ptr::eq(copy.as_ptr(), Arc::as_ptr(upstream)) {
+            return true;
+        }
+        let is_equal = self.upstream == *upstream;
+        if is_equal {
+            *copy = Arc::downgrade(upstream);
+        }
+        is_equal
     }
 
     /// Takes the turn to report changed definitions of this kind; `None` if a report is under way.
@@ -269,6 +289,19 @@ pub(crate) mod tests {
 
     fn status(status: u16) -> UpstreamError {
         UpstreamError::Status { status, retry_after: None }
+    }
+
+    #[test]
+    fn a_changed_copy_is_never_taken_for_an_equal_one() {
+        let state = state();
+        for _ in 0..3 {
+            let mut copy = Arc::new(Upstream::clone(&state.upstream));
+            assert!(state.is_of(&copy) && state.is_of(&copy) && state.is_of(&state.upstream));
+            Arc::make_mut(&mut copy).enabled = false;
+            assert!(!state.is_of(&copy) && !state.is_of(&copy));
+            // The allocator would hand out the first copy's address here, if it were free.
+            assert!(!state.is_of(&Arc::new(Upstream::clone(&copy))));
+        }
     }
 
     #[test]
