@@ -114,11 +114,11 @@ impl TableScan {
         loop {
             // Also lets the query's deadline fire if no read ever waits.
             tokio::task::yield_now().await;
-            let reader = core.ports.sql_slots.readers.acquire().await;
-            access.authorize(core, self.table, &self.columns)?;
-            let read = self.read(core, view, &access.tenant).await;
-            drop(reader);
-            match read {
+            let step = Box::pin(async {
+                access.authorize(core, self.table, &self.columns)?;
+                self.read(core, view, &access.tenant).await
+            });
+            match core.ports.sql_slots.read(step).await {
                 Ok(Some(batch)) if batch.rows == 0 => {}
                 Ok(batch) => {
                     return batch.map(|batch| self.reveal_sessions(core, &access.tenant, batch)).transpose();
