@@ -69,7 +69,11 @@ impl FetchWait {
         cluster: &dyn ClusterPort,
         error: AdminError,
     ) -> Result<(), AdminError> {
-        let AdminError::AuditFetching { code, detail } = error else { return Err(error) };
+        let (code, detail) = match error {
+            // The download has been tried already.
+            AdminError::AuditFetching { code, detail } if !code.starts_with("ARCHIVE_") => (code, detail),
+            error => return Err(error),
+        };
         let backlog = self.backlog.get_or_insert_with(Backlog::new);
         // The text names the missing events, or begins with the size of the tree. It changes when the read gets further.
         let position = detail.split(',').next().unwrap_or_default();

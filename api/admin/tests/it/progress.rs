@@ -120,6 +120,20 @@ async fn extended_wait_ends_with_its_credential() {
 }
 
 #[tokio::test]
+async fn sql_reports_a_failure_of_the_archive_without_waiting() {
+    let world = world().await;
+    for failure in ["ARCHIVE_OBJECT_MISSING", "ARCHIVE_OBJECT_DAMAGED", "ARCHIVE_UNREACHABLE"] {
+        fail_reads(&world, Some(failure));
+        let scan = crate::sql::run(&world, world.key("acme/admin"), "scan cost_records tenant_id 0 end");
+        let refused = scan.await.unwrap_err();
+        assert_eq!(
+            (code(&refused).as_str(), refused.message()),
+            (failure, "not here; try again, or ask another node")
+        );
+    }
+}
+
+#[tokio::test]
 async fn callers_limit_and_lasting_failures_end_a_read() {
     let world = world().await;
     for (failure, wait_ms, message) in [
