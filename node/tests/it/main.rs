@@ -71,6 +71,8 @@ mod joining;
 mod key_services;
 mod kubernetes;
 mod ledger;
+#[cfg(feature = "sql")]
+mod legal_hold;
 mod lifecycle;
 mod listed;
 mod load;

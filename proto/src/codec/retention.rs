@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::audit::{DropRule, RetentionClass};
+use only1mcp_domain::audit::{DropRule, EventSet, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::model::{
@@ -64,6 +64,8 @@ impl From<&PayloadDrop> for log::PayloadDrop {
             held_tenants: drop.rule.held_tenants.iter().map(TenantId::to_wire).collect(),
             purged: drop.rule.purged.iter().map(TenantId::to_wire).collect(),
             held_fingerprints: drop.rule.held_fingerprints.concat().into(),
+            held_call_events_first: drop.rule.held_call_events.first.0,
+            held_call_events: drop.rule.held_call_events.bits.clone().into(),
             costs: drop.costs.map(|costs| log::CostFileRewrite {
                 from: costs.from.to_wire(),
                 address: costs.address.to_wire(),
@@ -103,6 +105,10 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
                 held_tenants: tenants("PayloadDrop.held_tenants", &wire.held_tenants)?,
                 held_fingerprints: wire.held_fingerprints.as_chunks().0.to_vec(),
                 purged: tenants("PayloadDrop.purged", &wire.purged)?,
+                held_call_events: EventSet {
+                    first: AuditIndex(wire.held_call_events_first),
+                    bits: wire.held_call_events.to_vec(),
+                },
             },
             newest: TimestampMs(wire.newest_ms),
             dropped: wire.dropped,

@@ -59,13 +59,13 @@ pub(super) fn without_payload(
     number: u32,
 ) -> (ChainedEvent, Option<RetentionClass>, Option<TimestampMs>) {
     let read = audit::decode(&event.bytes).ok();
-    let class = read.as_ref().and_then(|read| rule.takes(read));
+    let class = read.as_ref().and_then(|read| rule.takes_at(event.index, read));
     let bytes = class.map_or_else(|| event.bytes.clone(), |class| Expired { class, number }.bytes());
     (ChainedEvent { bytes, ..event.clone() }, class, read.map(|read| read.log_time))
 }
 
 /// Calls `take` with each event of a segment on this node.
-async fn for_each_event(
+pub(super) async fn for_each_event(
     trail: &Trail,
     name: &SegmentName,
     mut take: impl FnMut(&ChainedEvent) -> Result<(), StorageError>,

@@ -61,7 +61,7 @@ impl Handle {
             let (number, newest) = before.map(|drop| (drop.number, drop.newest)).unwrap_or_default();
             self.download(name.first, name.address).await?;
             let rule = DropRule { purged, ..state.exemptions() };
-            let mut due = plan_drop(&trail, segment, number.saturating_add(1), rule, newest).await?;
+            let mut due = plan_drop(&trail, &state, segment, number.saturating_add(1), rule, newest).await?;
             if purges_costs {
                 let costs =
                     self.with_archive(|| trail.costs_without(name.first, &due.drop.rule.purged)).await?;

@@ -2,17 +2,17 @@
 
 use only1mcp_cluster::RetentionDue;
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{self, DropRule, RetentionClass};
+use only1mcp_domain::audit::{self, DropRule, EventSet, HeldCalls, RetentionClass};
 use only1mcp_domain::ids::{AuditIndex, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_storage::StorageError;
+use only1mcp_storage::{SegmentName, StorageError};
 use tokio::task::yield_now;
 
 use super::catalog::{ChainedSegment, Location};
 use super::error::TrailError;
-use super::expire::rewrite;
+use super::expire::{for_each_event, rewrite};
 use super::manifest::Trail;
 use crate::handle::Handle;
 
@@ -73,7 +73,7 @@ impl Handle {
                 continue;
             }
             self.download(segment.name.first, segment.name.address).await?;
-            return plan_drop(&trail, segment, number, rule, newest).await.map(Some);
+            return plan_drop(&trail, &state, segment, number, rule, newest).await.map(Some);
         }
     }
 }
@@ -99,13 +99,37 @@ fn newest_event_time(trail: &Trail, segment: &ChainedSegment) -> Result<Timestam
     Ok(read.ok_or_else(unread)?.log_time)
 }
 
+/// Returns the events of a segment on this node that belong to calls which `rule` holds.
+async fn held_call_events(
+    trail: &Trail,
+    state: &State,
+    name: &SegmentName,
+    rule: &DropRule,
+) -> Result<EventSet, StorageError> {
+    let earlier: Vec<_> = state.drops_of(name.first).map(|dropped| &dropped.drop.rule).collect();
+    let is_known = state.feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS;
+    let Some(mut calls) = HeldCalls::new(rule, &earlier).filter(|_| is_known) else {
+        return Ok(EventSet::default());
+    };
+    for_each_event(trail, name, |event| {
+        if let Ok(read) = audit::decode(&event.bytes) {
+            calls.add(event.index, &read);
+        }
+        Ok(())
+    })
+    .await?;
+    Ok(calls.finish())
+}
+
 pub(super) async fn plan_drop(
     trail: &Trail,
+    state: &State,
     segment: ChainedSegment,
     number: u32,
-    rule: DropRule,
+    mut rule: DropRule,
     newest: TimestampMs,
 ) -> Result<RetentionDue, TrailError> {
+    rule.held_call_events = held_call_events(trail, state, &segment.name, &rule).await?;
     let rewritten = rewrite(trail, segment, &rule, number).await?;
     let drop = PayloadDrop {
         first: segment.name.first,

@@ -15,8 +15,8 @@ use crate::apply::purge;
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, ensure, revision};
 use crate::audit::{
-    ChainedEvent, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, Expired, Proposed,
-    RetentionClass, decode,
+    ChainedEvent, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, EventSet, Expired,
+    Proposed, RetentionClass, decode,
 };
 use crate::command::Command;
 use crate::ids::{AuditIndex, RecordId, TenantId};
@@ -194,6 +194,10 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
         && drop.rule.held_tenants == held_tenants
         && drop.rule.held_fingerprints == held_fingerprints;
     ensure(is_current, "held", "are not those under a legal hold now")?;
+    let of_calls = &drop.rule.held_call_events;
+    let is_known = state.feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS;
+    ensure(is_known || *of_calls == EventSet::default(), "held_call_events", "need feature level 35")?;
+    ensure(of_calls.is_within(drop.first, drop.last), "held_call_events", "are outside the segment")?;
     let newest = state.clock.rewinds.corrected(drop.last, drop.newest);
     let early = classes.iter().find(|class| !state.retention.days.is_past(**class, newest, state.horizon()));
     match early {
@@ -233,7 +237,7 @@ impl State {
         let read = decode(&event.bytes).ok()?;
         drops.find_map(|dropped| {
             let AppliedDrop { drop, record } = &**dropped;
-            let class = drop.rule.takes(&read)?;
+            let class = drop.rule.takes_at(event.index, &read)?;
             Some((Expired { class, number: drop.number }, *record))
         })
     }

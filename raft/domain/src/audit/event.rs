@@ -160,6 +160,12 @@ pub struct EventActor<T = String> {
     pub via: T,
 }
 
+impl EventActor {
+    pub(super) fn is_node(&self) -> bool {
+        self.via.starts_with("node:")
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct EventResource<T = String> {
     /// The kind of resource: `tool`, `prompt`, `resource`, `tenant`, `principal`, `api_key`, `role`, `grant`, `rule`,

@@ -6,6 +6,7 @@ mod diff;
 mod digest_key;
 mod event;
 mod fields;
+mod held_calls;
 pub mod merkle;
 #[cfg(test)]
 mod merkle_tests;
@@ -23,6 +24,7 @@ pub use event::{
     Severity,
 };
 pub use fields::{CONTEXT_FIELDS, FIELDS, FieldFilter, PERSONAL_FIELDS, QUERY_FIELDS, is_field};
+pub use held_calls::{EventSet, HeldCalls};
 pub use retention::{
     DROP_ACTION, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, Expired,
     RetentionClass, stays,

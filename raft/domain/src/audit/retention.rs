@@ -3,7 +3,8 @@
 use sha2::{Digest as _, Sha256};
 
 use crate::audit::event::{AuditEvent, EventActor, EventKind};
-use crate::ids::{PrincipalId, TenantId};
+use crate::audit::held_calls::EventSet;
+use crate::ids::{AuditIndex, PrincipalId, SYSTEM_TENANT, TenantId};
 
 /// A class of events whose payloads are kept for the same time. Numbers are persisted: append only.
 /// Source: specification, `retention`.
@@ -111,7 +112,7 @@ pub fn stays(event: &AuditEvent) -> bool {
     event.tenant.is_system() && KEPT.contains(&event.action.as_str())
 }
 
-/// Selects the payloads to drop. It depends on the event alone, so every node drops the same ones.
+/// Selects the payloads to drop. It depends on the event and its index alone, so every node drops the same ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DropRule {
     /// Ascending.
@@ -124,6 +125,8 @@ pub struct DropRule {
     pub held_fingerprints: Vec<TenantFingerprint>,
     /// Purged tenants, whose events are dropped whatever their class. Feature level 25.
     pub purged: Vec<TenantId>,
+    /// The events of one segment that are kept because they belong to a held call. Feature level 35.
+    pub held_call_events: EventSet,
 }
 
 /// The first bytes of the SHA-256 of a tenant's id. Those of all tenants fit into one row.
@@ -148,13 +151,34 @@ impl DropRule {
             && earlier.held_fingerprints.iter().all(|one| self.held_fingerprints.binary_search(one).is_ok())
     }
 
-    /// Returns the class by which the payload is dropped; `None` if it is kept.
+    pub(super) fn has_holds(&self) -> bool {
+        !(self.held.is_empty() && self.held_tenants.is_empty() && self.held_fingerprints.is_empty())
+    }
+
+    /// Whether a hold covers somebody who can call the tenant's items: one of its users, or one of `system`.
+    pub(super) fn holds_a_caller_of(&self, tenant: &TenantId) -> bool {
+        [tenant.as_str(), SYSTEM_TENANT]
+            .into_iter()
+            .any(|own| self.keeps_tenant(own) || self.held.iter().any(|(held, _)| held.as_str() == own))
+    }
+
+    /// Whether the event's own content puts it under a hold.
+    pub(super) fn holds(&self, event: &AuditEvent) -> bool {
+        tenants_of(event).any(|tenant| self.keeps_tenant(tenant))
+            || self.held.iter().any(|(tenant, id)| concerns(event, tenant, id))
+    }
+
+    /// Returns the class by which the payload of the event at `index` is dropped; `None` if it is kept.
+    pub fn takes_at(&self, index: AuditIndex, event: &AuditEvent) -> Option<RetentionClass> {
+        self.takes(event).filter(|_| !self.held_call_events.contains(index))
+    }
+
+    /// Returns the same for an event that belongs to no held call.
     pub fn takes(&self, event: &AuditEvent) -> Option<RetentionClass> {
         let class = RetentionClass::of(event.kind);
         let goes = (self.classes.contains(&class) || self.purged.contains(&event.tenant))
             && !stays(event)
-            && !tenants_of(event).any(|tenant| self.keeps_tenant(tenant))
-            && !self.held.iter().any(|(tenant, id)| concerns(event, tenant, id));
+            && !self.holds(event);
         goes.then_some(class)
     }
 }
@@ -162,7 +186,7 @@ impl DropRule {
 /// Returns the event's tenant, and those of the users who acted in it. Nodes are not users.
 fn tenants_of(event: &AuditEvent) -> impl Iterator<Item = &str> {
     let actors = std::iter::once(&event.actor).chain(&event.impersonator);
-    let users = actors.filter(|actor| !actor.via.starts_with("node:"));
+    let users = actors.filter(|actor| !actor.is_node());
     users.map(|user| user.tenant.as_str()).chain([event.tenant.as_str()])
 }
 

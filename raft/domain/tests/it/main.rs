@@ -56,6 +56,7 @@ mod fuzz_kit;
 mod grant_usage;
 mod group_roles;
 mod hash;
+mod held_calls;
 mod imports_and_diffs;
 mod incidents;
 mod inspection_exemptions;

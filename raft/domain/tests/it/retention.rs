@@ -2,8 +2,8 @@
 
 use only1mcp_domain::apply::statement;
 use only1mcp_domain::audit::{
-    AuditEvent, DropRule, EventKind, EventOutcome, Expired, Proposed, RetentionClass, Statement, decode,
-    encode, stays,
+    AuditEvent, DropRule, EventKind, EventOutcome, EventSet, Expired, Proposed, RetentionClass, Statement,
+    decode, encode, stays,
 };
 use only1mcp_domain::command::{Command, Entry, JobProgress, Signed};
 use only1mcp_domain::ids::*;
@@ -449,6 +449,28 @@ fn drop_signature_covers_the_event_details() {
 fn empty_drop(number: u32, rule: DropRule) -> PayloadDrop {
     let drop = drop_of(1, 3, &[]);
     PayloadDrop { number, rule, dropped: 0, address: drop.from, ..drop }
+}
+
+#[test]
+fn events_of_held_calls_need_their_level_and_lie_in_the_segment() {
+    for (at, first, bytes, is_valid) in [
+        (FEATURE_LEVEL_HELD_CALLS - 1, 1, 1, false),
+        (FEATURE_LEVEL_HELD_CALLS, 1, 1, true),
+        (FEATURE_LEVEL_HELD_CALLS, 3, 1, true),
+        (FEATURE_LEVEL_HELD_CALLS, 0, 1, false),
+        (FEATURE_LEVEL_HELD_CALLS, 4, 1, false),
+        (FEATURE_LEVEL_HELD_CALLS, 1, 2, false),
+    ] {
+        let mut world = world();
+        level(&mut world, FEATURE_LEVEL_AUTHORITY);
+        advance_days(&mut world, 4_000);
+        level(&mut world, at);
+        let held_call_events = EventSet { first: AuditIndex(first), bits: vec![1; bytes] };
+        let rule =
+            DropRule { classes: vec![RetentionClass::Security], held_call_events, ..DropRule::default() };
+        let outcome = submit(&mut world, empty_drop(1, rule));
+        assert_eq!(outcome.is_ok(), is_valid, "{at} {first} {bytes}: {outcome:?}");
+    }
 }
 
 #[test]
