@@ -38,7 +38,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 31;
+const NEWEST_VERSION: u32 = 32;
 
 fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -169,6 +169,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     }
     if handle.state().feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS {
         crate::fixture_sessions::assert_present(&handle).await;
+    }
+    if handle.state().feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS {
+        crate::fixture_held_calls::assert_present(&handle);
     }
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
@@ -479,6 +482,7 @@ async fn write() {
     crate::fixture_infrastructure::add(&mut world).await;
     crate::fixture_models::add(&mut world).await;
     crate::fixture_sessions::add(&mut world).await;
+    crate::fixture_held_calls::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
@@ -491,6 +495,7 @@ async fn write() {
     crate::fixture_infrastructure::assert_present(&handle);
     crate::fixture_models::assert_present(&handle).await;
     crate::fixture_sessions::assert_present(&handle).await;
+    crate::fixture_held_calls::assert_present(&handle);
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;

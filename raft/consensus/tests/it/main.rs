@@ -27,6 +27,7 @@ mod fixture_costs;
 mod fixture_delegation;
 mod fixture_group_roles;
 mod fixture_growth;
+mod fixture_held_calls;
 mod fixture_identity;
 mod fixture_infrastructure;
 mod fixture_interop;
