@@ -1,14 +1,17 @@
 //! `ctl subject export`: writes the forms of a person's export as the server sends them.
 
-use std::fs::File;
+use std::fs::{Metadata, Permissions};
 use std::io::Write as _;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
+use only1mcp_storage::atomic_file;
 use serde_json::json;
+use tempfile::NamedTempFile;
 use tonic::{Code, Request, Status, Streaming};
 
 use super::subject_export_basic;
@@ -65,8 +68,9 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
             Source::OlderNode(status) => subject_export_basic::write(session, &status, &mut files).await,
         }
     };
-    let written = showing_progress(activity, Box::pin(export)).await;
-    let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = files.finish(written)?;
+    let written = showing_progress(activity, Box::pin(export)).await?;
+    files.finish()?;
+    let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = written;
     for sentence in &omitted {
         eprintln!("warning: omitted: {}", printable(sentence));
     }
@@ -144,39 +148,78 @@ impl Files<'_> {
 
     pub(super) fn append(&mut self, json: &[u8], html: &[u8]) -> anyhow::Result<()> {
         for (target, bytes) in self.targets.iter_mut().zip([json, html]) {
-            if let Some(Target { path, file }) = target {
+            if let Some(Target { path, file, .. }) = target {
                 file.write_all(bytes).with_context(|| cannot_write(path))?;
             }
         }
         Ok(())
     }
 
-    /// Makes the files durable, or empties them after an error: a part of an export must not pass for the whole.
-    fn finish<T>(&self, written: anyhow::Result<T>) -> anyhow::Result<T> {
-        for Target { path, file } in self.targets.iter().flatten() {
-            if written.is_ok() {
-                file.sync_all().with_context(|| cannot_write(path))?;
-            } else {
-                drop(file.set_len(0));
-            }
+    /// Gives the complete files their names. Without it, they are removed, and earlier files of those names stay.
+    fn finish(self) -> anyhow::Result<()> {
+        for Target { path, destination, file } in self.targets.into_iter().flatten() {
+            let renamed =
+                file.as_file().sync_all().and_then(|()| atomic_file::rename(file.path(), &destination));
+            renamed.with_context(|| cannot_write(path))?;
         }
-        written
+        Ok(())
     }
 }
 
 struct Target<'a> {
     path: &'a Path,
-    file: File,
+    /// `path` without symbolic links.
+    destination: PathBuf,
+    file: NamedTempFile,
 }
 
 impl<'a> Target<'a> {
     fn create(path: Option<&'a Path>) -> anyhow::Result<Option<Self>> {
         let Some(path) = path else { return Ok(None) };
-        let file = File::create(path).with_context(|| cannot_write(path))?;
-        Ok(Some(Self { path, file }))
+        let earlier = std::fs::metadata(path).ok();
+        ensure!(
+            earlier.as_ref().is_none_or(Metadata::is_file),
+            "{}: name a regular file",
+            cannot_write(path)
+        );
+        let destination = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
+        let file = tempfile::Builder::new()
+            .prefix("export-")
+            .suffix(".partial")
+            .permissions(earlier.map_or_else(|| Permissions::from_mode(0o666), |file| file.permissions()))
+            .tempfile_in(destination.parent().unwrap_or(&destination))
+            .with_context(|| cannot_write(path))?;
+        Ok(Some(Self { path, destination, file }))
     }
 }
 
 fn cannot_write(path: &Path) -> String {
     format!("cannot write {}", path.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_complete_export_replaces_the_earlier_one() {
+        let (directory, records) = (tempfile::tempdir().unwrap(), AtomicU64::new(0));
+        let [json, html] = ["ann.json", "ann.html"].map(|name| directory.path().join(name));
+        std::fs::write(&json, "earlier").unwrap();
+        std::fs::set_permissions(&json, Permissions::from_mode(0o600)).unwrap();
+        let written = || {
+            let targets = [&json, &html].map(|path| Target::create(Some(path)).unwrap());
+            let mut files = Files { targets, records: &records };
+            files.append(b"json", b"html").unwrap();
+            files
+        };
+        let read = |path: &Path| std::fs::read_to_string(path).unwrap();
+        let count = || std::fs::read_dir(directory.path()).unwrap().count();
+        drop(written());
+        assert_eq!((read(&json).as_str(), count()), ("earlier", 1));
+        written().finish().unwrap();
+        assert_eq!((read(&json).as_str(), read(&html).as_str(), count()), ("json", "html", 2));
+        assert_eq!(std::fs::metadata(&json).unwrap().permissions().mode() & 0o777, 0o600);
+        assert!(Target::create(Some(directory.path())).is_err());
+    }
 }
