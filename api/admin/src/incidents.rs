@@ -1,12 +1,13 @@
 //! The Incidents service: reads the audit trail for an investigation, and adds what only the state knows.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::Expired;
 use only1mcp_domain::decide::upstream_in;
-use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, SYSTEM_TENANT, TenantId, UpstreamId};
 use only1mcp_domain::model::{ApiKey, Incident};
 use only1mcp_domain::{State, limits, secret};
 use only1mcp_incidents::{Investigation, Scope, mark_incomplete, time_if_set};
@@ -171,13 +172,24 @@ impl Reading {
         let principal = report.scope.as_ref().map(|scope| scope.principal.as_str());
         let owner = self.known.key.as_ref().map(|key| key.principal.as_str());
         let callers = report.callers.iter().map(|caller| caller.name.as_str());
-        let mut held: Vec<String> = Vec::new();
+        let (mut held, mut operators) = (Vec::<String>::new(), BTreeSet::new());
         for name in principal.into_iter().chain(owner).chain(impersonators).chain(callers) {
+            operators.extend(
+                name.split_once('/').filter(|(tenant, _)| *tenant == SYSTEM_TENANT).map(|(_, id)| id),
+            );
             let can_be_held =
                 PrincipalId::new(name).is_ok_and(|id| self.view.state.can_be_held(&self.tenant, &id));
             if can_be_held && held.len() <= limits::INCIDENT_HOLDS_MAX && !held.iter().any(|id| id == name) {
                 held.push(name.to_owned());
             }
+        }
+        // INVARIANT: P7 (a hold on an operator affects every tenant)
+        if !operators.is_empty() {
+            let operators = Vec::from_iter(operators).join(", ");
+            report.gaps.push(format!(
+                "A tenant's incident cannot hold operators, so their calls here can expire or be erased: {operators}. \
+                 An operator holds each with `ctl subject hold ID --tenant system --reason TEXT`."
+            ));
         }
         if held.len() > limits::INCIDENT_HOLDS_MAX {
             held.truncate(limits::INCIDENT_HOLDS_MAX);

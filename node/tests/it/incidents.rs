@@ -72,6 +72,18 @@ async fn leaked_key_is_investigated_held_proven_and_closed() {
 
     Box::pin(console_opens_and_closes_an_incident(&cluster)).await;
     Box::pin(encrypted_texts_hide_no_blank_and_show_no_false_change(&cluster)).await;
+    Box::pin(report_names_the_operators_that_it_cannot_hold(&cluster)).await;
+}
+
+async fn report_names_the_operators_that_it_cannot_hold(cluster: &Cluster) {
+    cluster.ctl(1, &["call", "demo__echo", r#"{"text":"C-3"}"#, "--tenant", "acme"]).await;
+    eventually("the operator's call is in the report", async || {
+        incident(cluster, &["investigate", "--upstream", "demo"]).await.unwrap()["calls"] == 4
+    })
+    .await;
+    let report = incident(cluster, &["open", "operated", "--upstream", "demo"]).await.unwrap();
+    assert_eq!(report["incident"]["legal_holds"], json!(["developer"]));
+    assert!(report["gaps"].to_string().contains("can expire or be erased: root. "), "{report}");
 }
 
 async fn encrypted_texts_hide_no_blank_and_show_no_false_change(cluster: &Cluster) {
