@@ -95,10 +95,10 @@ impl Replacement {
 
     /// Waits for the end of the replacement, after all faults have ended. False: an invariant was violated.
     pub fn end(self, world: &mut World, replaced_node: u64) -> bool {
+        // A node that was down when its replacement began is not started again.
+        let is_lost = self != Self::Alive || world.running(replaced_node).is_none();
         // A voter with a torn log waits for the lost node. It lost nothing that it had synced, so every promise must hold.
-        if self != Self::Alive
-            && !world.until(OPERATOR_WAITS_MS, |world| locked(&world.shared.oracle).replaced)
-        {
+        if is_lost && !world.until(OPERATOR_WAITS_MS, |world| locked(&world.shared.oracle).replaced) {
             world.hosts.iter().for_each(|host| host.accepts_log_loss.store(true, Ordering::Relaxed));
         }
         if !world.until(REMOVED_MS, |world| locked(&world.shared.oracle).replaced) {
