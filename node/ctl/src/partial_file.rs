@@ -1,8 +1,9 @@
 //! The file of an export in progress. It gets its name only when it is complete. Until then, a state file beside it says
 //! how much of it is durable, and where the export continues.
 
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::{File, OpenOptions, Permissions, TryLockError};
 use std::io::{Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
@@ -37,10 +38,14 @@ pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Op
 }
 
 impl PartialFile {
-    /// Begins a new file, in place of an interrupted one.
+    /// Begins a new file, in place of an interrupted one. It gets the permissions of the file that it will replace.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         ensure!(!path.is_dir(), "cannot write {}: it is a directory; name a file", path.display());
         let locked = Self::lock(path)?;
+        if let Ok(earlier) = std::fs::metadata(path) {
+            // The owner must be able to resume. A file system without permissions is not an error.
+            drop(locked.file.set_permissions(Permissions::from_mode(earlier.permissions().mode() | 0o600)));
+        }
         remove_state(&state_path(path))?;
         locked.truncated(0)
     }
@@ -79,6 +84,12 @@ impl PartialFile {
             .with_context(|| format!("cannot write {}", partial_path(&self.path).display()))
     }
 
+    /// Appends all of `source`.
+    pub(crate) fn append_file(&mut self, source: &mut File) -> anyhow::Result<()> {
+        let copied = source.rewind().and_then(|()| std::io::copy(source, &mut self.file));
+        copied.map(drop).with_context(|| format!("cannot write {}", partial_path(&self.path).display()))
+    }
+
     /// Makes what was appended durable, and then `state`.
     pub(crate) fn save(&self, state: &impl Serialize) -> anyhow::Result<()> {
         self.file.sync_data()?;
@@ -102,6 +113,19 @@ mod tests {
     fn directory_is_refused_before_the_export_begins() {
         let directory = tempfile::tempdir().unwrap();
         assert!(PartialFile::create(directory.path()).err().unwrap().to_string().contains("is a directory"));
+    }
+
+    #[test]
+    fn private_file_stays_private_while_and_after_it_is_replaced() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("audit.jsonl");
+        std::fs::write(&path, "earlier").unwrap();
+        std::fs::set_permissions(&path, Permissions::from_mode(0o600)).unwrap();
+        let mode = |path: &Path| std::fs::metadata(path).unwrap().permissions().mode() & 0o777;
+        let file = PartialFile::create(&path).unwrap();
+        assert_eq!(mode(&partial_path(&path)), 0o600);
+        file.finish().unwrap();
+        assert_eq!(mode(&path), 0o600);
     }
 
     #[test]

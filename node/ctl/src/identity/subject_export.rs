@@ -1,17 +1,14 @@
 //! `ctl subject export`: writes the forms of a person's export as the server sends them.
 
-use std::fs::{Metadata, Permissions};
+use std::fs::File;
 use std::io::Write as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
-use only1mcp_storage::atomic_file;
 use serde_json::json;
-use tempfile::NamedTempFile;
 use tonic::{Code, Request, Status, Streaming};
 
 use super::subject_export_basic;
@@ -19,6 +16,7 @@ use crate::audit::without_deadline;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
 use crate::output::printable;
+use crate::partial_file::PartialFile;
 
 const EXAMPLE: &str = "It needs the permission GlobalRead. The SCIM profile and the phone number also need AuditExport, and recorded
 content RecordingView. The export names what it leaves out, and is itself an audit event.
@@ -155,12 +153,12 @@ impl Files<'_> {
         Ok(())
     }
 
-    /// Gives the complete files their names. Without it, they are removed, and earlier files of those names stay.
+    /// Stores the complete files under their names. Without it, earlier files of those names stay.
     fn finish(self) -> anyhow::Result<()> {
-        for Target { path, destination, file } in self.targets.into_iter().flatten() {
-            let renamed =
-                file.as_file().sync_all().and_then(|()| atomic_file::rename(file.path(), &destination));
-            renamed.with_context(|| cannot_write(path))?;
+        for Target { destination, mut file, .. } in self.targets.into_iter().flatten() {
+            let mut named = PartialFile::create(&destination)?;
+            named.append_file(&mut file)?;
+            named.finish()?;
         }
         Ok(())
     }
@@ -170,24 +168,16 @@ struct Target<'a> {
     path: &'a Path,
     /// `path` without symbolic links.
     destination: PathBuf,
-    file: NamedTempFile,
+    /// It has no name, so an export that is killed leaves no personal data behind.
+    file: File,
 }
 
 impl<'a> Target<'a> {
     fn create(path: Option<&'a Path>) -> anyhow::Result<Option<Self>> {
         let Some(path) = path else { return Ok(None) };
-        let earlier = std::fs::metadata(path).ok();
-        ensure!(
-            earlier.as_ref().is_none_or(Metadata::is_file),
-            "{}: name a regular file",
-            cannot_write(path)
-        );
+        ensure!(path.is_file() || !path.exists(), "{}: name a regular file", cannot_write(path));
         let destination = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
-        let file = tempfile::Builder::new()
-            .prefix("export-")
-            .suffix(".partial")
-            .permissions(earlier.map_or_else(|| Permissions::from_mode(0o666), |file| file.permissions()))
-            .tempfile_in(destination.parent().unwrap_or(&destination))
+        let file = tempfile::tempfile_in(destination.parent().unwrap_or(&destination))
             .with_context(|| cannot_write(path))?;
         Ok(Some(Self { path, destination, file }))
     }
@@ -199,6 +189,9 @@ fn cannot_write(path: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::Permissions;
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
 
     #[test]
@@ -215,9 +208,10 @@ mod tests {
         };
         let read = |path: &Path| std::fs::read_to_string(path).unwrap();
         let count = || std::fs::read_dir(directory.path()).unwrap().count();
-        drop(written());
+        let files = written();
+        // This is what a killed command leaves.
         assert_eq!((read(&json).as_str(), count()), ("earlier", 1));
-        written().finish().unwrap();
+        files.finish().unwrap();
         assert_eq!((read(&json).as_str(), read(&html).as_str(), count()), ("json", "html", 2));
         assert_eq!(std::fs::metadata(&json).unwrap().permissions().mode() & 0o777, 0o600);
         assert!(Target::create(Some(directory.path())).is_err());
