@@ -10,66 +10,99 @@ use anyhow::{Context as _, ensure};
 use only1mcp_storage::atomic_file;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::audit::progress::{cannot_resume, read_state, remove_state, write_state};
 
 pub(crate) struct PartialFile {
+    /// The [`destination`].
     path: PathBuf,
     file: File,
 }
 
 fn partial_path(path: &Path) -> PathBuf {
-    path.with_extension("partial")
+    path.with_added_extension("partial")
 }
 
 fn state_path(path: &Path) -> PathBuf {
-    path.with_extension("partial.state")
+    path.with_added_extension("partial.state")
+}
+
+/// Returns the file that an export to `path` replaces, without symbolic links.
+/// Errors: its directory is missing, or it is not a regular file. Renaming would replace a pipe or a device.
+pub(crate) fn destination(path: &Path) -> anyhow::Result<PathBuf> {
+    let cannot_write = || format!("cannot write {}", path.display());
+    ensure!(!path.is_dir(), "{}: it is a directory; name a file", cannot_write());
+    if path.symlink_metadata().is_ok() {
+        ensure!(path.is_file(), "{}: name a regular file, or a link to one", cannot_write());
+        return path.canonicalize().with_context(cannot_write);
+    }
+    let path = std::path::absolute(path).with_context(cannot_write)?;
+    let (directory, name) = path.parent().zip(path.file_name()).with_context(cannot_write)?;
+    Ok(directory.canonicalize().with_context(cannot_write)?.join(name))
+}
+
+/// Returns the [`destination`], and renames an interrupted export of an earlier version. Those named the files without
+/// the extension of `path`, so only the first of the state's `arguments` says which file they are for.
+fn destination_with_progress(path: &Path) -> anyhow::Result<PathBuf> {
+    let destination = destination(path)?;
+    let stem = path.with_extension("");
+    let state: Option<Value> =
+        std::fs::read(state_path(&stem)).ok().and_then(|text| serde_json::from_slice(&text).ok());
+    let owner = state.as_ref().and_then(|state| state.pointer("/arguments/0")?.as_str());
+    if owner.is_some_and(|owner| path.ends_with(owner)) && !state_path(&destination).exists() {
+        for name in [partial_path, state_path].into_iter().filter(|name| name(&stem).exists()) {
+            atomic_file::rename(&name(&stem), &name(&destination))
+                .with_context(|| format!("cannot rename {}", name(&stem).display()))?;
+        }
+    }
+    Ok(destination)
 }
 
 /// The error for an interrupted export to `path` that does not fit this run.
 pub(crate) fn refuse_resume(path: &Path, why: &str) -> anyhow::Error {
-    cannot_resume(&state_path(path), why)
+    cannot_resume(&state_path(destination(path).as_deref().unwrap_or(path)), why)
 }
 
 /// Returns the state of an interrupted export to `path`; `None` if there is none.
 pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<S>> {
-    let state = read_state(&state_path(path))?.map(|text| serde_json::from_str(&text)).transpose();
+    let text = read_state(&state_path(&destination_with_progress(path)?))?;
+    let state = text.map(|text| serde_json::from_str(&text)).transpose();
     state.map_err(|_| refuse_resume(path, "it is not the state of such an export"))
 }
 
 impl PartialFile {
     /// Begins a new file, in place of an interrupted one. It gets the permissions of the file that it will replace.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
-        ensure!(!path.is_dir(), "cannot write {}: it is a directory; name a file", path.display());
-        let locked = Self::lock(path)?;
+        let locked = Self::lock(destination_with_progress(path)?)?;
         if let Ok(earlier) = std::fs::metadata(path) {
             // The owner must be able to resume. A file system without permissions is not an error.
             drop(locked.file.set_permissions(Permissions::from_mode(earlier.permissions().mode() | 0o600)));
         }
-        remove_state(&state_path(path))?;
+        remove_state(&state_path(&locked.path))?;
         locked.truncated(0)
     }
 
     /// Opens the file of an interrupted export, and discards what follows its first `bytes`.
     pub(crate) fn reopen(path: &Path, bytes: u64) -> anyhow::Result<Self> {
-        if std::fs::metadata(partial_path(path)).map_or(0, |file| file.len()) < bytes {
-            return Err(refuse_resume(path, "the partial file is missing or too short"));
+        let path = destination(path)?;
+        if std::fs::metadata(partial_path(&path)).map_or(0, |file| file.len()) < bytes {
+            return Err(refuse_resume(&path, "the partial file is missing or too short"));
         }
         Self::lock(path)?.truncated(bytes)
     }
 
-    /// Names that differ only in their extension share a partial file, in which two exports would mix their lines. A file
-    /// system without locks is not an error.
-    fn lock(path: &Path) -> anyhow::Result<Self> {
-        let partial = partial_path(path);
+    /// Two exports to one file would mix their lines. A file system without locks is not an error.
+    fn lock(path: PathBuf) -> anyhow::Result<Self> {
+        let partial = partial_path(&path);
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&partial);
         let file = file.with_context(|| format!("cannot write {}", partial.display()))?;
         ensure!(
             !matches!(file.try_lock(), Err(TryLockError::WouldBlock)),
-            "another export is writing {}; wait for it, or choose a name that differs before its extension",
+            "another export is writing {}; wait for it, or choose another name",
             partial.display()
         );
-        Ok(Self { path: path.to_owned(), file })
+        Ok(Self { path, file })
     }
 
     fn truncated(mut self, bytes: u64) -> anyhow::Result<Self> {
@@ -115,6 +148,57 @@ mod tests {
         assert!(PartialFile::create(directory.path()).err().unwrap().to_string().contains("is a directory"));
     }
 
+    fn export(path: &Path, text: &str) {
+        let mut file = PartialFile::create(path).unwrap();
+        file.append(text.as_bytes()).unwrap();
+        file.finish().unwrap();
+    }
+
+    #[test]
+    fn link_is_followed_and_special_files_are_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        let [target, link, socket] = ["target", "link", "socket"].map(|name| directory.path().join(name));
+        std::os::unix::fs::symlink("target", &link).unwrap();
+        drop(std::os::unix::net::UnixListener::bind(&socket).unwrap());
+        for path in [&link, &socket] {
+            assert!(PartialFile::create(path).err().unwrap().to_string().contains("name a regular file"));
+        }
+        export(&target, "earlier");
+        export(&link, "later");
+        assert!(link.is_symlink());
+        assert_eq!(std::fs::read_to_string(&target).unwrap(), "later");
+    }
+
+    #[test]
+    fn export_leaves_files_with_the_same_stem_alone() {
+        let directory = tempfile::tempdir().unwrap();
+        let [csv, jsonl, other] = ["a.csv", "a.jsonl", "a.partial"].map(|name| directory.path().join(name));
+        export(&other, "other");
+        let mut interrupted = PartialFile::create(&jsonl).unwrap();
+        interrupted.append(b"first").unwrap();
+        interrupted.save(&1).unwrap();
+        drop((interrupted, PartialFile::create(&other).unwrap()));
+        export(&csv, "csv");
+        assert_eq!(saved_state::<u32>(&jsonl).unwrap(), Some(1));
+        PartialFile::reopen(&jsonl, 5).unwrap().finish().unwrap();
+        let texts = [csv, jsonl, other].map(|path| std::fs::read_to_string(path).unwrap());
+        assert_eq!(texts, ["csv", "first", "other"]);
+    }
+
+    #[test]
+    fn export_that_an_earlier_version_began_is_continued() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
+        let state = serde_json::json!({"arguments": ["a.jsonl", "acme"], "bytes": 5});
+        std::fs::write(path("a.partial"), "first, torn").unwrap();
+        std::fs::write(path("a.partial.state"), state.to_string()).unwrap();
+        assert_eq!(saved_state::<Value>(&path("a.csv")).unwrap(), None);
+        assert_eq!(saved_state::<Value>(&path("a.jsonl")).unwrap(), Some(state));
+        PartialFile::reopen(&path("a.jsonl"), 5).unwrap().finish().unwrap();
+        assert_eq!(std::fs::read_to_string(path("a.jsonl")).unwrap(), "first");
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
+
     #[test]
     fn private_file_stays_private_while_and_after_it_is_replaced() {
         let directory = tempfile::tempdir().unwrap();
@@ -135,7 +219,7 @@ mod tests {
         let mut first = PartialFile::create(&path).unwrap();
         first.append(b"a\n").unwrap();
         first.save(&1).unwrap();
-        for second in [PartialFile::create(&path.with_extension("jsonl")), PartialFile::reopen(&path, 0)] {
+        for second in [PartialFile::create(&path), PartialFile::reopen(&path, 0)] {
             assert!(second.err().unwrap().to_string().starts_with("another export"));
         }
         assert_eq!(saved_state::<u32>(&path).unwrap(), Some(1));

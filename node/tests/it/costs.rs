@@ -106,12 +106,12 @@ async fn extended_interrupted_export_resumes() {
     assert!(other_caller.contains("CANNOT_RESUME"), "{other_caller}");
 
     // The mark shows that the lines before the interruption are not written again.
-    let partial = cluster.path("costs.partial");
+    let partial = cluster.path("costs.jsonl.partial");
     let marked = |text: &str| text.replacen('{', "#", 1);
     std::fs::write(&partial, marked(&String::from_utf8_lossy(&std::fs::read(&partial).unwrap()))).unwrap();
     assert_eq!(cluster.ctl(2, &export).await, summary);
     assert!(std::fs::read_to_string(&file).unwrap() == marked(&complete));
-    assert!(!cluster.path("costs.partial.state").exists());
+    assert!(!cluster.path("costs.jsonl.partial.state").exists());
 }
 
 async fn reports_exports_and_budgets_match_the_charges(cluster: &Cluster) {

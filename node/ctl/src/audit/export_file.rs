@@ -153,7 +153,7 @@ mod tests {
         let refusal = |path: &Path, request| ResumePoint::read(path, request).err().unwrap().to_string();
         let other = pb::ExportAuditRequest { from_index: 2, ..request.clone() };
         assert!(refusal(&path, &other).ends_with("(CANNOT_RESUME)"));
-        assert!(refusal(&path.with_extension("txt"), &request).contains("another file"));
+        assert!(ResumePoint::read(&path.with_extension("txt"), &request).unwrap().is_none());
 
         let (point, token) = ResumePoint::read(&path, &request).unwrap().unwrap();
         assert_eq!((token.as_slice(), point.written.last_index), (&b"one"[..], 1));
@@ -171,7 +171,7 @@ mod tests {
         let mut file = ExportFile::create(&path, &request, "header", 0).unwrap();
         file.append(&lines(1, b"one")).unwrap();
         file.save().unwrap();
-        std::fs::write(path.with_extension("partial"), "header\n1").unwrap();
+        std::fs::write(path.with_added_extension("partial"), "header\n1").unwrap();
         let (point, _) = ResumePoint::read(&path, &request).unwrap().unwrap();
         assert!(ExportFile::reopen(&path, point).err().unwrap().to_string().contains("too short"));
     }

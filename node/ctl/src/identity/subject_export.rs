@@ -16,7 +16,7 @@ use crate::audit::without_deadline;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
 use crate::output::printable;
-use crate::partial_file::PartialFile;
+use crate::partial_file::{self, PartialFile};
 
 const EXAMPLE: &str = "It needs the permission GlobalRead. The SCIM profile and the phone number also need AuditExport, and recorded
 content RecordingView. The export names what it leaves out, and is itself an audit event.
@@ -54,10 +54,9 @@ enum Source {
 }
 
 pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
-    ensure!(args.file != args.html, "--file and --html name the same file");
+    let targets = Target::pair(args.file.as_deref(), args.html.as_deref())?;
     let source = Box::pin(open(session, &args)).await?;
     let records = AtomicU64::new(0);
-    let targets = [Target::create(args.file.as_deref())?, Target::create(args.html.as_deref())?];
     let mut files = Files { targets, records: &records };
     let activity = || format!("exported {} records", records.load(Ordering::Relaxed));
     let export = async {
@@ -173,13 +172,19 @@ struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    fn create(path: Option<&'a Path>) -> anyhow::Result<Option<Self>> {
-        let Some(path) = path else { return Ok(None) };
-        ensure!(path.is_file() || !path.exists(), "{}: name a regular file", cannot_write(path));
-        let destination = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
+    fn pair(json: Option<&'a Path>, html: Option<&'a Path>) -> anyhow::Result<[Option<Self>; 2]> {
+        let (json, html) = (json.map(Self::create).transpose()?, html.map(Self::create).transpose()?);
+        if let Some((json, html)) = json.as_ref().zip(html.as_ref()) {
+            ensure!(json.destination != html.destination, "--file and --html name the same file");
+        }
+        Ok([json, html])
+    }
+
+    fn create(path: &'a Path) -> anyhow::Result<Self> {
+        let destination = partial_file::destination(path)?;
         let file = tempfile::tempfile_in(destination.parent().unwrap_or(&destination))
             .with_context(|| cannot_write(path))?;
-        Ok(Some(Self { path, destination, file }))
+        Ok(Self { path, destination, file })
     }
 }
 
@@ -201,7 +206,7 @@ mod tests {
         std::fs::write(&json, "earlier").unwrap();
         std::fs::set_permissions(&json, Permissions::from_mode(0o600)).unwrap();
         let written = || {
-            let targets = [&json, &html].map(|path| Target::create(Some(path)).unwrap());
+            let targets = Target::pair(Some(&json), Some(&html)).unwrap();
             let mut files = Files { targets, records: &records };
             files.append(b"json", b"html").unwrap();
             files
@@ -214,6 +219,15 @@ mod tests {
         files.finish().unwrap();
         assert_eq!((read(&json).as_str(), read(&html).as_str(), count()), ("json", "html", 2));
         assert_eq!(std::fs::metadata(&json).unwrap().permissions().mode() & 0o777, 0o600);
-        assert!(Target::create(Some(directory.path())).is_err());
+        assert!(Target::create(directory.path()).is_err());
+    }
+
+    #[test]
+    fn two_spellings_of_one_file_are_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir(directory.path().join("inner")).unwrap();
+        let [json, html] = ["ann", "inner/../ann"].map(|name| directory.path().join(name));
+        let refusal = Target::pair(Some(&json), Some(&html)).err().unwrap();
+        assert_eq!(refusal.to_string(), "--file and --html name the same file");
     }
 }
