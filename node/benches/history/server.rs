@@ -65,8 +65,17 @@ impl<'a> Server<'a> {
         self.get_as(self.key, path)
     }
 
-    /// Like [`Server::get`], with another key.
+    /// Like [`Server::get`], with another key. It follows one redirect.
     pub fn get_as(&self, key: &str, path: &str) -> Option<String> {
+        let mut response = self.respond(key, path)?;
+        let mut headers = response.lines().take_while(|line| !line.is_empty());
+        if let Some(location) = headers.find_map(|line| line.strip_prefix("location: ")) {
+            response = self.respond(key, location)?;
+        }
+        (response.split(' ').nth(1) == Some("200")).then_some(response)
+    }
+
+    fn respond(&self, key: &str, path: &str) -> Option<String> {
         let address = self.config.http_address();
         let mut stream = TcpStream::connect(&address).ok()?;
         stream.set_read_timeout(Some(Duration::from_secs(120))).ok()?;
@@ -75,7 +84,7 @@ impl<'a> Server<'a> {
         stream.write_all(request.as_bytes()).ok()?;
         let mut response = String::new();
         stream.read_to_string(&mut response).ok()?;
-        (response.split(' ').nth(1) == Some("200")).then_some(response)
+        Some(response)
     }
 
     /// Returns the value of a metric without labels.
