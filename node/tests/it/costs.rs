@@ -105,13 +105,19 @@ async fn extended_interrupted_export_resumes() {
     let other_caller = cluster.try_ctl(2, &cluster.key("admin"), &export).await.unwrap_err();
     assert!(other_caller.contains("CANNOT_RESUME"), "{other_caller}");
 
-    // The mark shows that the lines before the interruption are not written again.
-    let partial = cluster.path("costs.jsonl.partial");
+    let (partial, state) = (cluster.path("costs.jsonl.partial"), cluster.path("costs.jsonl.partial.state"));
     let marked = |text: &str| text.replacen('{', "#", 1);
     std::fs::write(&partial, marked(&String::from_utf8_lossy(&std::fs::read(&partial).unwrap()))).unwrap();
+    let damaged = cluster.try_ctl(2, &cluster.root_key(), &export).await.unwrap_err();
+    assert!(damaged.contains("changed or damaged") && damaged.contains("CANNOT_RESUME"), "{damaged}");
+
+    // The state of an earlier version has no checksum, so the mark shows that no line is written again.
+    let mut saved: serde_json::Value = serde_json::from_slice(&std::fs::read(&state).unwrap()).unwrap();
+    saved.as_object_mut().unwrap().remove("checksum").unwrap();
+    std::fs::write(&state, saved.to_string()).unwrap();
     assert_eq!(cluster.ctl(2, &export).await, summary);
     assert!(std::fs::read_to_string(&file).unwrap() == marked(&complete));
-    assert!(!cluster.path("costs.jsonl.partial.state").exists());
+    assert!(!state.exists());
 }
 
 async fn reports_exports_and_budgets_match_the_charges(cluster: &Cluster) {

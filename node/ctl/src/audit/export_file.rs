@@ -36,6 +36,7 @@ pub(super) struct ResumePoint {
     arguments: (String, String, u64, u64),
     token: String,
     pub(super) written: Written,
+    checksum: Option<String>,
 }
 
 impl ResumePoint {
@@ -80,6 +81,7 @@ impl ExportFile {
             arguments: arguments(path, request),
             token: String::new(),
             written: written.clone(),
+            checksum: None,
         };
         let mut created = Self { file, written, point };
         created.write(format!("{header}\n").as_bytes())?;
@@ -88,7 +90,7 @@ impl ExportFile {
 
     /// Opens the partial file, and discards what was written after `point`.
     pub(super) fn reopen(path: &Path, point: ResumePoint) -> anyhow::Result<Self> {
-        let file = PartialFile::reopen(path, point.written.bytes)?;
+        let file = PartialFile::reopen(path, point.written.bytes, point.checksum.as_deref())?;
         Ok(Self { file, written: point.written.clone(), point })
     }
 
@@ -105,12 +107,13 @@ impl ExportFile {
         self.written.last_index = self.written.last_index.max(lines.last_index);
         if !lines.token.is_empty() {
             (self.point.token, self.point.written) = (hex(&lines.token), self.written.clone());
+            self.point.checksum = Some(self.file.checksum());
         }
         Ok(())
     }
 
     /// Makes the newest point durable. Returns false if there is none.
-    pub(super) fn save(&self) -> anyhow::Result<bool> {
+    pub(super) fn save(&mut self) -> anyhow::Result<bool> {
         if self.point.token.is_empty() {
             return Ok(false);
         }
@@ -159,20 +162,27 @@ mod tests {
         assert_eq!((token.as_slice(), point.written.last_index), (&b"one"[..], 1));
         let mut file = ExportFile::reopen(&path, point).unwrap();
         file.append(&lines(2, b"two")).unwrap();
+        assert!(file.save().unwrap());
+        drop(file);
+        let (point, _) = ResumePoint::read(&path, &request).unwrap().unwrap();
+        let file = ExportFile::reopen(&path, point).unwrap();
         assert_eq!(file.finish(Some("trailer".to_owned())).unwrap().events, 2);
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "header\n1\n2\ntrailer\n");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 
     #[test]
-    fn shortened_file_is_not_resumed() {
+    fn shortened_or_changed_file_is_not_resumed() {
         let directory = tempfile::tempdir().unwrap();
         let (path, request) = (directory.path().join("a.jsonl"), pb::ExportAuditRequest::default());
         let mut file = ExportFile::create(&path, &request, "header", 0).unwrap();
         file.append(&lines(1, b"one")).unwrap();
         file.save().unwrap();
-        std::fs::write(path.with_added_extension("partial"), "header\n1").unwrap();
-        let (point, _) = ResumePoint::read(&path, &request).unwrap().unwrap();
-        assert!(ExportFile::reopen(&path, point).err().unwrap().to_string().contains("too short"));
+        drop(file);
+        for (text, problem) in [("header\n1", "too short"), ("header\n7\n", "changed or damaged")] {
+            std::fs::write(path.with_added_extension("partial"), text).unwrap();
+            let (point, _) = ResumePoint::read(&path, &request).unwrap().unwrap();
+            assert!(ExportFile::reopen(&path, point).err().unwrap().to_string().contains(problem));
+        }
     }
 }

@@ -92,7 +92,7 @@ pub(crate) fn remove_state(path: &Path) -> anyhow::Result<()> {
 }
 
 /// The error for a state file that does not fit this run.
-pub(crate) fn cannot_resume(path: &Path, why: &str) -> anyhow::Error {
+pub(super) fn cannot_resume(path: &Path, why: &str) -> anyhow::Error {
     anyhow::anyhow!("cannot resume from {}: {why}; delete it to start over (CANNOT_RESUME)", path.display())
 }
 

@@ -26,6 +26,7 @@ struct ResumePoint {
     arguments: Vec<String>,
     position: Position,
     bytes: u64,
+    checksum: Option<String>,
 }
 
 pub(super) struct ExportFile {
@@ -37,7 +38,7 @@ pub(super) struct ExportFile {
 impl ExportFile {
     /// Begins a new file.
     pub(super) fn create(path: &Path, arguments: Vec<String>, position: Position) -> anyhow::Result<Self> {
-        let point = ResumePoint { arguments, position, bytes: 0 };
+        let point = ResumePoint { arguments, position, bytes: 0, checksum: None };
         Ok(Self { file: PartialFile::create(path)?, point, saved: Instant::now() })
     }
 
@@ -50,7 +51,8 @@ impl ExportFile {
                 "that export had another file, caller, tenant, period, filter or format",
             ));
         }
-        Ok(Some(Self { file: PartialFile::reopen(path, point.bytes)?, point, saved: Instant::now() }))
+        let file = PartialFile::reopen(path, point.bytes, point.checksum.as_deref())?;
+        Ok(Some(Self { file, point, saved: Instant::now() }))
     }
 
     pub(super) fn position(&self) -> Position {
@@ -61,6 +63,7 @@ impl ExportFile {
     pub(super) fn append(&mut self, lines: &[u8], position: Position) -> anyhow::Result<()> {
         self.file.append(lines)?;
         self.point.bytes += lines.len() as u64;
+        self.point.checksum = Some(self.file.checksum());
         self.point.position = position;
         if self.saved.elapsed() >= SAVE_INTERVAL {
             self.save()?;
