@@ -83,6 +83,8 @@ struct Charge<'a> {
 
 impl<'a> Record<'a> {
     fn new(record: &'a pb::CostRecord) -> Self {
+        // A correction counts for whoever was charged.
+        let call = record.corrected.as_deref().unwrap_or(record);
         let lines = record.lines.iter().map(|line| Line {
             meter: &line.meter,
             units: line.units,
@@ -111,19 +113,19 @@ impl<'a> Record<'a> {
             call: &record.call,
             observed_at_ms: record.observed_at_ms,
             tenant: &record.tenant,
-            caller_tenant: &record.caller_tenant,
-            principal: &record.principal,
-            project: &record.project,
-            cost_center: &record.cost_center,
-            tags: &record.tags,
-            tags_text: tags_text(&record.tags),
-            request_type: &record.request_type,
-            tool: &record.tool,
-            upstream: &record.upstream,
-            provider: &record.provider,
-            model: &record.model,
-            model_answered: &record.model_answered,
-            metering: &record.metering,
+            caller_tenant: &call.caller_tenant,
+            principal: &call.principal,
+            project: &call.project,
+            cost_center: &call.cost_center,
+            tags: &call.tags,
+            tags_text: tags_text(&call.tags),
+            request_type: &call.request_type,
+            tool: &call.tool,
+            upstream: &call.upstream,
+            provider: &call.provider,
+            model: &call.model,
+            model_answered: &call.model_answered,
+            metering: &call.metering,
             units: units.collect::<Vec<_>>().join(" "),
             lines: lines.collect(),
             discounts: discounts.collect(),
@@ -136,13 +138,13 @@ impl<'a> Record<'a> {
             at_hold: record.at_hold,
             charges: charges.collect(),
             corrects: &record.corrects,
-            team: &record.team,
+            team: &call.team,
             basis: &record.basis,
-            agent: &record.agent,
-            agent_session: &record.agent_session,
-            service_tier: &record.service_tier,
-            speed: &record.speed,
-            geography: &record.geography,
+            agent: &call.agent,
+            agent_session: &call.agent_session,
+            service_tier: &call.service_tier,
+            speed: &call.speed,
+            geography: &call.geography,
         }
     }
 
@@ -264,6 +266,24 @@ mod tests {
             speed: text("fast"),
             geography: text("us"),
         }
+    }
+
+    #[test]
+    fn correction_has_the_attributes_of_its_call_and_its_own_amounts() {
+        let correction = pb::CostRecord {
+            kind: "correction".into(),
+            cost: "-4".into(),
+            corrected: Some(Box::new(record())),
+            ..Default::default()
+        };
+        let mut out = Vec::new();
+        write_csv(&mut out, &correction).unwrap();
+        let expected = concat!(
+            ",correction,,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,demo,maker,big,,,,,,-4,no,,,",
+            "'+search,,bot,ann/s1,big-2,flex,fast,us\n",
+        );
+        let line = String::from_utf8(out).unwrap();
+        assert!(line.ends_with(expected), "{line}");
     }
 
     #[test]
