@@ -64,8 +64,14 @@ async fn managers_review_grants_and_the_report_finds_later_use() {
     let after = cluster.client(1, &worker).await.call("demo__echo", json!({"text": "after"})).await;
     assert!(after.receipt().is_none(), "{}", after.answer);
 
-    review(&cluster, &deputy, &format!("keep {id} --all")).await.unwrap();
     let path = |extension: &str| cluster.path(&format!("review.{extension}")).display().to_string();
+    let interim = review(&cluster, &admin, &format!("report {id} --file {}", path("csv"))).await.unwrap();
+    assert_eq!(interim["gaps"], json!(["Grants without an outcome so far: 1."]));
+    let csv = std::fs::read_to_string(path("csv")).unwrap();
+    let pending = csv.lines().find(|line| line.contains(",of-lead,"));
+    assert!(csv.lines().count() == 3 && pending.unwrap().ends_with(",pending,,,,,,"), "{csv}");
+
+    review(&cluster, &deputy, &format!("keep {id} --all")).await.unwrap();
     let report = review(&cluster, &admin, &format!("report {id} --file {}", path("pdf"))).await.unwrap();
     assert!(
         report["closed_at"].is_string() && report["kept"] == 1 && report["gaps"] == json!([]),

@@ -145,6 +145,14 @@ fn pending(
     items
 }
 
+/// Returns all grants of the campaign that have no outcome yet.
+pub(super) fn all_pending(state: &State, campaign: &ReviewCampaign) -> Vec<pb::ReviewItem> {
+    let of_holder = |holder| {
+        state.pending_grants(campaign, holder).into_iter().map(move |grant| item(state, holder, grant))
+    };
+    state.principals_of(&campaign.tenant).flat_map(of_holder).collect()
+}
+
 fn item(state: &State, holder: &Principal, grant: &Grant) -> pb::ReviewItem {
     let kind = if holder.kind == PrincipalKind::Service { "service" } else { "person" };
     let description = role(state, &grant.tenant, &grant.role).map(|role| role.description.clone());

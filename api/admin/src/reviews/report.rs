@@ -15,6 +15,7 @@ use tokio::time::{Duration, Instant};
 
 use super::access::add_names;
 use super::campaigns::to_wire;
+use super::items::all_pending;
 use crate::audit::archive::scan_waiting;
 use crate::audit::read_record::record_read;
 use crate::audit_event::decode_event;
@@ -81,9 +82,13 @@ impl Reader {
             self.scan(&probe, Span { from, to: head }, |index, event| tally.add_call(index, event)).await?;
         }
 
-        let (core, view, tenant) = (self.core.clone(), self.view.clone(), campaign.tenant.clone());
+        let (core, view, campaign) = (self.core.clone(), self.view.clone(), campaign.clone());
         let author = format!("{}/{}", self.call.identity.tenant, self.call.identity.principal);
         let rendered = tokio::task::spawn_blocking(move || {
+            if !format.is_empty() {
+                tally.add_pending(all_pending(&view.state, &campaign));
+            }
+            let tenant = campaign.tenant;
             add_names(&core, &view.state, &tenant, tally.items_mut());
             for item in tally.items_mut() {
                 let grants = grants_of_role(&view.state, &tenant, item);

@@ -85,6 +85,14 @@ fn holder(item: &pb::ReviewItem) -> String {
     lines(&[name, &item.principal, if item.principal_kind == "service" { "(service)" } else { "" }])
 }
 
+fn decided_at(item: &pb::ReviewItem, pattern: &str) -> String {
+    if item.outcome.is_empty() { String::new() } else { utc(item.decided_at_ms, pattern) }
+}
+
+fn outcome_event(item: &pb::ReviewItem) -> String {
+    if item.outcome.is_empty() { String::new() } else { item.audit_index.to_string() }
+}
+
 fn revoked_table(report: &Report) -> Table {
     let mut table = Table::new(["Holder", "Role", "Revoked", "Event", "Calls afterward", "Follow-up"]);
     for item in report.items.iter().filter(|item| is_revoked(item)) {
@@ -105,15 +113,15 @@ fn grants_table(report: &Report) -> Table {
     let mut table = Table::new(["Holder", "Role", "Granted", "Last use", "Never used", "Outcome", "Event"]);
     for item in &report.items {
         let usage = item.usage.clone().unwrap_or_default();
-        let outcome = ReviewOutcome::parse(&item.outcome).map_or("", outcome_label);
+        let outcome = ReviewOutcome::parse(&item.outcome).map_or("Pending", outcome_label);
         table.row([
             holder(item),
             item.role.clone(),
             lines(&[&utc(item.granted_at_ms, "%F"), &item.granted_by_name]),
             last_use(&usage),
             unused_permissions(&usage).join("\n"),
-            lines(&[outcome, &item.reviewer_name, &utc(item.decided_at_ms, "%F"), &item.reason]),
-            item.audit_index.to_string(),
+            lines(&[outcome, &item.reviewer_name, &decided_at(item, "%F"), &item.reason]),
+            outcome_event(item),
         ]);
     }
     table
@@ -140,11 +148,11 @@ pub fn csv(report: &Report) -> String {
             &item.managed_by,
             &last_use(&usage),
             &unused_permissions(&usage).join(", "),
-            &item.outcome,
+            if item.outcome.is_empty() { "pending" } else { &item.outcome },
             &item.reviewer,
             &item.reason,
-            &utc(item.decided_at_ms, "%FT%TZ"),
-            &item.audit_index.to_string(),
+            &decided_at(item, "%FT%TZ"),
+            &outcome_event(item),
             &if_revoked(item.calls_after.to_string()),
             &if_revoked(item.holds_role_now.to_string()),
         ];

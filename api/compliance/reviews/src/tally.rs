@@ -13,7 +13,7 @@ use crate::finding::{Search, finding};
 
 pub struct Report {
     pub summary: pb::CampaignReport,
-    /// Every grant that has an outcome, by principal.
+    /// The campaign's grants, by principal. Those that wait for a decision have no outcome.
     pub items: Vec<pb::ReviewItem>,
 }
 
@@ -57,6 +57,11 @@ impl Tally {
             self.kept.insert(item.grant.clone(), item.role.clone());
         }
         self.items.push(item);
+    }
+
+    /// Adds the grants that wait for a decision.
+    pub fn add_pending(&mut self, items: impl IntoIterator<Item = pb::ReviewItem>) {
+        self.items.extend(items);
     }
 
     /// Returns the audit index of the first revocation, and whose grants were revoked; `None` if none was.
@@ -134,12 +139,10 @@ impl Tally {
 
     fn gaps(&self) -> Vec<String> {
         let concluded: u64 = self.campaign.outcomes.values().sum();
+        let found = self.items.iter().filter(|item| !item.outcome.is_empty()).count();
         let counts = [
             ("Grants without an outcome so far", self.campaign.grants.saturating_sub(concluded)),
-            (
-                "Outcomes that the audit trail no longer has",
-                concluded.saturating_sub(self.items.len() as u64),
-            ),
+            ("Outcomes that the audit trail no longer has", concluded.saturating_sub(found as u64)),
             (
                 "Events after the first revocation that have expired or cannot be read",
                 self.search.unreadable_events,
