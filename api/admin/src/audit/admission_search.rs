@@ -28,9 +28,20 @@ const KEPT_MAX: usize = 50_000;
 pub(crate) struct CallOrigin {
     pub(crate) caller: String,
     pub(crate) caller_tenant: String,
+    pub(crate) via: String,
     pub(crate) item_kind: String,
     pub(crate) item: String,
     pub(crate) agent: Option<String>,
+}
+
+impl CallOrigin {
+    /// The fields of an admission that say how its caller acted.
+    pub(super) const FIELDS: [&str; 3] = ["via", "agent", "details.agent"];
+
+    /// Returns one of [`Self::FIELDS`].
+    pub(super) fn field(&self, name: &str) -> &str {
+        if name == "via" { &self.via } else { self.agent.as_deref().unwrap_or_default() }
+    }
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -98,6 +109,7 @@ impl AdmissionSearch {
                 agent: agent.map(|(_, agent)| agent.as_ref().to_owned()),
                 caller: event.actor.id.as_ref().to_owned(),
                 caller_tenant: event.actor.tenant.as_ref().to_owned(),
+                via: event.actor.via.as_ref().to_owned(),
                 item_kind: event.resource.kind.as_ref().to_owned(),
                 item: event.resource.id.as_ref().to_owned(),
             };

@@ -1,6 +1,7 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use only1mcp_domain::audit::{
@@ -13,7 +14,7 @@ use only1mcp_index::Probe;
 use only1mcp_proto::admin as pb;
 
 use super::Trail;
-use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
+use super::admission_search::{AdmissionSearch, CallOrigin, PausedSearch, SearchResult};
 use super::row_filter::{Related, RowFilter, is_item, parse_condition};
 use crate::audit_event::decrypted;
 use crate::authority::RequiredAuthority;
@@ -53,6 +54,8 @@ pub(super) struct Filter {
     from_ms: u64,
     to_ms: u64,
     fields: FieldFilter,
+    /// Conditions that the admission of an event's call can meet in its place. They are not among `fields`.
+    origin_fields: FieldFilter,
     /// Those of `fields` that are not on personal data, each with its field's name.
     plain_fields: Vec<(String, FieldFilter)>,
     /// In lower case.
@@ -86,8 +89,12 @@ impl Filter {
         }
         let mut fields = filter.fields.clone();
         fields.entry("email".to_owned()).and_modify(|pattern| *pattern = pattern.to_lowercase());
-        let conditions = FieldFilter::parse(&fields, &QUERY_FIELDS)
-            .map_err(|problem| AdminError::invalid("filter.fields", problem))?;
+        // The limit on patterns is for all conditions together.
+        parse_conditions(&fields)?;
+        let (origin_fields, fields): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            fields.into_iter().partition(|(field, _)| {
+                includes_call_outcomes(kind, outcome) && CallOrigin::FIELDS.contains(&field.as_str())
+            });
         let trail = Trail::parse(call, &filter.tenant)?;
         let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
         let by_admission = filter.join_calls || includes_call_outcomes(kind, outcome);
@@ -104,6 +111,9 @@ impl Filter {
                 (selector, rows) = (selector.field(field, value), rows.field(field, value));
             }
         }
+        for (field, patterns) in &origin_fields {
+            rows = rows.field_or_admission(field, patterns);
+        }
         let plain_fields = fields
             .iter()
             .filter(|(field, _)| !PERSONAL_FIELDS.contains(&field.as_str()))
@@ -112,7 +122,8 @@ impl Filter {
             rows: fields.iter().fold(rows, |rows, (field, patterns)| rows.field(field, patterns)),
             plain_fields: plain_fields.collect(),
             probe: Probe::from(selector).during(filter.from_ms, to_ms),
-            fields: conditions,
+            fields: parse_conditions(&fields)?,
+            origin_fields: parse_conditions(&origin_fields)?,
             searches_context: CONTEXT_FIELDS.iter().any(|name| fields.contains_key(*name)),
             words: filter.text.split_whitespace().map(str::to_lowercase).collect(),
             trail,
@@ -153,11 +164,12 @@ impl Filter {
         };
         self.matches_other_fields(event)
             && self.plain_fields.iter().all(may_hold)
+            && (follows_admission(event) || self.origin_fields.holds(|name| event.field(name)))
             && (self.words.is_empty() || may_have_words())
     }
 
     /// Decides whether the event matches. If the filter names a kind or an outcome, the event that records a
-    /// call's outcome also matches by the call's principal and item.
+    /// call's outcome also matches by the call's principal, item, key and agent.
     pub(super) async fn matches(
         &self,
         core: &Core,
@@ -174,11 +186,12 @@ impl Filter {
             return Ok(Match::No);
         }
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
-        let is_match = actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
+        let has_origin_fields = self.origin_fields.holds(|name| event.field(name));
+        let is_match = has_origin_fields
+            && actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
         let is_joined = self.join_calls && CallId::parse_hex(&event.resource.id) == event.call;
         let may_match_by_call = !is_match && includes_call_outcomes(self.kind, self.outcome);
-        let call =
-            event.call.filter(|_| (is_joined || may_match_by_call) && event.kind != EventKind::AccessGranted);
+        let call = event.call.filter(|_| (is_joined || may_match_by_call) && follows_admission(event));
         let without_origin = if is_match { Match::Yes(None) } else { Match::No };
         let Some(call) = call else { return Ok(without_origin) };
         let mut found = search.find(core, index, call).await?;
@@ -188,10 +201,12 @@ impl Filter {
             origin.item =
                 core.ports.personal.reveal(&core.ports.cluster.view().state, &event.tenant, &origin.item);
         }
+        let matches_origin = |origin: &CallOrigin| {
+            self.matches_actor_and_item(&origin.caller, &origin.item)
+                && (has_origin_fields || self.origin_fields.holds(|name| origin.field(name).into()))
+        };
         Ok(match found {
-            SearchResult::Found(origin)
-                if is_match || self.matches_actor_and_item(&origin.caller, &origin.item) =>
-            {
+            SearchResult::Found(origin) if is_match || matches_origin(&origin) => {
                 Match::Yes(self.join_calls.then_some(pb::CallOrigin {
                     principal: origin.caller,
                     principal_tenant: origin.caller_tenant,
@@ -277,13 +292,22 @@ impl Filter {
     }
 }
 
+fn parse_conditions(fields: &BTreeMap<String, String>) -> Result<FieldFilter, AdminError> {
+    FieldFilter::parse(fields, &QUERY_FIELDS).map_err(|problem| AdminError::invalid("filter.fields", problem))
+}
+
+/// Whether it is a later event of a call.
+fn follows_admission<T>(event: &AuditEvent<T>) -> bool {
+    event.call.is_some() && event.kind != EventKind::AccessGranted
+}
+
 fn searched_text(event: &AuditEvent<impl Deref<Target = str>>) -> String {
     let named = SEARCHED_FIELDS.map(|name| event.field(name));
     let texts = named.iter().map(|text| &**text).chain(event.details.iter().map(|(_, value)| &**value));
     texts.collect::<Vec<&str>>().join(" ")
 }
 
-/// Whether outcomes of calls match by the call's principal and item. Without a kind or an outcome in the filter they do
+/// Whether outcomes of calls match by the call's admission. Without a kind or an outcome in the filter they do
 /// not, so that a list of what a principal did holds each call once.
 fn includes_call_outcomes(kind: Option<EventKind>, outcome: Option<EventOutcome>) -> bool {
     outcome.is_some() || kind.is_some()

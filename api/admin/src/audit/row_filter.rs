@@ -36,6 +36,8 @@ struct Condition {
     patterns: FieldFilter,
     /// Whether completions may meet it. `None` if the column has their own values.
     for_completions: Option<bool>,
+    /// Whether the admission of an event's call can meet it in the event's place.
+    by_admission: bool,
 }
 
 pub(crate) struct RowFilter {
@@ -81,7 +83,16 @@ impl RowFilter {
 
     /// Adds a condition in the syntax of [`FieldFilter`]. One on a field without a column is left out, and so is one on
     /// the call, which the index finds faster.
-    pub(crate) fn field(mut self, field: &str, text: &str) -> Self {
+    pub(crate) fn field(self, field: &str, text: &str) -> Self {
+        self.condition(field, text, false)
+    }
+
+    /// Works as [`Self::field`], but also covers the later events of a call whose admission meets the condition.
+    pub(super) fn field_or_admission(self, field: &str, text: &str) -> Self {
+        self.condition(field, text, true)
+    }
+
+    fn condition(mut self, field: &str, text: &str, by_admission: bool) -> Self {
         let Some(patterns) = parse_condition(field, text) else { return self };
         self.needs_findings |= field == FIRST_FINDING && !holds(&patterns, "");
         let any = |test: fn(&str) -> bool| text.starts_with('!') || text.split('|').map(str::trim).any(test);
@@ -101,7 +112,7 @@ impl RowFilter {
             "agent" | "details.agent" => (Field::Agent, Some(holds(&patterns, ""))),
             _ => return self,
         };
-        self.conditions.push(Condition { column, patterns, for_completions });
+        self.conditions.push(Condition { column, patterns, for_completions, by_admission });
         self
     }
 
@@ -152,13 +163,18 @@ impl RowFilter {
         let columns = rows.columns;
         let mut mask =
             if self.needs_findings { columns.with_findings().ok()? } else { vec![true; columns.count()] };
-        for Condition { column, patterns, for_completions } in &self.conditions {
+        for Condition { column, patterns, for_completions, by_admission } in &self.conditions {
             if !mask.contains(&true) {
                 break;
             }
             let mut matches = rows.test(*column, &|value| holds(patterns, value))?;
             if let Some(may_match) = for_completions {
                 set_completions(columns, &mut matches, *may_match)?;
+            }
+            if *by_admission {
+                let (admissions, completions) = paired(columns, &mut matches)?;
+                unite(completions, admissions);
+                rows.add_unpaired(&mut matches)?;
             }
             intersect(&mut mask, &matches);
         }
@@ -183,18 +199,13 @@ impl RowFilter {
             set_completions(columns, &mut mask, by_themselves)?;
         }
         if self.related == Related::Admissions {
-            // The columns do not have the admissions of these.
-            fill(&mut mask, columns.continued(), true)?;
-            let with_call = rows.test(Field::Call, &|id| !id.is_empty())?;
-            unite(mask.get_mut(columns.others())?, with_call.get(columns.others())?);
+            rows.add_unpaired(&mut mask)?;
         }
         Some(mask)
     }
 
     fn add_related(&self, columns: &TenantColumns, mask: &mut [bool]) -> Option<()> {
-        // Completions are in the order of their admissions, which are the first rows.
-        let (before, rest) = mask.split_at_mut_checked(columns.completions().start)?;
-        let completions = rest.get_mut(..columns.completions().len())?;
+        let (before, completions) = paired(columns, mask)?;
         match self.related {
             Related::Nothing => {}
             Related::Admissions => unite(before, completions),
@@ -229,6 +240,21 @@ impl Rows<'_> {
             .matches(column, &mut |text| test(text) || (erasable::is_in(text) && test_decrypted(text)))
             .ok()
     }
+
+    /// Selects the later events of calls for which the columns do not have the admission.
+    fn add_unpaired(&self, mask: &mut [bool]) -> Option<()> {
+        fill(mask, self.columns.continued(), true)?;
+        let with_call = self.test(Field::Call, &|id| !id.is_empty())?;
+        unite(mask.get_mut(self.columns.others())?, with_call.get(self.columns.others())?);
+        Some(())
+    }
+}
+
+/// Returns the rows before the completions, and the completions. Those are in the order of their admissions, which are
+/// the first rows.
+fn paired<'m>(columns: &TenantColumns, mask: &'m mut [bool]) -> Option<(&'m mut [bool], &'m mut [bool])> {
+    let (before, rest) = mask.split_at_mut_checked(columns.completions().start)?;
+    Some((before, rest.get_mut(..columns.completions().len())?))
 }
 
 fn set_completions(columns: &TenantColumns, mask: &mut [bool], may_match: bool) -> Option<()> {

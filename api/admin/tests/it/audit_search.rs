@@ -133,6 +133,24 @@ async fn extended_queries_return_the_same_with_and_without_columns() {
 }
 
 #[tokio::test]
+async fn outcomes_match_by_the_key_and_agent_of_their_call() {
+    let (world, ..) = generated(130).await;
+    let calls = async |conditions: &[&str]| {
+        let filter = filter(conditions);
+        let records = with_any_files(&world, conditions, async || query(&world, &filter, true).await).await;
+        let events = records.into_iter().filter_map(|record| record.event);
+        events.filter(|event| !event.call().is_empty()).map(|event| event.call().to_vec()).collect::<Vec<_>>()
+    };
+    let failed = calls(&["outcome=failure", "action=call.complete"]).await;
+    for condition in ["via=key:a", "agent=bot"] {
+        let admitted = calls(&["kind=AccessGranted", condition]).await;
+        let expected: Vec<_> = failed.iter().filter(|call| admitted.contains(call)).cloned().collect();
+        assert!(!expected.is_empty() && expected.len() < failed.len(), "{condition}");
+        assert_eq!(calls(&["outcome=failure", "action=call.complete", condition]).await, expected);
+    }
+}
+
+#[tokio::test]
 async fn extended_one_persons_records_are_the_same_with_and_without_columns() {
     let (world, _, key) = generated(700).await;
     for indexed in [(|_| true) as fn(u64) -> bool, |_| false] {

@@ -68,15 +68,17 @@ const CATEGORIES: [(&str, &str, Conditions); 8] = [
 /// Returns the filter of the URL, without a period. `principal` is an id.
 pub(super) async fn parse(visit: &Visit, principal: &str) -> Result<pb::AuditFilter, ConsoleError> {
     let mut filter = of_query(&visit.query)?;
-    let key = without_secret(visit.query.get("key"));
+    let (key, mut principal) = (without_secret(visit.query.get("key")), principal.to_owned());
     if !key.is_empty() {
         filter.fields.insert("via".to_owned(), format!("key:{key}"));
         // The trail has an index of actors, but none of keys.
-        if let Some(owner) = keys::get(visit, key).await.and_then(|record| record.key) {
-            filter.fields.entry("actor".to_owned()).or_insert(owner.principal);
+        if principal.is_empty()
+            && let Some(owner) = keys::get(visit, key).await.and_then(|record| record.key)
+        {
+            principal = owner.principal;
         }
     }
-    Ok(pb::AuditFilter { tenant: visit.tenant.clone(), principal: principal.to_owned(), ..filter })
+    Ok(pb::AuditFilter { tenant: visit.tenant.clone(), principal, ..filter })
 }
 
 fn of_query(query: &Params) -> Result<pb::AuditFilter, ConsoleError> {

@@ -101,6 +101,16 @@ await page.getByLabel('As of (UTC)').fill(beforeGrant);
 await button(page, 'Apply').click();
 await page.getByText(`${NAME} could not call demo__echo.`).waitFor();
 
+// A failed call is found by its key, although only its admission names that.
+await acme('role put audited-fail --permission ToolExecute(demo__fail)');
+await acme(`grant create --principal ${ID} --role audited-fail --wait`);
+await (await post(at(2, '/mcp'), 'tools/call', { name: 'demo__fail', arguments: { reason: 'down' } }, { key })).text();
+await until(async () => {
+  await page.goto(page.url().replace(/\/acme\/.*/, `/acme/audit?outcome=failed&key=${keyId}`));
+  return (await rows.count()) === 1;
+});
+assert.match(await rows.innerText(), /demo__fail/);
+
 // An administrator disables and enables the account, and revokes the key, with two clicks each.
 const admin = await logIn(keys.admin);
 await openMenu(admin, 'API keys');
