@@ -37,7 +37,7 @@ impl DetectorSet {
     }
 
     /// Returns the matches in all decoded forms of `text`. They are sorted and disjoint, except that any of the kind
-    /// [`NOT_CHECKED`] come last.
+    /// [`crate::NOT_CHECKED`] come last.
     pub fn find(&self, text: &str) -> Vec<Match<'_>> {
         self.find_in_field("", text)
     }
