@@ -46,6 +46,22 @@ impl ModelTarget {
         Some(Self::new(upstream, provider.model(name).or_else(by_id)?))
     }
 
+    /// Finds the newest dated form of a name. Anthropic accepts `claude-haiku-4-5` and `claude-opus-4-0`, but lists only
+    /// `claude-haiku-4-5-20251001` and `claude-opus-4-20250514`.
+    fn newest_snapshot(upstream: &Arc<Upstream>, name: &str) -> Option<Self> {
+        let name = name.strip_suffix("-latest").or(name.strip_suffix("-0")).unwrap_or(name);
+        let is_snapshot = |model: &&DeclaredModel| {
+            let date = model.provider_id().strip_prefix(name).and_then(|rest| rest.strip_prefix("-20"));
+            date.is_some_and(|date| date.len() == 6 && date.bytes().all(|byte| byte.is_ascii_digit()))
+        };
+        let snapshots = upstream.model_provider()?.models.iter().filter(is_snapshot);
+        Some(Self::new(upstream, snapshots.max_by_key(|model| model.provider_id())?))
+    }
+
+    fn serves(&self, api: ModelApi) -> bool {
+        self.upstream.model_provider().is_some_and(|provider| provider.serves(api))
+    }
+
     fn is_disabled(&self) -> bool {
         !self.upstream.enabled || self.upstream.disabled_tools.contains(&self.model.name)
     }
@@ -53,7 +69,8 @@ impl ModelTarget {
 
 impl CompiledPolicy {
     /// Returns the models to try, in order; at least one. `requested` is an alias, or else `PROVIDER__NAME` or
-    /// `PROVIDER/NAME`, or else a name or id at any provider. Disabled models come last, so that a refusal can say why.
+    /// `PROVIDER/NAME`, or else a name or id at any provider, or else such an id without its date. Disabled models come
+    /// last, so that a refusal can say why.
     pub fn resolve_model(
         &self,
         state: &State,
@@ -64,16 +81,12 @@ impl CompiledPolicy {
         let named = self
             .by_alias(state, tenant, requested)
             .or_else(|| self.by_qualified_name(tenant, requested).map(|target| vec![target]))
-            .unwrap_or_else(|| {
-                let providers = self.model_providers(tenant).into_iter();
-                providers.filter_map(|upstream| ModelTarget::find(upstream, requested)).collect()
-            });
+            .unwrap_or_else(|| self.at_any_provider(tenant, api, requested));
         if named.is_empty() {
             return Err(UnresolvedModel::Unknown);
         }
-        let (mut targets, others): (Vec<_>, Vec<_>) = named.into_iter().partition(|target| {
-            target.upstream.model_provider().is_some_and(|provider| provider.serves(api))
-        });
+        let (mut targets, others): (Vec<_>, Vec<_>) =
+            named.into_iter().partition(|target| target.serves(api));
         targets.sort_by_key(ModelTarget::is_disabled);
         if targets.is_empty() { Err(UnresolvedModel::OtherApi(others)) } else { Ok(targets) }
     }
@@ -123,7 +136,18 @@ impl CompiledPolicy {
     fn by_qualified_name(&self, tenant: &TenantId, name: &str) -> Option<ModelTarget> {
         self.by_item(tenant, name).or_else(|| {
             let (id, name) = name.split_once('/')?;
-            ModelTarget::find(self.upstream(tenant, &UpstreamId::new(id).ok()?)?, name)
+            let upstream = self.upstream(tenant, &UpstreamId::new(id).ok()?)?;
+            ModelTarget::find(upstream, name).or_else(|| ModelTarget::newest_snapshot(upstream, name))
         })
+    }
+
+    fn at_any_provider(&self, tenant: &TenantId, api: ModelApi, name: &str) -> Vec<ModelTarget> {
+        let providers = || self.model_providers(tenant).into_iter();
+        let mut found: Vec<_> =
+            providers().filter_map(|upstream| ModelTarget::find(upstream, name)).collect();
+        if !found.iter().any(|target| target.serves(api)) {
+            found.extend(providers().filter_map(|upstream| ModelTarget::newest_snapshot(upstream, name)));
+        }
+        found
     }
 }

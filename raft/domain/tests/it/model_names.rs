@@ -96,6 +96,26 @@ fn names_resolve_in_order_within_one_api() {
     );
 }
 
+#[test]
+fn an_undated_name_means_the_newest_snapshot_unless_it_is_declared() {
+    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let dated = ["haiku-4-5-20251001", "haiku-4-5-20260101", "opus-4-20250514", "opus-4-1-20250805"];
+    world.must(put(model_provider("acme", "dated", Anthropic, &dated)));
+    world.must(put(model_provider("acme", "chat", OpenAi, &["haiku-4-5"])));
+    world.must(put(model_provider("acme", "exact", Anthropic, &["opus-4-1"])));
+    for (name, expected) in [
+        ("haiku-4-5", "dated__haiku-4-5-20260101"),
+        ("haiku-4-5-latest", "dated__haiku-4-5-20260101"),
+        ("dated/haiku-4-5", "dated__haiku-4-5-20260101"),
+        ("opus-4-0", "dated__opus-4-20250514"),
+        ("opus-4-1", "exact__opus-4-1"),
+        ("haiku-4", "unknown"),
+        ("haiku-4-5-20240101", "unknown"),
+    ] {
+        assert_eq!(resolve(&world, "acme", Messages, name), expected, "{name}");
+    }
+}
+
 // INVARIANT: P7
 #[test]
 fn tenant_sees_only_its_own_and_the_selected_shared_models() {
