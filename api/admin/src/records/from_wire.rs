@@ -115,8 +115,7 @@ impl RecordContext<'_> {
             return Err(AdminError::invalid("inspection_rule", why));
         }
         if let AnyRecord::InspectionRule(rule) = &record {
-            let levels =
-                rule.detectors.iter().flat_map(|name| Detector::select(name)).map(Detector::since_level);
+            let levels = rule.detectors.iter().filter_map(|name| Detector::since_level(name));
             wire::check_level("detectors", levels.max().unwrap_or(0), self.view)?;
         }
         if let AnyRecord::StatementPolicy(policy) = &record {

@@ -1,10 +1,11 @@
 //! Event fields by their user-facing names, shared by queries, sinks, alerts and templates.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
 use super::{AuditEvent, EventKind, EventOutcome, Severity};
+use crate::inspection::Finding;
 use crate::limits;
 use crate::model::Glob;
 
@@ -80,8 +81,17 @@ impl<T: Deref<Target = str>> AuditEvent<T> {
             "ip_address" => return written(self.ip_address.map(|ip| ip.to_string())),
             "user_agent" => &self.user_agent,
             "agent" => self.detail(crate::agent::AGENT_DETAIL).unwrap_or_default(),
+            "details.findings" if self.detail("findings").is_none() => return self.findings().into(),
             other => other.strip_prefix("details.").and_then(|name| self.detail(name)).unwrap_or_default(),
         })
+    }
+
+    /// Lists the matches of inspection rules as `RULE:KIND`, because a filter cannot know the number of a finding.
+    fn findings(&self) -> String {
+        let all = self.details.iter().filter_map(|(name, value)| Finding::of_detail(name, value));
+        let matches = all.filter(|one| one.cause().is_none());
+        let distinct: BTreeSet<_> = matches.map(|one| format!("{}:{}", one.rule, one.kind)).collect();
+        Vec::from_iter(distinct).join(", ")
     }
 }
 

@@ -24,6 +24,8 @@ const SECRETS: &str = "secrets";
 /// Secrets that only their label identifies. Tests and examples have them too, so a rule selects them separately.
 const CREDENTIALS: &str = "credentials";
 const PERSONAL_DATA: &str = "personal_data";
+/// Before `secrets` or `credentials`, it limits the group to values that are almost certainly live.
+const HIGH_CONFIDENCE: &str = "high_confidence_";
 
 impl Detector {
     pub const ALL: &'static [Self] = &[
@@ -78,19 +80,32 @@ impl Detector {
         }
     }
 
-    /// Returns the feature level from which a rule can select this detector.
-    pub fn since_level(self) -> u32 {
-        if self.group() == CREDENTIALS { limits::FEATURE_LEVEL_CONTENT } else { 0 }
+    /// Returns the feature level from which a rule can have this name; `None` for an unknown name.
+    pub fn since_level(name: &str) -> Option<u32> {
+        let first = *Self::select(name).first()?;
+        Some(match first.group() {
+            _ if Self::is_high_confidence(name) => limits::FEATURE_LEVEL_TRANSPARENCY,
+            CREDENTIALS => limits::FEATURE_LEVEL_CONTENT,
+            _ => 0,
+        })
+    }
+
+    /// Whether the name selects only those matches of a group that are almost certainly live secrets.
+    pub fn is_high_confidence(name: &str) -> bool {
+        matches!(name.strip_prefix(HIGH_CONFIDENCE), Some(SECRETS | CREDENTIALS))
     }
 
     /// Returns the detector or the group's detectors with this name, and none for an unknown name.
     pub fn select(name: &str) -> Vec<Self> {
+        let group = name.strip_prefix(HIGH_CONFIDENCE).filter(|_| Self::is_high_confidence(name));
+        let name = group.unwrap_or(name);
         Self::ALL.iter().copied().filter(|one| one.name() == name || one.group() == name).collect()
     }
 
     /// Lists all groups and detectors, for error messages.
     pub fn names() -> String {
-        let detectors = Self::ALL.iter().map(|detector| detector.name());
-        [SECRETS, CREDENTIALS, PERSONAL_DATA].into_iter().chain(detectors).collect::<Vec<_>>().join(", ")
+        let detectors: Vec<_> = Self::ALL.iter().map(|detector| detector.name()).collect();
+        let narrowed = format!("{HIGH_CONFIDENCE}{SECRETS}, {HIGH_CONFIDENCE}{CREDENTIALS}");
+        format!("{SECRETS}, {CREDENTIALS}, {PERSONAL_DATA}, {narrowed}, {}", detectors.join(", "))
     }
 }

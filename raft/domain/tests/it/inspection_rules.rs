@@ -37,6 +37,16 @@ fn inspection_rules_wait_for_their_feature_level() {
 }
 
 #[test]
+fn high_confidence_groups_wait_for_their_feature_level() {
+    let with = |name: &str| put(InspectionRule { detectors: vec![name.into()], ..rule() });
+    for name in ["high_confidence_secrets", "high_confidence_credentials"] {
+        at_level(FEATURE_LEVEL_TRANSPARENCY - 1).refused(with(name));
+        at_level(FEATURE_LEVEL_TRANSPARENCY).must(with(name));
+    }
+    at_level(FEATURE_LEVEL_TRANSPARENCY).refused(with("high_confidence_personal_data"));
+}
+
+#[test]
 fn new_tenants_observe_input_schemas() {
     let new = || only1mcp_domain::model::Tenant { data_region: String::new(), ..tenant("new") };
     let create = || Command::Record(RecordCommand::CreateTenant(Box::new(new())));
@@ -142,6 +152,7 @@ fn findings_become_details_of_the_event() {
         assert_eq!(is_applied, count == FINDINGS_MAX);
         if is_applied {
             assert_eq!(Finding::of_details(&world.last_event().details).collect::<Vec<_>>(), findings);
+            assert_eq!(world.last_event().field("details.findings"), "words:pattern.1");
         }
     }
 }

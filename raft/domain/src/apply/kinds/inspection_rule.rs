@@ -151,7 +151,7 @@ fn check_patterns(rule: &InspectionRule, level: u32) -> Check {
     list_of("patterns", rule.patterns.len(), limits::INSPECTION_PATTERNS_MAX)?;
     rule.patterns.iter().try_for_each(|text| pattern("patterns", text))?;
     list("detectors", rule.detectors.len())?;
-    let is_known = |name: &String| Detector::select(name).iter().any(|one| one.since_level() <= level);
+    let is_known = |name: &String| Detector::since_level(name).is_some_and(|since| since <= level);
     let are_known = rule.detectors.iter().all(is_known);
     ensure(are_known, "detectors", "has a name that is neither a detector nor a group of them")?;
     list_of("custom_detectors", rule.custom_detectors.len(), limits::INSPECTION_PATTERNS_MAX)?;
