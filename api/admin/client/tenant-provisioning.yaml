@@ -1,6 +1,11 @@
 # tenant-provisioning.yaml - Automated tenant onboarding
 provisioning:
   templates:
+    unlimited:
+      tier: unlimited
+      isolation: logical
+      quotas: {}
+
     starter:
       tier: starter
       isolation: logical

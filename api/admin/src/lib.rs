@@ -70,6 +70,7 @@ mod tools;
 mod traffic;
 mod trail_columns;
 mod unsaved;
+mod upstream_homes;
 mod upstream_record;
 mod upstreams;
 mod webhooks;

@@ -128,7 +128,8 @@ impl Settings {
             self.quota("max_tokens_per_day", quotas.max_tokens_per_day, reason);
         }
         if id.is_system() {
-            let initial = ResourceQuotas::template(TenantTier::Enterprise);
+            let tier = state.cluster.as_ref().and_then(|cluster| cluster.default_tier);
+            let initial = ResourceQuotas::template(tier.unwrap_or(TenantTier::Enterprise));
             for (name, quota, initial) in [
                 ("cpu_millicores", quotas.cpu_millicores, initial.cpu_millicores),
                 ("memory_mib", quotas.memory_mib, initial.memory_mib),

@@ -35,11 +35,11 @@ fn to_wire(state: &State, record: &Versioned<Tenant>) -> pb::TenantRecord {
 }
 
 /// Fills in the defaults of a tenant for fields that the request leaves empty.
-pub(crate) fn with_defaults(mut tenant: m::Tenant) -> m::Tenant {
+pub(crate) fn with_defaults(state: &State, mut tenant: m::Tenant) -> m::Tenant {
     // The proposing node assigns the key.
     tenant.key = None;
     if tenant.tier == m::TenantTier::Unspecified as i32 {
-        tenant.tier = m::TenantTier::Starter.into();
+        tenant.tier = m::TenantTier::from(state.default_tier()).into();
     }
     if let (None, Ok(tier)) = (&tenant.quotas, TenantTier::try_from(tenant.tier())) {
         tenant.quotas = Some((&ResourceQuotas::template(tier)).into());
@@ -61,12 +61,18 @@ pub(crate) fn with_defaults(mut tenant: m::Tenant) -> m::Tenant {
     tenant
 }
 
+/// The default tier never changes, so this node's state is recent enough.
+fn requested(core: &Core, tenant: Option<m::Tenant>) -> Result<Tenant, AdminError> {
+    let state = core.ports.cluster.view().state;
+    wire::record("tenant", tenant.map(|tenant| with_defaults(&state, tenant)))
+}
+
 pub(crate) async fn create_tenant(
     core: &Core,
     call: &AdminCall,
     message: pb::CreateTenantRequest,
 ) -> Result<pb::CreateTenantResponse, AdminError> {
-    let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
+    let tenant = requested(core, message.tenant.clone())?;
     let write = core.write(call, &message, TenantId::system(), |_, view| {
         let tenant = RecordContext { core, call, view }.complete_new(tenant)?;
         Ok(Command::Record(RecordCommand::CreateTenant(Box::new(tenant))))
@@ -117,7 +123,7 @@ pub(crate) async fn update_tenant(
     call: &AdminCall,
     message: pb::UpdateTenantRequest,
 ) -> Result<pb::UpdateTenantResponse, AdminError> {
-    let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
+    let tenant = requested(core, message.tenant.clone())?;
     let write = core.write(call, &message, TenantId::system(), |draft, view| {
         if !view.state.tenants.contains_key(&tenant.id) {
             return Err(AdminError::not_found("tenant", &tenant.id));
@@ -161,11 +167,14 @@ pub(crate) async fn list_templates(
     _: pb::ListTemplatesRequest,
 ) -> Result<pb::ListTemplatesResponse, AdminError> {
     use pb::list_templates_response::Template;
-    core.authorize(call, &core.ports.cluster.view(), &call.identity.tenant)?;
-    let tiers = [TenantTier::Starter, TenantTier::Professional, TenantTier::Enterprise];
+    let view = core.ports.cluster.view();
+    core.authorize(call, &view, &call.identity.tenant)?;
+    let tiers =
+        [TenantTier::Starter, TenantTier::Professional, TenantTier::Enterprise, TenantTier::Unlimited];
     let templates = tiers.into_iter().map(|tier| Template {
         tier: m::TenantTier::from(tier).into(),
         quotas: Some((&ResourceQuotas::template(tier)).into()),
     });
-    Ok(pb::ListTemplatesResponse { templates: templates.collect() })
+    let default_tier = m::TenantTier::from(view.state.default_tier()).into();
+    Ok(pb::ListTemplatesResponse { templates: templates.collect(), default_tier })
 }

@@ -81,6 +81,7 @@ impl RecordBuilder<'_> {
             pinned: state.is_pinned(upstream),
             pending_tools: u32::try_from(self.pending_tools(upstream)).unwrap_or(u32::MAX),
             may_change,
+            homes: Default::default(),
             sandbox_support: matches!(upstream.transport, Transport::Stdio { .. })
                 .then(|| self.sandbox_support(upstream)),
         }

@@ -137,7 +137,11 @@ pub(crate) async fn get_upstream(
     let tool_changes = pins.into_iter().filter_map(pin_to_wire).collect();
     let prices = PriceMatcher::new(core, call, &view, &key.0, &record.value);
     let models = prices.map(PriceMatcher::declared).unwrap_or_default();
-    Ok(pb::GetUpstreamResponse { read, record: Some(builder.build(record, &nodes)), tool_changes, models })
+    let mut shown = builder.build(record, &nodes);
+    if shown.may_change {
+        shown.homes = crate::upstream_homes::count_by_node(&view.state, &record.value);
+    }
+    Ok(pb::GetUpstreamResponse { read, record: Some(shown), tool_changes, models })
 }
 
 fn pin_to_wire(pin: &ToolPin) -> Option<m::ToolPin> {

@@ -76,6 +76,7 @@ mod tests {
             next_node: NodeId(4),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: 1,
         };
         state.cluster = Some(cluster);

@@ -175,6 +175,7 @@ mod tests {
             next_node: NodeId(2),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: 1,
         };
         for (reported, is_ok) in [(None, false), (Some(1), false), (Some(2), true)] {

@@ -18,6 +18,8 @@ pub struct SandboxRules<'a> {
     pub home: Option<&'a Path>,
     /// A readable directory, which may be inside a protected one.
     pub trust_directory: Option<&'a Path>,
+    /// Another one: the installation that the home directory links to.
+    pub template: Option<&'a Path>,
     /// Whether [`crate::Platform::isolate_shared_memory`] is known to work.
     pub can_isolate_shared_memory: bool,
     pub connect_ports: &'a [u16],

@@ -153,6 +153,8 @@ fn write(command: &Command) -> Kind {
                 upstream: upstream.to_wire(),
             })
         }
+        Command::ClaimHome(claim) => Kind::ClaimHome(super::homes::write_claim(claim)),
+        Command::DeleteHomes(filter) => Kind::DeleteHomes(super::homes::write_deletion(filter)),
         Command::ResetUpstream { tenant, upstream } => {
             Kind::ResetUpstream(log::ResetUpstream { tenant: tenant.to_wire(), upstream: upstream.to_wire() })
         }
@@ -507,6 +509,8 @@ impl TryFrom<log::Command> for Command {
                 tenant: text("DeleteUpstream.tenant", &c.tenant)?,
                 upstream: text("DeleteUpstream.upstream", &c.upstream)?,
             }),
+            Kind::ClaimHome(c) => Self::ClaimHome(Box::new(super::homes::read_claim(c)?)),
+            Kind::DeleteHomes(c) => Self::DeleteHomes(Box::new(super::homes::read_deletion(c)?)),
             Kind::ResetUpstream(c) => Self::ResetUpstream {
                 tenant: text("ResetUpstream.tenant", &c.tenant)?,
                 upstream: text("ResetUpstream.upstream", &c.upstream)?,

@@ -53,6 +53,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             session_key: write_secret(&meta.session_key),
             next_node: meta.next_node.0,
             archive_keys: meta.archive_keys.iter().map(super::archive_key::write).collect(),
+            default_tier: meta.default_tier.map_or(0, |tier| crate::model::TenantTier::from(tier).into()),
             former_nodes: meta.former_nodes.iter().map(|(name, id)| (name.clone(), id.0)).collect(),
             epoch: super::epoch::write_epoch(meta.epoch),
         }),
@@ -127,6 +128,7 @@ fn write(row: &RowValue) -> Option<Kind> {
         RowValue::TenantRetention { tenant, retention: own } => {
             Kind::TenantRetention(retention::write_of_tenant(tenant, own))
         }
+        RowValue::Home { home, location } => Kind::Home(super::homes::write_row(home, location)),
         RowValue::Dropped(dropped) => Kind::Dropped(retention::write_dropped(dropped)),
         RowValue::GrantActivity(row) => Kind::GrantActivity(reviews::write_activity(row)),
         RowValue::Past(row) => Kind::Past(log::PastRow { part: Some(write_past(row)) }),
@@ -208,6 +210,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         Kind::Dropped(r) => retention::read_dropped(r)?,
         Kind::Past(r) => RowValue::Past(read_past(required("PastRow.part", r.part)?)?),
         Kind::TenantRetention(r) => retention::read_of_tenant(r)?,
+        Kind::Home(r) => super::homes::read_row(r)?,
         Kind::GrantActivity(r) => RowValue::GrantActivity(reviews::read_activity(r)?),
         // Read above.
         Kind::Tenant(_)
@@ -237,6 +240,14 @@ fn read_meta(wire: log::MetaRow) -> Decoded<MetaRow> {
         session_key: Secret32(fixed("MetaRow.session_key", &wire.session_key)?),
         next_node: NodeId(wire.next_node),
         archive_keys: wire.archive_keys.iter().map(super::archive_key::read).collect::<Decoded<_>>()?,
+        default_tier: (wire.default_tier != 0)
+            .then(|| {
+                super::parts::enumeration::<crate::model::TenantTier, _>(
+                    "MetaRow.default_tier",
+                    wire.default_tier,
+                )
+            })
+            .transpose()?,
         former_nodes: wire.former_nodes.into_iter().map(|(name, id)| (name, NodeId(id))).collect(),
         epoch: super::epoch::read_epoch(wire.epoch),
     })

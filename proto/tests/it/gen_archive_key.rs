@@ -26,6 +26,7 @@ impl Gen {
             session_key: g.secret(),
             next_node: g.node_id(),
             former_nodes: Default::default(),
+            default_tier: None,
             archive_keys: g.list(|g| ArchiveKey {
                 after: AuditIndex(g.number()),
                 created_at: TimestampMs(g.number()),

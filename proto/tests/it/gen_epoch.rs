@@ -36,6 +36,7 @@ impl Gen {
             next_node: g.node_id(),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: g.number().saturating_add(2),
         })]
     }

@@ -76,6 +76,7 @@ impl Gen {
             next_node: g.node_id(),
             former_nodes: g.list(|g| (g.text(), g.node_id())).into_iter().collect(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: g.number().saturating_add(2),
         }));
         rows

@@ -60,6 +60,7 @@ impl Gen {
                 next_node: self.node_id(),
                 former_nodes: Default::default(),
                 archive_keys: Default::default(),
+                default_tier: None,
                 epoch: 1,
             }),
             RowValue::Head(HeadRow {

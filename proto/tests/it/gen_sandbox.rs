@@ -24,6 +24,8 @@ impl Gen {
             listen_ports: g.list(Gen::number32),
             deny_https: g.flag(),
             reset_at_ms: 0,
+            home: None,
+            pass_roots: false,
         };
         let handling = Handling { sandbox: Some(Box::new(sandbox)), ..Handling::default() };
         let upstream = Box::new(Upstream { handling, ..g.upstream() });

@@ -288,6 +288,10 @@ pub enum Command {
         enabled: bool,
     },
 
+    // apply/homes.rs; feature level 36
+    ClaimHome(Box<crate::model::ClaimHome>),
+    DeleteHomes(Box<crate::model::DeleteHomes>),
+
     // apply/kinds/webhook.rs
     /// Disables a webhook because its receiver refuses deliveries. Sent by the holder of the webhook's job; `fence` is
     /// the `assigned_at` of its assignment. Feature level 8.

@@ -11,11 +11,11 @@ use crate::ids::{
     PrincipalId, SourceId, TenantId,
 };
 use crate::ledger::{Account, AccountKey, Waiter};
-use crate::model::GrantActivityRow;
 use crate::model::{
     AnyRecord, AppliedDrop, ClusterSettings, Erasure, JobId, JoinToken, NodeRecord, PolicyHistoryRow,
     RecordName, Retention, SingletonJob, Subject, Version,
 };
+use crate::model::{GrantActivityRow, HomeId, HomeLocation};
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
 use crate::time::TimestampMs;
@@ -71,10 +71,11 @@ pub enum Table {
     /// The use of grants, and the open campaigns that decided on them.
     GrantActivity = 116,
     TenantRetention = 120,
+    Homes = 121,
 }
 
 impl Table {
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 42] = [
         Self::Meta,
         Self::Tenants,
         Self::Principals,
@@ -116,6 +117,7 @@ impl Table {
         Self::Past,
         Self::GrantActivity,
         Self::TenantRetention,
+        Self::Homes,
     ];
 
     /// The tables that are not part of the state and exist only in the row store, ascending. `apply` only ever adds to
@@ -299,6 +301,13 @@ impl RowKey {
         Self::of(Table::GrantActivity).number(2).text(tenant).text(grant)
     }
 
+    /// Returns the key of a home directory. A shared one has an empty owner.
+    pub fn home(home: &HomeId) -> Self {
+        let (tenant, principal) =
+            home.owner.as_ref().map_or(("", ""), |(tenant, id)| (tenant.as_str(), id.as_str()));
+        Self::of(Table::Homes).text(tenant).text(principal).text(&home.tenant).text(&home.upstream)
+    }
+
     pub(crate) fn of(table: Table) -> Self {
         // Enough for most keys.
         Self(Vec::with_capacity(32)).bytes(&[table.number()])
@@ -329,6 +338,7 @@ pub struct MetaRow {
     pub epoch: u64,
     pub former_nodes: std::collections::BTreeMap<String, NodeId>,
     pub archive_keys: Vec<crate::model::ArchiveKey>,
+    pub default_tier: Option<crate::model::TenantTier>,
 }
 
 /// The head of the chain, log time and revisions. It is written with every entry.
@@ -434,6 +444,10 @@ pub enum RowValue {
         tenant: TenantId,
         retention: crate::model::TenantRetention,
     },
+    Home {
+        home: HomeId,
+        location: HomeLocation,
+    },
 }
 
 impl RowValue {
@@ -466,6 +480,7 @@ impl RowValue {
             Self::Subject { tenant, principal, .. } => RowKey::subject(tenant, principal),
             Self::Erasure(_) => RowKey::erasure(),
             Self::TenantRetention { tenant, .. } => RowKey::tenant_retention(tenant),
+            Self::Home { home, .. } => RowKey::home(home),
             Self::Retention(_) => RowKey::retention(),
             Self::Dropped(dropped) => RowKey::dropped(dropped.drop.first, dropped.drop.number),
             Self::Past(row) => row.key(),

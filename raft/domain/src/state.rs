@@ -114,6 +114,8 @@ pub struct State {
     pub past: PolicyHistory,
     /// The use of each grant, and the open campaigns that decided on it.
     pub grant_activity: crate::model::GrantActivities,
+    /// The home directories of stdio upstreams that hold data.
+    pub homes: OrdMap<crate::model::HomeId, crate::model::HomeLocation>,
     pub commands_seen: OrdMap<CommandId, CommandSeen>,
     /// `commands_seen` in the order of their log index, for forgetting the oldest.
     pub commands_by_index: OrdSet<(u64, CommandId)>,
@@ -156,4 +158,6 @@ pub struct Cluster {
     pub former_nodes: std::collections::BTreeMap<String, NodeId>,
     /// Oldest first. Feature level 31.
     pub archive_keys: Vector<crate::model::ArchiveKey>,
+    /// The tier of a tenant that names none. `None`, in a cluster that was formed below feature level 36, means starter.
+    pub default_tier: Option<crate::model::TenantTier>,
 }

@@ -76,6 +76,7 @@ fn first_state() -> State {
         next_node: NodeId(MEMBERS + 1),
         former_nodes: Default::default(),
         archive_keys: Default::default(),
+        default_tier: None,
         epoch: 1,
     };
     let mut state = State { cluster: Some(cluster), log_time: START, ..State::default() };

@@ -3,10 +3,10 @@
 
 use only1mcp_domain::apply::header_values;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
+use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{
-    AnyRecord, Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Transport,
-    Upstream, Webhook,
+    AnyRecord, Budget, Constraints, DenyRule, Grant, HomeMode, Principal, Role, SessionMode, Tenant,
+    ToolRestriction, Transport, Upstream, Webhook,
 };
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -129,9 +129,25 @@ impl Complete for Upstream {
             self.handling.sandbox.get_or_insert_default();
         }
         self.keep_reset_of(stored);
+        complete_home(self, stored, context.view.state.feature_level());
         super::upstream_tls::complete(self)?;
         // Checked here, because `apply` cannot read encrypted headers.
         header_values(self).map_err(AdminError::Rejected)
+    }
+}
+
+/// Another kind of home directory would look like lost data, so only an explicit setting changes it.
+fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32) {
+    let Some(sandbox) = upstream.handling.sandbox.as_deref_mut().filter(|sandbox| sandbox.home.is_none())
+    else {
+        return;
+    };
+    sandbox.home = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
+        Some(old) => old.home,
+        None => (level >= FEATURE_LEVEL_TRANSPARENCY).then_some(HomeMode::Private),
+    };
+    if upstream.session_mode == SessionMode::SharedStateless && sandbox.home == Some(HomeMode::Private) {
+        sandbox.home = Some(HomeMode::PerNode);
     }
 }
 

@@ -37,7 +37,7 @@ impl RecordContext<'_> {
         let kind = record.kind.ok_or_else(|| AdminError::invalid("record", "has no kind"))?;
         let record: AnyRecord = match kind {
             Kind::Tenant(tenant) => {
-                let tenant: Tenant = wire::record("tenant", Some(tenants::with_defaults(tenant)))?;
+                let tenant: Tenant = wire::record("tenant", Some(tenants::with_defaults(state, tenant)))?;
                 self.complete(tenant)?.into()
             }
             Kind::Principal(principal) => {

@@ -176,6 +176,7 @@ services! {
         unary SET_TOOL_ENABLED: InTenant(ServerModify) => upstreams::set_tool_enabled,
             write(SetToolEnabledRequest);
         unary RESET_UPSTREAM: InSystem(GlobalAdmin) => upstreams::reset_upstream, write(ResetUpstreamRequest);
+        unary DELETE_HOMES: InSystem(GlobalAdmin) => crate::upstream_homes::delete, write(DeleteHomesRequest);
         // Only operators may try an upstream that starts a process, as with any change of it.
         unary TRY_UPSTREAM: InTenant(ServerModify) => upstreams::try_upstream;
     }

@@ -227,6 +227,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Upstreams/DeleteUpstream" => pb::DeleteUpstreamRequest {
             tenant: t(), upstream: "files".into(), ..Default::default()
         },
+        "Upstreams/DeleteHomes" => pb::DeleteHomesRequest {
+            tenant: t(), upstream: "files".into(), node: "node-1".into(), ..Default::default()
+        },
         "Upstreams/ResetUpstream" => pb::ResetUpstreamRequest {
             tenant: t(), upstream: "files".into(), ..Default::default()
         },

@@ -125,6 +125,7 @@ impl Policy {
             protected: &self.protected,
             home: self.home.as_deref(),
             trust_directory: self.trust_directory.as_deref(),
+            template: None,
             can_isolate_shared_memory,
             connect_ports: &self.connect_ports,
             listen_ports: &self.listen_ports,

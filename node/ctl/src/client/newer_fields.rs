@@ -35,7 +35,15 @@ fn newer_fields(request: &pb::ApplyRequest) -> BTreeSet<&'static str> {
 
 /// Returns the newest field that the record sets. A node that knows it also knows the older ones.
 fn newer_field(record: &Kind) -> Option<&'static str> {
-    field_of_0_32(record).or_else(|| field_of_0_31(record)).or_else(|| field_of_0_30(record))
+    [field_of_0_36, field_of_0_32, field_of_0_31, field_of_0_30]
+        .into_iter()
+        .find_map(|field_of| field_of(record))
+}
+
+fn field_of_0_36(record: &Kind) -> Option<&'static str> {
+    let Kind::Upstream(upstream) = record else { return None };
+    let sandbox = upstream.sandbox.as_deref()?;
+    (sandbox.home != 0).then_some("home").or(sandbox.pass_roots.then_some("pass_roots"))
 }
 
 fn field_of_0_32(record: &Kind) -> Option<&'static str> {
@@ -120,6 +128,7 @@ mod tests {
             ("upstreams", "oauth: {authorize_parameters: {a: b}}", "authorize_parameters"),
             ("upstreams", "oauth: {omit_resource: true}", "omit_resource"),
             ("upstreams", "replicas: [a], models: {preset: openai}", "models"),
+            ("upstreams", "sandbox: {home: shared}", "home"),
             ("model_aliases", "targets: [a__b]", "model_aliases"),
         ] {
             let text = format!("budgets: [{{id: b, count_earlier: true}}]\n{group}: [{{id: a, {fields}}}]");

@@ -17,7 +17,7 @@ use only1mcp_client::provisioning::quotas;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Creates a tenant, with the quotas of its tier unless others are given.
+    /// Creates a tenant. It has the quotas of its tier, unless others are given.
     Create {
         /// The id of the tenant.
         id: String,
@@ -76,6 +76,8 @@ enum Tier {
     Starter,
     Professional,
     Enterprise,
+    /// No quotas.
+    Unlimited,
 }
 
 impl From<Tier> for m::TenantTier {
@@ -84,6 +86,7 @@ impl From<Tier> for m::TenantTier {
             Tier::Starter => Self::Starter,
             Tier::Professional => Self::Professional,
             Tier::Enterprise => Self::Enterprise,
+            Tier::Unlimited => Self::Unlimited,
         }
     }
 }
@@ -101,7 +104,8 @@ pub(crate) struct TenantFields {
     /// Display name; the id by default.
     #[arg(long)]
     name: Option<String>,
-    /// The tier, which determines the initial quotas.
+    /// The tier, which sets the quotas that were not changed by hand. By default unlimited, or starter in a cluster
+    /// that was formed before version 0.36.
     #[arg(long, value_enum)]
     tier: Option<Tier>,
     #[command(flatten)]
@@ -279,10 +283,13 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     let mut tenant = m::Tenant { id: id.clone(), name: id.clone(), ..Default::default() };
     if !fields.quota.is_empty() {
         // Quotas that are given change the tier's template; they do not replace it.
-        let tier = fields.tier.map_or(m::TenantTier::Starter, Into::into);
-        let templates =
-            session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner().templates;
-        tenant.quotas = templates.into_iter().find(|template| template.tier() == tier).and_then(|t| t.quotas);
+        let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+        let tier = match (fields.tier, tiers.default_tier()) {
+            (Some(tier), _) => tier.into(),
+            (None, m::TenantTier::Unspecified) => m::TenantTier::Starter,
+            (None, tier) => tier,
+        };
+        tenant.quotas = Some(quotas_of(&tiers, tier)?);
     }
     fields.set_completely(&mut tenant)?;
     session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
@@ -301,19 +308,34 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
         result,
         json!({"tenant": id, "quotas": quotas}),
     )?;
-    let limited = quotas.iter().filter_map(Value::as_object).flatten().filter(|(_, bound)| bound.is_number());
-    let limited: Vec<String> = limited.map(|(name, bound)| format!("{name}={bound}")).collect();
-    if session.printer.is_table() && !limited.is_empty() {
-        eprintln!("its quotas: {}", limited.join(", "));
-        eprintln!("`ctl tenant update {id} --quota NAME=NUMBER` changes one, and NAME=unlimited lifts it");
-        if let Some(tokens) = token_quota {
-            eprintln!(
-                "max_tokens_per_day counts arguments, results and tool lists: about {} KB of text a day",
-                tokens.div_ceil(250)
-            );
-        }
+    if session.printer.is_table() {
+        print_quotas(&id, quotas.as_ref(), token_quota);
     }
     Ok(())
+}
+
+fn quotas_of(tiers: &pb::ListTemplatesResponse, tier: m::TenantTier) -> anyhow::Result<m::ResourceQuotas> {
+    let template = tiers.templates.iter().find(|template| template.tier() == tier);
+    template.and_then(|template| template.quotas).with_context(|| {
+        format!("this node's version has no tier {}: upgrade the cluster first", tier_name(tier))
+    })
+}
+
+fn print_quotas(id: &str, quotas: Option<&Value>, token_quota: Option<u64>) {
+    let limited =
+        quotas.and_then(Value::as_object).into_iter().flatten().filter(|(_, bound)| bound.is_number());
+    let limited: Vec<String> = limited.map(|(name, bound)| format!("{name}={bound}")).collect();
+    if limited.is_empty() {
+        return;
+    }
+    eprintln!("its quotas: {}", limited.join(", "));
+    eprintln!("`ctl tenant update {id} --quota NAME=NUMBER` changes one, and NAME=unlimited lifts it");
+    if let Some(tokens) = token_quota {
+        eprintln!(
+            "max_tokens_per_day counts arguments, results and tool lists: about {} KB of text a day",
+            tokens.div_ceil(250)
+        );
+    }
 }
 
 pub(super) async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {
@@ -339,13 +361,24 @@ async fn update(
     if clear_conditions {
         tenant.constraints = None;
     }
+    let new_tier = fields.tier.map(m::TenantTier::from).filter(|tier| *tier != tenant.tier());
+    if let Some(tier) = new_tier {
+        let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+        let (old, new) = (quotas_of(&tiers, tenant.tier())?, quotas_of(&tiers, tier)?);
+        quotas::change_tier(tenant.quotas.get_or_insert_default(), old, new);
+    }
     fields.set_completely(&mut tenant)?;
+    let quotas = new_tier.map(|_| quotas::to_json(tenant.quotas.as_ref()));
     let options = write.options_or(present.revision);
     session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
     let send = || async { session.tenants().update_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
-    session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))
+    session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))?;
+    if session.printer.is_table() {
+        print_quotas(&id, quotas.as_ref(), None);
+    }
+    Ok(())
 }
 
 async fn set_status(
@@ -399,6 +432,7 @@ fn tier_name(tier: m::TenantTier) -> &'static str {
         m::TenantTier::Starter => "starter",
         m::TenantTier::Professional => "professional",
         m::TenantTier::Enterprise => "enterprise",
+        m::TenantTier::Unlimited => "unlimited",
     }
 }
 

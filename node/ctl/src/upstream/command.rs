@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::oauth::{self, OAuthArgs};
 use super::registry::{self, Overrides, RegistryTarget};
-use super::sandbox::{self, SandboxArgs, SetSandboxArgs};
+use super::sandbox::{self, ResetArgs, SandboxArgs, SetSandboxArgs};
 use super::tls::{self, UpstreamTlsArgs};
 use super::tools;
 use super::trial::try_upstream;
@@ -42,16 +42,12 @@ pub(crate) enum Command {
     /// its own home directory, and connect to port 443. No option opens the node's keys, data, configuration or control
     /// socket. The options replace all earlier ones.
     Sandbox(Box<SetSandboxArgs>),
-    /// Deletes the home directory of an upstream with a command on every node, and restarts its processes.
+    /// Deletes the home directories of an upstream with a command, and restarts its processes.
     ///
-    /// Use it when a launcher such as npx or uvx has left a broken installation. All that the server has stored in that
-    /// directory is lost. A node that is down deletes it when it returns. For operators only.
-    Reset {
-        #[command(flatten)]
-        which: UpstreamRef,
-        #[command(flatten)]
-        write: WriteArgs,
-    },
+    /// Use it when a launcher such as npx or uvx has left a broken installation, or with --node when a node is lost. All
+    /// that the server has stored in those directories is lost. A node that is down deletes them when it returns. For
+    /// operators only.
+    Reset(Box<ResetArgs>),
     /// Pinned tools: see what an upstream has changed, and approve it.
     #[command(subcommand)]
     Tools(tools::Command),
@@ -195,7 +191,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
     match command {
         Command::Create(args) => add(session, args.completed(connection).await?).await,
         Command::Sandbox(args) => sandbox::set(session, *args).await,
-        Command::Reset { which, write } => sandbox::reset(session, which, write).await,
+        Command::Reset(args) => sandbox::reset(session, *args).await,
         Command::Tools(command) => tools::run(session, command).await,
         Command::List { tenant } => list(session, tenant).await,
         Command::Health { tenant } => super::health::list(session, tenant).await,
@@ -341,8 +337,8 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         sandbox: args.sandbox.message_if_given(),
         ..Default::default()
     };
-    if upstream.sandbox.is_some() && args.url.is_none() {
-        sandbox::require_support(session).await?;
+    if let Some(sandbox) = upstream.sandbox.as_deref().filter(|_| args.url.is_none()) {
+        sandbox::require_support(session, sandbox).await?;
     }
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Upstream(upstream.clone())) });
     crate::integrations::secret::require_support(
@@ -485,7 +481,7 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "model_preset": upstream.models.as_ref().map(|provider| &provider.preset),
         "forward_headers": upstream.forward_headers,
         "identity_header": Some(&upstream.identity_header).filter(|name| !name.is_empty()),
-        "sandbox": record.sandbox_support.as_ref().map(|support| sandbox::to_json(upstream, support)),
+        "sandbox": sandbox::to_json(upstream, record),
         "health_status": health.map(|health| health.status.clone()),
         "health_detail": health.map(|health| health.detail.clone()),
         "health_since": health.and_then(|health| health.since_ms).map(time_text),

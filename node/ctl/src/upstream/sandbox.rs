@@ -1,8 +1,9 @@
 //! `ctl upstream sandbox` and `reset`, and the sandbox options of `ctl upstream create`.
 
 use anyhow::{Context as _, ensure};
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
+use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -21,6 +22,17 @@ enum Mode {
     BestEffort,
     /// The process can do whatever the node's user can.
     Disabled,
+}
+
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
+enum Home {
+    /// Each principal has a directory that no other can read, and finds it through every node.
+    Private,
+    /// Everybody uses the same directory, through every node.
+    Shared,
+    /// Each node has a directory for all its callers. Only for servers that keep nothing but caches.
+    #[value(alias = "per_node")]
+    PerNode,
 }
 
 #[derive(Args, Debug, Default, PartialEq, Eq)]
@@ -44,6 +56,12 @@ pub(crate) struct SandboxArgs {
     /// Remove port 443, which launchers such as npx need to download a server.
     #[arg(long)]
     deny_https: bool,
+    /// Whose data its home directory holds. A new upstream's is private; a stored one keeps its setting.
+    #[arg(long, value_name = "MODE")]
+    home: Option<Home>,
+    /// Let it ask clients for their roots. Those are paths on the client's machine, which it then opens on the node.
+    #[arg(long)]
+    pass_roots: bool,
 }
 
 #[derive(Args, Debug)]
@@ -54,6 +72,23 @@ pub(crate) struct SetSandboxArgs {
     sandbox: SandboxArgs,
     #[command(flatten)]
     write: ConditionalArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ResetArgs {
+    #[command(flatten)]
+    which: UpstreamRef,
+    /// Delete only this principal's home directory.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
+    principal: Option<String>,
+    /// The principal's tenant, if the upstream is shared.
+    #[arg(long, value_name = "ID", requires = "principal")]
+    principal_tenant: Option<String>,
+    /// Delete only the home directories on the node with this name, such as a lost one.
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    node: Option<String>,
+    #[command(flatten)]
+    write: WriteArgs,
 }
 
 impl SandboxArgs {
@@ -68,6 +103,12 @@ impl SandboxArgs {
             Some(Mode::BestEffort) => m::SandboxMode::BestEffort,
             Some(Mode::Disabled) => m::SandboxMode::Disabled,
         };
+        let home = match self.home {
+            None => m::HomeMode::Unspecified,
+            Some(Home::Private) => m::HomeMode::Private,
+            Some(Home::Shared) => m::HomeMode::Shared,
+            Some(Home::PerNode) => m::HomeMode::PerNode,
+        };
         let ports = |ports: &[u16]| ports.iter().copied().map(u32::from).collect::<Vec<u32>>();
         m::Sandbox {
             mode: mode.into(),
@@ -77,19 +118,23 @@ impl SandboxArgs {
             listen_ports: ports(&self.allow_listen),
             deny_https: self.deny_https,
             reset_at_ms: 0,
+            home: home.into(),
+            pass_roots: self.pass_roots,
         }
     }
 }
 
 /// Fails unless every node applies sandboxes. An older one would ignore the field, and start the process without it.
-pub(super) async fn require_support(session: &Session) -> anyhow::Result<()> {
-    check_level(session.cluster().status(pb::StatusRequest {}).await?.into_inner().feature_level)
+pub(super) async fn require_support(session: &Session, sandbox: &m::Sandbox) -> anyhow::Result<()> {
+    check_level(session.cluster().status(pb::StatusRequest {}).await?.into_inner().feature_level, sandbox)
 }
 
-fn check_level(level: u32) -> anyhow::Result<()> {
+fn check_level(level: u32, sandbox: &m::Sandbox) -> anyhow::Result<()> {
+    let is_recent = sandbox.home() != m::HomeMode::Unspecified || sandbox.pass_roots;
+    let needed = if is_recent { FEATURE_LEVEL_TRANSPARENCY } else { FEATURE_LEVEL_PROTECTION };
     ensure!(
-        level >= FEATURE_LEVEL_PROTECTION,
-        "sandbox options need feature level {FEATURE_LEVEL_PROTECTION}, and the cluster is at {level}: upgrade it first"
+        level >= needed,
+        "sandbox options need feature level {needed}, and the cluster is at {level}: upgrade it first"
     );
     Ok(())
 }
@@ -110,12 +155,8 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
         matches!(kind, Some(m::transport::Kind::Stdio(_))),
         "upstream {id} has no command, so it has no sandbox"
     );
-    // An older node would ignore the field, and report success.
-    ensure!(
-        record.sandbox_support.is_some(),
-        "this node's version has no sandbox: upgrade the cluster first"
-    );
     let sandbox = args.sandbox.message();
+    require_support(session, &sandbox).await?;
     let mode = mode_name(&sandbox);
     upstream.sandbox = Some(Box::new(sandbox));
     // The answer has no secrets, and the node keeps the stored ones.
@@ -127,8 +168,22 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
     session.report_write(&what, result, json!({"upstream": id, "mode": mode}))
 }
 
-pub(super) async fn reset(session: &Session, which: UpstreamRef, write: WriteArgs) -> anyhow::Result<()> {
-    let UpstreamRef { id, tenant } = which;
+pub(super) async fn reset(session: &Session, args: ResetArgs) -> anyhow::Result<()> {
+    let ResetArgs { which: UpstreamRef { id, tenant }, principal, principal_tenant, node, write } = args;
+    if principal.is_some() || node.is_some() {
+        let request = pb::DeleteHomesRequest {
+            options: write.options(),
+            tenant,
+            upstream: id.clone(),
+            principal: principal.unwrap_or_default(),
+            principal_tenant: principal_tenant.unwrap_or_default(),
+            node: node.unwrap_or_default(),
+        };
+        let send = || async { session.upstreams().delete_homes(request.clone()).await };
+        let result = session.send(send).await?.result;
+        let what = format!("those home directories of upstream {id} are deleted");
+        return session.report_write(&what, result, json!({"upstream": id}));
+    }
     let request = pb::ResetUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
     let send = || async { session.upstreams().reset_upstream(request.clone()).await };
     let result = session.send(send).await?.result;
@@ -145,11 +200,21 @@ fn mode_name(sandbox: &m::Sandbox) -> &'static str {
 }
 
 /// Returns the sandbox of a stdio upstream, and what the answering node enforces of it.
-pub(super) fn to_json(upstream: &m::Upstream, support: &pb::SandboxSupport) -> Value {
+pub(super) fn to_json(upstream: &m::Upstream, record: &pb::UpstreamRecord) -> Option<Value> {
+    let support = record.sandbox_support.as_ref()?;
     let none = m::Sandbox { mode: m::SandboxMode::Disabled.into(), ..Default::default() };
     let sandbox = upstream.sandbox.as_deref().unwrap_or(&none);
-    json!({
+    let home = match sandbox.home() {
+        _ if sandbox.mode() == m::SandboxMode::Disabled => None,
+        m::HomeMode::Private => Some("private"),
+        m::HomeMode::Shared => Some("shared"),
+        m::HomeMode::PerNode | m::HomeMode::Unspecified => Some("per_node"),
+    };
+    Some(json!({
         "mode": mode_name(sandbox),
+        "home": home,
+        "homes_by_node": record.homes,
+        "pass_roots": sandbox.pass_roots || sandbox.home() == m::HomeMode::Unspecified,
         "read": sandbox.read,
         "write": sandbox.write,
         "connect_ports": sandbox.connect_ports,
@@ -159,7 +224,7 @@ pub(super) fn to_json(upstream: &m::Upstream, support: &pb::SandboxSupport) -> V
         "landlock_abi": support.landlock_abi,
         "enforced": support.enforced,
         "not_enforced": support.not_enforced,
-    })
+    }))
 }
 
 #[cfg(test)]
@@ -168,8 +233,13 @@ mod tests {
 
     #[test]
     fn sandbox_options_need_their_feature_level() {
-        check_level(FEATURE_LEVEL_PROTECTION).unwrap();
-        let error = check_level(FEATURE_LEVEL_PROTECTION - 1).unwrap_err().to_string();
-        assert!(error.contains("is at 22: upgrade it first"), "{error}");
+        let recent = m::Sandbox { pass_roots: true, ..Default::default() };
+        for (level, sandbox) in
+            [(FEATURE_LEVEL_PROTECTION, m::Sandbox::default()), (FEATURE_LEVEL_TRANSPARENCY, recent)]
+        {
+            check_level(level, &sandbox).unwrap();
+            let error = check_level(level - 1, &sandbox).unwrap_err().to_string();
+            assert!(error.contains(&format!("is at {}: upgrade it first", level - 1)), "{error}");
+        }
     }
 }

@@ -34,6 +34,7 @@ pub(super) fn enter(rules: &SandboxRules<'_>) -> io::Result<Vec<PathBuf>> {
     for (directory, access) in [
         (rules.home, write_access()),
         (rules.trust_directory, AccessFs::from_read(REQUESTED)),
+        (rules.template, AccessFs::from_read(REQUESTED)),
         (is_isolated.then_some(Path::new(shared_memory::DIRECTORY)), write_access()),
     ] {
         let Some(directory) = directory else { continue };

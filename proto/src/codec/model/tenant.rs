@@ -13,7 +13,7 @@ use crate::codec::parts::{
 };
 use crate::model;
 
-wire_enum!(TenantTier, model::TenantTier, "TenantTier", [Starter, Professional, Enterprise]);
+wire_enum!(TenantTier, model::TenantTier, "TenantTier", [Starter, Professional, Enterprise, Unlimited]);
 wire_enum!(TenantStatus, model::TenantStatus, "TenantStatus", [Active, Suspended, Closed]);
 
 impl From<&IsolationMode> for model::IsolationMode {

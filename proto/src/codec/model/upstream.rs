@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::model::{
-    Environment, Handling, HeaderSecret, Sandbox, SandboxMode, SessionMode, Transport, Upstream,
+    Environment, Handling, HeaderSecret, HomeMode, Sandbox, SandboxMode, SessionMode, Transport, Upstream,
 };
 use only1mcp_domain::time::TimestampMs;
 
@@ -59,16 +59,40 @@ impl TryFrom<model::Transport> for Transport {
     }
 }
 
+wire_enum!(HomeMode, model::HomeMode, "HomeMode", [Private, Shared, PerNode]);
+
 fn write_sandbox(sandbox: &Sandbox) -> model::Sandbox {
-    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms } = sandbox.clone();
+    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms, home, pass_roots } =
+        sandbox.clone();
     let mode = model::SandboxMode::from(mode).into();
-    model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms }
+    let home = home.map_or(model::HomeMode::Unspecified, Into::into).into();
+    model::Sandbox {
+        mode,
+        read,
+        write,
+        connect_ports,
+        listen_ports,
+        deny_https,
+        reset_at_ms,
+        home,
+        pass_roots,
+    }
 }
 
 fn read_sandbox(wire: model::Sandbox) -> Decoded<Box<Sandbox>> {
-    let model::Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms } = wire;
-    let mode = enumeration::<model::SandboxMode, _>("Sandbox.mode", mode)?;
-    Ok(Box::new(Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms }))
+    Ok(Box::new(Sandbox {
+        mode: enumeration::<model::SandboxMode, _>("Sandbox.mode", wire.mode)?,
+        read: wire.read,
+        write: wire.write,
+        connect_ports: wire.connect_ports,
+        listen_ports: wire.listen_ports,
+        deny_https: wire.deny_https,
+        reset_at_ms: wire.reset_at_ms,
+        home: (wire.home != 0)
+            .then(|| enumeration::<model::HomeMode, _>("Sandbox.home", wire.home))
+            .transpose()?,
+        pass_roots: wire.pass_roots,
+    }))
 }
 
 impl model::Upstream {

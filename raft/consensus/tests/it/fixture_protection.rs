@@ -163,6 +163,8 @@ fn sandbox() -> Sandbox {
         listen_ports: vec![0],
         deny_https: true,
         reset_at_ms: 0,
+        home: None,
+        pass_roots: false,
     }
 }
 

@@ -556,6 +556,12 @@ fn target_of(command: &Command) -> Target {
             let range = format!("{}-{}", drop.first, drop.last);
             of(DataDeletion, DROP_ACTION, system, "audit", &range)
         }
+        Command::ClaimHome(claim) => {
+            of(ServerModified, "upstream.claim_home", &claim.home.tenant, "upstream", &claim.home.upstream)
+        }
+        Command::DeleteHomes(homes) => {
+            of(ServerModified, "upstream.delete_homes", &homes.tenant, "upstream", &homes.upstream)
+        }
         Command::ResetUpstream { tenant, upstream } => {
             of(ServerModified, "upstream.reset", tenant, "upstream", upstream)
         }

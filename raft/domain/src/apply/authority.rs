@@ -116,6 +116,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::PostOpeningBalances(_)
         | Command::RecordBackup(_)
         | Command::RecordTools(_)
+        | Command::ClaimHome(_)
         | Command::KeepTokens(_)
         | Command::Prove(_)
         | Command::DisableWebhook { .. }
@@ -148,7 +149,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::SetTenantStatus { .. } | Command::PurgeTenant { .. } => operator(),
         Command::RotateApiKey { old, new, .. } => own_key(state, &new.tenant, old, actor),
         Command::RevokeApiKey { tenant, key } => own_key(state, tenant, key, actor),
-        Command::ResetUpstream { .. } => operator(),
+        Command::ResetUpstream { .. } | Command::DeleteHomes(_) => operator(),
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
         }

@@ -40,6 +40,8 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
     ensure(form.node.token.is_none(), "node.token", "is given, but nobody could have made it")?;
     member::check(&form.node)?;
 
+    let default_tier =
+        (form.settings.feature_level >= limits::FEATURE_LEVEL_TRANSPARENCY).then_some(TenantTier::Unlimited);
     let settings = Versioned { revision: change.log_index, value: form.settings.clone() };
     change.put_cluster(Cluster {
         id: form.cluster_id,
@@ -49,9 +51,10 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
         next_node: NodeId(FIRST_NODE.0 + 1),
         former_nodes: Default::default(),
         archive_keys: Default::default(),
+        default_tier,
         epoch: 1,
     });
-    change.put(system_tenant(change.entry.observed_at));
+    change.put(system_tenant(default_tier.unwrap_or(TenantTier::Enterprise), change.entry.observed_at));
     built_in_roles().into_iter().for_each(|role| change.put(role));
     change.put(administrator.clone());
     change.put(administrator_key.clone());
@@ -73,13 +76,13 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
         .detail("node", after))
 }
 
-fn system_tenant(at: TimestampMs) -> Tenant {
+fn system_tenant(tier: TenantTier, at: TimestampMs) -> Tenant {
     Tenant {
         id: TenantId::system(),
         name: "System".to_owned(),
-        tier: TenantTier::Enterprise,
+        tier,
         isolation_mode: IsolationMode::Logical { namespace: String::new(), database_schema: String::new() },
-        quotas: ResourceQuotas::template(TenantTier::Enterprise),
+        quotas: ResourceQuotas::template(tier),
         network_config: NetworkConfig::default(),
         data_region: String::new(),
         encryption_key_id: String::new(),

@@ -186,6 +186,8 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::CorrectCosts(batch) => super::corrections::post(change, batch),
         Command::PostOpeningBalances(balances) => super::earlier_usage::post_balances(change, balances),
         Command::CloseMonth(close) => closed_month::close(change, close),
+        Command::ClaimHome(claim) => super::homes::claim(change, claim),
+        Command::DeleteHomes(filter) => super::homes::delete(change, filter),
         Command::ResetUpstream { tenant, upstream } => upstream::reset(change, tenant, upstream),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {
             upstream::set_enabled(change, tenant, upstream, *enabled)

@@ -179,6 +179,7 @@ mod tests {
             next_node: NodeId(2),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: 1,
         });
         let budget = Budget {

@@ -29,6 +29,7 @@ mod event_text;
 mod force_close;
 mod grant_usage;
 mod holdings;
+mod homes;
 mod import;
 mod json;
 mod key_event;

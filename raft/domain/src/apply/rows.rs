@@ -118,6 +118,12 @@ impl State {
                 tenant: tenant.clone(),
                 retention: retention.clone(),
             }))
+            .chain(
+                self.homes.iter().map(|(home, location)| RowValue::Home {
+                    home: home.clone(),
+                    location: location.clone(),
+                }),
+            )
             .map(RowChange::from)
     }
 
@@ -191,6 +197,9 @@ impl State {
                 RowValue::Retention(retention) => state.retention = retention,
                 RowValue::TenantRetention { tenant, retention } => {
                     state.tenant_retention.insert(tenant, retention);
+                }
+                RowValue::Home { home, location } => {
+                    state.homes.insert(home, location);
                 }
                 RowValue::Past(row) => state.past.set(row),
                 RowValue::GrantActivity(row) => state.grant_activity.set(row),
@@ -269,6 +278,7 @@ pub(super) fn meta_row(cluster: &Cluster) -> MetaRow {
         next_node: cluster.next_node,
         former_nodes: cluster.former_nodes.clone(),
         archive_keys: cluster.archive_keys.iter().cloned().collect(),
+        default_tier: cluster.default_tier,
         epoch: cluster.epoch,
     }
 }
@@ -282,6 +292,7 @@ fn cluster(row: MetaRow) -> Cluster {
         next_node: row.next_node,
         former_nodes: row.former_nodes.clone(),
         archive_keys: row.archive_keys.into_iter().collect(),
+        default_tier: row.default_tier,
         epoch: row.epoch,
     }
 }

@@ -29,6 +29,7 @@ mod exposure;
 mod framework;
 mod grant;
 mod grant_activity;
+mod home;
 mod incident;
 mod inspection_exemption;
 mod inspection_rule;
@@ -117,6 +118,7 @@ pub use exposure::{ExposingCall, Exposure};
 pub use framework::{Framework, FrameworkControl};
 pub use grant::Grant;
 pub use grant_activity::{GrantActivities, GrantActivity, GrantActivityRow, GrantUsage};
+pub use home::{ClaimHome, DeleteHomes, HomeGeneration, HomeId, HomeLocation};
 pub use incident::{Incident, IncidentStep};
 pub use inspection_exemption::{InspectionExemption, ValueDigest};
 pub use inspection_rule::{
@@ -159,7 +161,7 @@ pub use review::{
 pub use rewind::{HistoryUnavailable, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
-pub use sandbox::{LandlockAbi, Sandbox, SandboxMode};
+pub use sandbox::{HomeMode, LandlockAbi, Sandbox, SandboxMode};
 pub use schedule::{Delivery, Frequency, ReportKind, RunRequest, RunResult, Schedule, ScheduleState};
 pub use scim_group::ScimGroup;
 pub use scim_user::ScimUser;

@@ -24,6 +24,17 @@ pub enum SandboxMode {
     Disabled,
 }
 
+/// Whose data a home directory holds. Needs feature level 36.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HomeMode {
+    /// Each principal has one, on one node.
+    Private,
+    /// Everybody uses the same, on one node.
+    Shared,
+    /// Each node has one, for all sessions that it serves.
+    PerNode,
+}
+
 /// What a process may access besides the system's files, its own installation and its home directory. Needs feature
 /// level 23.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -38,6 +49,10 @@ pub struct Sandbox {
     pub deny_https: bool,
     /// When its home directories were last replaced by empty ones; 0 if never. Only `ResetUpstream` changes it.
     pub reset_at_ms: u64,
+    /// `None` in an upstream from before feature level 36: it has a directory per node, and gets its clients' roots.
+    pub home: Option<HomeMode>,
+    /// Whether the process may ask a client for its roots.
+    pub pass_roots: bool,
 }
 
 /// The version of a kernel's Landlock interface; 0 without Landlock.
@@ -56,6 +71,16 @@ impl SandboxMode {
     }
 }
 
+impl HomeMode {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Private => "private",
+            Self::Shared => "shared",
+            Self::PerNode => "per_node",
+        }
+    }
+}
+
 impl Sandbox {
     /// Returns the ports that the process may connect to, including the default one.
     pub fn outbound_ports(&self) -> Vec<u16> {
@@ -65,6 +90,24 @@ impl Sandbox {
 }
 
 impl super::Upstream {
+    /// Returns `None` if the node manages no home directory for it.
+    pub fn home_mode(&self) -> Option<HomeMode> {
+        let sandbox =
+            self.handling.sandbox.as_deref().filter(|sandbox| sandbox.mode != SandboxMode::Disabled)?;
+        Some(sandbox.home.unwrap_or(HomeMode::PerNode))
+    }
+
+    /// Whether two clients never use the same process, even if they have the same key.
+    pub fn has_process_per_client(&self) -> bool {
+        self.session_mode == super::SessionMode::PerSession
+            && self.handling.sandbox.as_ref().is_some_and(|sandbox| sandbox.home.is_some())
+    }
+
+    /// Roots are paths on the client's machine, which a process would look for on the node.
+    pub fn gets_roots(&self) -> bool {
+        self.handling.sandbox.as_ref().is_none_or(|sandbox| sandbox.pass_roots || sandbox.home.is_none())
+    }
+
     /// Takes over the last reset of the stored record, so that a change keeps the home directories.
     pub fn keep_reset_of(&mut self, stored: Option<&Self>) {
         if let Some(sandbox) = &mut self.handling.sandbox {

@@ -12,6 +12,15 @@ pub enum TenantTier {
     Starter,
     Professional,
     Enterprise,
+    /// Has no quotas. Needs feature level 36.
+    Unlimited,
+}
+
+impl crate::State {
+    /// Returns the tier of a tenant that names none.
+    pub fn default_tier(&self) -> TenantTier {
+        self.cluster.as_ref().and_then(|cluster| cluster.default_tier).unwrap_or(TenantTier::Starter)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,6 +94,14 @@ impl ResourceQuotas {
             TenantTier::Enterprise => {
                 of(1_000, 10_000, 32_000, 64 << 10, 1_000 << 10, Unlimited, Unlimited, Unlimited)
             }
+            TenantTier::Unlimited => Self {
+                max_concurrent_requests: Unlimited,
+                max_requests_per_minute: Unlimited,
+                cpu_millicores: Unlimited,
+                memory_mib: Unlimited,
+                storage_mib: Unlimited,
+                ..Self::template(TenantTier::Enterprise)
+            },
         }
     }
 }

@@ -3,11 +3,15 @@
 use only1mcp_domain::model::{LandlockAbi, SandboxMode};
 
 use super::findings::Findings;
-use super::metrics::Metrics;
+use super::metrics::{Metrics, Sample};
 
 const ABI: &str = "sandbox_landlock_abi";
 const UPSTREAMS: &str = "sandbox_upstreams";
-pub(super) const METRICS: [&str; 2] = [ABI, UPSTREAMS];
+const HOME_UNSET: &str = "sandbox_home_unset";
+pub(super) const METRICS: [&str; 3] = [ABI, UPSTREAMS, HOME_UNSET];
+const SHARING: &str = "all callers on a node share the files and logins in the home directory of these stdio upstreams, \
+                       which also get their clients' roots";
+const SEPARATE: &str = "`--home private` of `ctl upstream sandbox` keeps people apart";
 const ENABLE: &str =
     "enable Landlock in its kernel, and allow it in the container's seccomp profile (Linux only)";
 
@@ -26,6 +30,11 @@ pub(super) fn check(name: &str, metrics: &Metrics, found: &mut Findings) {
             "cluster",
             format!("stdio upstreams without a sandbox: {count}; see `ctl upstream sandbox --help`"),
         );
+    }
+    let name_of = |sample: Sample<'_>| format!("{}/{}", sample.label("tenant"), sample.label("upstream"));
+    let sharing: Vec<String> = metrics.samples(HOME_UNSET).map(name_of).collect();
+    if !sharing.is_empty() {
+        found.note("cluster", format!("{SHARING}: {}; {SEPARATE}", sharing.join(", ")));
     }
     if abi.is_available() {
         return;
@@ -70,6 +79,16 @@ mod tests {
         assert_eq!(problems(checked(0, "best_effort")), [0, 1]);
         assert_eq!(problems(checked(0, "disabled")), [0, 0]);
         assert_eq!(problems(checked(2, "required")), [0, 0]);
+    }
+
+    #[test]
+    fn upstreams_that_share_a_home_are_named() {
+        let text = format!(
+            "only1mcp_{ABI} 6.0\nonly1mcp_{HOME_UNSET}{{tenant=\"acme\",upstream=\"browser\"}} 1.0\n"
+        );
+        let mut found = Findings::new(String::new());
+        check("n1", &Metrics(text), &mut found);
+        assert!(found.notes()[1].detail.contains("roots: acme/browser;"));
     }
 
     #[test]

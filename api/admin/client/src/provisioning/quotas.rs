@@ -14,6 +14,13 @@ macro_rules! quotas {
             }
         }
 
+        /// Replaces the quotas that are those of the `old` tier. The others were set by hand, and stay.
+        pub fn change_tier(quotas: &mut ResourceQuotas, old: ResourceQuotas, new: ResourceQuotas) {
+            $(if quotas.$name == old.$name {
+                quotas.$name = new.$name;
+            })*
+        }
+
         /// Returns every quota by name; `unlimited` if it has no bound.
         pub fn to_json(quotas: Option<&ResourceQuotas>) -> Value {
             let quotas = quotas.copied().unwrap_or_default();
@@ -48,6 +55,14 @@ pub fn set(quotas: &mut ResourceQuotas, name: &str, value: &str) -> anyhow::Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn new_tier_keeps_only_quotas_that_were_set_by_hand() {
+        let of = |max_users, max_backends| ResourceQuotas { max_users, max_backends, ..Default::default() };
+        let mut quotas = of(Some(10), Some(7));
+        change_tier(&mut quotas, of(Some(10), Some(5)), of(None, Some(50)));
+        assert_eq!(quotas, of(None, Some(7)));
+    }
 
     #[test]
     fn quota_is_a_whole_number_or_unlimited() {

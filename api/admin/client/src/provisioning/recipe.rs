@@ -61,6 +61,7 @@ enum Tier {
     Starter,
     Professional,
     Enterprise,
+    Unlimited,
 }
 
 #[derive(Deserialize)]
@@ -131,6 +132,7 @@ impl Template {
             Tier::Starter => m::TenantTier::Starter,
             Tier::Professional => m::TenantTier::Professional,
             Tier::Enterprise => m::TenantTier::Enterprise,
+            Tier::Unlimited => m::TenantTier::Unlimited,
         }
     }
 

@@ -21,6 +21,7 @@ use only1mcp_proto::admin::schedules_methods::{LIST_SCHEDULES, RUN_SCHEDULE};
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, TEST_SINK};
 use only1mcp_proto::admin::tenants_methods::{CREATE_TENANT, LIST_TENANTS, PURGE_TENANT, SET_TENANT_STATUS};
 
+pub(crate) use self::quotas::label as quota_label;
 use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {

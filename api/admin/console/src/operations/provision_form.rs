@@ -31,7 +31,7 @@ pub(super) type Errors = BTreeMap<&'static str, String>;
 /// What the form can choose from.
 pub(super) struct Choices {
     pub(super) status: pb::StatusResponse,
-    /// Each template's name, with the tenant that it creates, from the smallest tier up.
+    /// Each template's name, with the tenant that it creates: the default tier, then from the smallest up.
     templates: Vec<(String, Tenant)>,
 }
 
@@ -68,7 +68,7 @@ impl Choices {
         });
         let mut templates: Vec<(String, Tenant)> =
             templates.map_err(|error| tonic::Status::internal(error.to_string()))?;
-        templates.sort_by_key(|(_, tenant)| tenant.tier);
+        templates.sort_by_key(|(_, tenant)| (tenant.tier != tiers.get_ref().default_tier, tenant.tier));
         Ok(Self { status: status.into_inner(), templates })
     }
 

@@ -87,7 +87,7 @@ pub(super) static QUOTAS: [Quota; 11] = [
 ];
 
 /// Returns the label of a measured limit that is a quota.
-pub(super) fn label(bound: &str) -> Option<&'static str> {
+pub(crate) fn label(bound: &str) -> Option<&'static str> {
     QUOTAS.iter().find(|quota| quota.bound == bound).map(|quota| quota.label)
 }
 

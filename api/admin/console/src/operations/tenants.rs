@@ -28,6 +28,7 @@ pub(super) fn tier_text(tier: TenantTier) -> &'static str {
         TenantTier::Starter | TenantTier::Unspecified => "Starter",
         TenantTier::Professional => "Professional",
         TenantTier::Enterprise => "Enterprise",
+        TenantTier::Unlimited => "Unlimited",
     }
 }
 

@@ -42,15 +42,16 @@ pub(super) async fn list(visit: &Visit) -> Markup {
         alerts(visit),
         sinks(visit),
         budgets(visit),
+        quotas(visit),
         approvals(visit),
         keys(visit),
         Box::pin(setup_gaps::unpriced(visit)),
         Box::pin(setup_gaps::silent_alerts(visit))
     );
-    let checks: [Findings; 8] = checks.into();
+    let checks: [Findings; 9] = checks.into();
     let mut findings = Vec::new();
     for (subject, check) in
-        ["Upstreams", "Alerts", "Sinks", "Budgets", "Approvals", "Keys", "Prices", "Notifications"]
+        ["Upstreams", "Alerts", "Sinks", "Budgets", "Quotas", "Approvals", "Keys", "Prices", "Notifications"]
             .into_iter()
             .zip(checks)
     {
@@ -175,6 +176,28 @@ async fn sinks(visit: &Visit) -> Findings {
         url: url.clone(),
     });
     Ok(shortened(failing.collect(), false, "failing sinks", url.clone()))
+}
+
+async fn quotas(visit: &Visit) -> Findings {
+    if !visit.may(&pb::tenants_methods::GET_TENANT) {
+        return Ok(Vec::new());
+    }
+    let request = pb::GetTenantRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let tenant =
+        visit.admin.repeat(|| async { visit.admin.tenants().get_tenant(request.clone()).await }).await?;
+    let nearly_full = tenant.capacity.into_iter().filter(|usage| usage.warning).map(|usage| {
+        let (tone, state) = if usage.used >= usage.limit {
+            (Tone::Danger, "reached")
+        } else {
+            (Tone::Warning, "nearly reached")
+        };
+        let title = format!(
+            "Limit {state}: {}",
+            crate::operations::quota_label(&usage.bound).unwrap_or(&usage.bound)
+        );
+        Finding { tone, icon: icons::LuGauge, title, detail: usage.summary, url: None }
+    });
+    Ok(shortened(nearly_full.collect(), false, "limits", None))
 }
 
 /// Returns the share of an account's limit that is posted, rounded down.

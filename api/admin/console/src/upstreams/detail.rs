@@ -138,7 +138,7 @@ pub(super) async fn page(
             div.stack {
                 @if upstream.models.is_none() { (health::by_node(visit, record)) }
                 @if let Some(traffic) = traffic { (traffic) }
-                (super::sandbox::card(upstream, record.sandbox_support.as_ref()))
+                (super::sandbox::card(upstream, record))
             }
         }
     };

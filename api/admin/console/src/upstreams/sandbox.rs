@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_design::{Card, Tone, badge, facts};
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::model::{self, SandboxMode};
+use only1mcp_proto::model::{self, HomeMode, SandboxMode};
 
 use super::detail::Subject;
 use super::settings::names;
@@ -17,7 +17,7 @@ pub(super) fn reset_button(visit: &Visit, subject: &Subject) -> Markup {
         return Markup::default();
     }
     let effect = html! {
-        p { "Every node ends its processes and deletes its home directory, with all that it has installed or stored there." }
+        p { "Every node ends its processes and deletes its home directories, with all that it has installed or stored there for anybody." }
         (ctl_command(&["upstream", "reset", id, "--tenant", &visit.tenant]))
     };
     visit.confirm(&subject.action("reset"), "danger", "Reset", &format!("Reset {id}?"), effect)
@@ -33,8 +33,8 @@ fn restrictions(restrictions: &[String]) -> Markup {
 }
 
 /// Returns nothing for an upstream that is no process.
-pub(super) fn card(upstream: &model::Upstream, support: Option<&pb::SandboxSupport>) -> Markup {
-    let Some(support) = support else { return Markup::default() };
+pub(super) fn card(upstream: &model::Upstream, record: &pb::UpstreamRecord) -> Markup {
+    let Some(support) = &record.sandbox_support else { return Markup::default() };
     let sandbox = upstream.sandbox.as_deref().filter(|sandbox| sandbox.mode() != SandboxMode::Disabled);
     let Some(sandbox) = sandbox else {
         let note =
@@ -49,9 +49,18 @@ pub(super) fn card(upstream: &model::Upstream, support: Option<&pb::SandboxSuppo
         (false, true) => badge(Tone::Success, "Enforced"),
     };
     let https = (!sandbox.deny_https).then_some(443_u32);
+    let home = match sandbox.home() {
+        HomeMode::Private => "One for each person",
+        HomeMode::Shared => "One for everybody",
+        HomeMode::PerNode | HomeMode::Unspecified => "One on each node, shared by its callers",
+    };
+    let homes: Vec<String> = record.homes.iter().map(|(node, count)| format!("{count} on {node}")).collect();
+    let gets_roots = sandbox.pass_roots || sandbox.home() == HomeMode::Unspecified;
     let rows = [
         ("Status", status),
         ("Mode", html! { @if is_required { "Required" } @else { "Best effort" } }),
+        ("Home directory", html! { (home) @if !homes.is_empty() { ". With data: " (homes.join(", ")) } }),
+        ("Clients' roots", html! { @if gets_roots { "Passed" } @else { "Not passed" } }),
         ("Also reads", names(sandbox.read.iter())),
         ("Also writes", names(sandbox.write.iter())),
         ("Connects to ports", ports(https.iter().chain(&sandbox.connect_ports))),
@@ -74,7 +83,8 @@ mod tests {
             let enforced = enforced.iter().map(|name| (*name).to_owned()).collect();
             let support =
                 pb::SandboxSupport { enforced, not_enforced: vec!["udp_ports".into()], landlock_abi: 0 };
-            card(&model::Upstream { sandbox, ..Default::default() }, Some(&support)).into_string()
+            let record = pb::UpstreamRecord { sandbox_support: Some(support), ..Default::default() };
+            card(&model::Upstream { sandbox, ..Default::default() }, &record).into_string()
         };
         assert!(shown(SandboxMode::Required, &[]).contains("Cannot start"));
         assert!(shown(SandboxMode::BestEffort, &[]).contains("Not enforced"));

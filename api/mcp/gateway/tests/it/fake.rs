@@ -135,6 +135,7 @@ fn formed() -> State {
         next_node: NodeId(4),
         former_nodes: Default::default(),
         archive_keys: Default::default(),
+        default_tier: None,
         epoch: 1,
     };
     State { cluster: Some(cluster), ..State::default() }

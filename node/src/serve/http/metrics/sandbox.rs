@@ -18,12 +18,17 @@ pub(super) fn write(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
     let help = "Child processes that were ended or refused because memory was low";
     writer.series("children_memory_low", help, MetricType::Counter, series)?;
     let upstreams = state.upstreams.values().map(|record| &record.value);
-    let modes: Vec<SandboxMode> = upstreams
+    let processes: Vec<_> = upstreams
         .filter(|upstream| upstream.enabled && matches!(upstream.transport, Transport::Stdio { .. }))
-        .map(|upstream| upstream.sandbox_mode())
         .collect();
+    let earlier =
+        processes.iter().filter(|one| one.handling.sandbox.as_ref().is_none_or(|own| own.home.is_none()));
+    let series = earlier
+        .map(|one| ([("tenant", one.tenant.as_str()), ("upstream", one.id.as_str())], ConstGauge::new(1.0)));
+    let help = "Stdio upstreams whose callers share a home directory without an explicit setting";
+    writer.series("sandbox_home_unset", help, MetricType::Gauge, series)?;
     let series = SandboxMode::ALL.into_iter().map(|mode| {
-        let count = modes.iter().filter(|other| **other == mode).count();
+        let count = processes.iter().filter(|upstream| upstream.sandbox_mode() == mode).count();
         ([("mode", mode.name())], ConstGauge::new(count_to_f64(count)))
     });
     writer.series("sandbox_upstreams", "Enabled stdio upstreams by sandbox mode", MetricType::Gauge, series)

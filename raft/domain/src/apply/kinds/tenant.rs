@@ -87,6 +87,7 @@ impl Kind for Tenant {
             TenantTier::Starter => "starter",
             TenantTier::Professional => "professional",
             TenantTier::Enterprise => "enterprise",
+            TenantTier::Unlimited => "unlimited",
         };
         let modes = self
             .tool_seal_modes
@@ -151,6 +152,14 @@ impl Kind for Tenant {
 
     fn check_place(&self, _state: &State, (): &()) -> Check {
         Ok(())
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.tier == TenantTier::Unlimited {
+            limits::FEATURE_LEVEL_TRANSPARENCY
+        } else {
+            Self::SINCE_LEVEL
+        }
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {

@@ -4,6 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::without_query;
+use crate::apply::homes;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth, upstream_sandbox};
@@ -158,6 +159,10 @@ impl Kind for Upstream {
     }
 
     fn since_level(&self) -> u32 {
+        if self.handling.sandbox.as_ref().is_some_and(|sandbox| sandbox.home.is_some() || sandbox.pass_roots)
+        {
+            return limits::FEATURE_LEVEL_TRANSPARENCY;
+        }
         if self.is_model_provider() {
             return limits::FEATURE_LEVEL_MODELS;
         }
@@ -234,11 +239,15 @@ impl Kind for Upstream {
         report: Report,
     ) -> Result<Report, Rejection> {
         upstream_login::forget_unused(change, old, self);
+        if old.is_some_and(|old| old.handling.sandbox.is_some()) && self.handling.sandbox.is_none() {
+            homes::remove_of_upstream(change, &self.tenant, &self.id);
+        }
         Ok(report.kind(if old.is_none() { EventKind::ServerAdded } else { EventKind::ServerModified }))
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         tool_pin::forget(change, &self.tenant, &self.id);
+        homes::remove_of_upstream(change, &self.tenant, &self.id);
         upstream_login::forget(change, |state, login| {
             // A shared upstream of the same id may take its place.
             let is_own =
@@ -294,6 +303,7 @@ pub(in crate::apply) fn reset(
     ensure(supported, "command", "needs feature level 31: run `ctl cluster upgrade finish`")?;
     let old = find(change, tenant, id)?;
     let new = upstream_sandbox::reset(&old, change.entry.observed_at)?;
+    homes::remove_of_upstream(change, tenant, id);
     Ok(replace(change, &old, new))
 }
 

@@ -5,7 +5,7 @@ use crate::apply::json::Object;
 use crate::apply::records::{sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list};
 use crate::limits;
-use crate::model::{Sandbox, SandboxMode, Transport, Upstream};
+use crate::model::{HomeMode, Sandbox, SandboxMode, SessionMode, Transport, Upstream};
 use crate::outcome::Rejection;
 use crate::time::TimestampMs;
 
@@ -26,6 +26,8 @@ pub(super) fn describe(sandbox: &Sandbox) -> Object {
         .some_texts("listen_ports", sandbox.listen_ports.iter().map(u32::to_string))
         .set_flag("deny_https", sandbox.deny_https)
         .optional_number("reset_at_ms", Some(sandbox.reset_at_ms).filter(|at| *at > 0))
+        .optional("home", sandbox.home.map(HomeMode::name))
+        .set_flag("pass_roots", sandbox.pass_roots)
 }
 
 /// Returns the record that makes every node use a new home directory.
@@ -46,6 +48,11 @@ pub(super) fn reset(old: &Upstream, now: TimestampMs) -> Result<Upstream, Reject
 pub(super) fn check(upstream: &Upstream, sandbox: &Sandbox) -> Check {
     let is_process = matches!(upstream.transport, Transport::Stdio { .. });
     ensure(is_process, "sandbox", "applies only to an upstream with a command")?;
+    ensure(
+        sandbox.home != Some(HomeMode::Private) || upstream.session_mode == SessionMode::PerSession,
+        "sandbox.home",
+        "cannot be private if one process serves everybody: choose shared or per_node",
+    )?;
     paths("sandbox.read", &sandbox.read)?;
     paths("sandbox.write", &sandbox.write)?;
     ports("sandbox.connect_ports", &sandbox.connect_ports, 1)?;

@@ -109,6 +109,7 @@ pub(in crate::apply) fn vacate(change: &mut Change<'_>, (tenant, id): PersonRef<
     let key = (tenant.clone(), id.clone());
     let known = change.state.subjects.get(&key).cloned().unwrap_or_default();
     let vacated_at = Some(change.now().max(change.entry.observed_at));
+    crate::apply::homes::remove_of_owner(change, &key);
     change.put_subject(key, Subject { vacated_at, login_groups: Vec::new(), ..known });
 }
 

@@ -66,6 +66,7 @@ mod tests {
             next_node: NodeId(1),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: 1,
         };
         State { cluster: Some(cluster), ..State::default() }

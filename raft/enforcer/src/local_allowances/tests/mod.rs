@@ -220,6 +220,7 @@ fn first_state() -> State {
             next_node: NodeId(9),
             former_nodes: Default::default(),
             archive_keys: Default::default(),
+            default_tier: None,
             epoch: 1,
         }),
         log_time: START,

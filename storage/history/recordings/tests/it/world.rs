@@ -56,6 +56,7 @@ impl World {
             epoch: 1,
             former_nodes: BTreeMap::new(),
             archive_keys: Default::default(),
+            default_tier: None,
         };
         Arc::new(Self {
             state: Mutex::new(Arc::new(State { cluster: Some(cluster), ..State::default() })),

@@ -144,6 +144,7 @@ async fn data_subjects_are_found_in_generated_texts() {
         next_node: NodeId(2),
         former_nodes: Default::default(),
         archive_keys: Default::default(),
+        default_tier: None,
         epoch: 1,
     };
     let (mut state, id) = (State::default(), RecordId::new("d").unwrap());
