@@ -134,6 +134,7 @@ mod supervision;
 mod tokens;
 mod torn_files;
 mod tour;
+mod transparency;
 mod upgrade;
 mod upgrade_from_release;
 mod upstreams;

@@ -30,6 +30,7 @@ mod receivers;
 mod redis;
 mod reference_servers;
 mod squid;
+mod transparency;
 mod trestle;
 mod uv;
 
@@ -41,6 +42,7 @@ use anyhow::{Context, Result, anyhow};
 pub use self::linters::{JavaScriptLinters, PythonLinters};
 pub use self::notice::notice;
 pub use self::python::has_python;
+use self::transparency::Versions;
 use crate::run::say;
 use crate::workspace;
 
@@ -114,8 +116,23 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         models::ensure_server(&kit).context("llama.cpp")?,
     ];
     found.extend(api_clients::ensure(&kit).context("generated clients of the admin API")?);
+    found.extend(transparency::ensure(&kit, &kit, Versions::Pinned).context("real clients and servers")?);
+    let (_, origin) = redis::ensure(&kit).context("Redis")?;
+    found.push(Peer { name: redis::NAME, version: kit.version(redis::NAME, "--version")?, origin });
     kit.record(notice::EXTENDED_RECORD, &found)?;
     Ok(found)
+}
+
+/// Installs the newest versions of the differential test's clients and servers. Returns their directory, which replaces
+/// that of an earlier run.
+pub fn install_newest_clients() -> Result<(PathBuf, Vec<Peer>)> {
+    let (kit, newest) = (kit::Kit::open(directory()?)?, directory()?.join("newest"));
+    if newest.exists() {
+        std::fs::remove_dir_all(&newest).with_context(|| format!("cannot remove {}", newest.display()))?;
+    }
+    redis::ensure(&kit).context("Redis")?;
+    let found = transparency::ensure(&kit, &kit::Kit::open(newest.clone())?, Versions::Newest)?;
+    Ok((newest, found))
 }
 
 /// Finds or installs the executable that the named benchmark compares with, if there is one.

@@ -17,6 +17,8 @@ use crate::{check, peers, system_packages, workspace};
 pub const BUILD_ARGS: [&str; 4] = ["build", "--workspace", "--bins", "--tests"];
 /// Duration of each fuzz target in `--all`.
 const FUZZ_SECONDS: u64 = 20;
+/// Selects the test in `node/tests/it/transparency.rs`.
+const DIFFERENTIAL_TEST: &str = "extended_real_clients_work_as_without_the_gateway";
 
 #[derive(Args)]
 pub struct TestArgs {
@@ -30,6 +32,9 @@ pub struct TestArgs {
     /// Runs only the fault tests, which break networks and disks and kill processes. Needs root and Linux.
     #[arg(long, group = "tier")]
     faults: bool,
+    /// Runs only the differential test, with the newest versions of its clients and servers.
+    #[arg(long, group = "tier")]
+    newest_clients: bool,
     /// Passed on to the test runner unchanged: filters, `-p PACKAGE`, `--no-capture`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, conflicts_with = "all")]
     runner: Vec<String>,
@@ -51,6 +56,9 @@ impl TestArgs {
 
 /// Runs the selected tiers, each of them even if an earlier one failed. Returns the exit code of the first failure.
 pub fn test(args: &TestArgs) -> Result<ExitCode> {
+    if args.newest_clients {
+        return test_newest_clients(&args.runner);
+    }
     let tiers = args.tiers();
     if tiers.contains(&Tier::Faults) {
         require_root_on_linux()?;
@@ -67,7 +75,7 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
     let runner = Runner::detect();
     let (mut steps, mut durations) = (Vec::new(), Vec::new());
     for tier in tiers {
-        let (status, timings) = runner.run(*tier, &args.runner)?;
+        let (status, timings) = runner.run(*tier, &args.runner, None)?;
         steps.push((format!("{} tests", tier.name()), status));
         durations.extend(timings);
     }
@@ -81,6 +89,16 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
     eprint!("{}", timings::slowest(durations));
     let failure = steps.into_iter().map(|(_, status)| status).find(|status| !status.success());
     Ok(failure.map_or(ExitCode::SUCCESS, run::code_of))
+}
+
+fn test_newest_clients(extra: &[String]) -> Result<ExitCode> {
+    system_packages::ensure_for_tests()?;
+    build_and_install_peers()?;
+    let (directory, found) = peers::install_newest_clients()?;
+    say(&format!("newest clients and servers: {}", peers::summary(&found)));
+    let args = [&[DIFFERENTIAL_TEST.to_owned()], extra].concat();
+    let (status, _) = Runner::detect().run(Tier::Extended, &args, Some(&directory))?;
+    Ok(run::code_of(status))
 }
 
 fn build_and_install_peers() -> Result<()> {

@@ -1,6 +1,7 @@
 //! Runs a tier with `cargo nextest` where that is installed, and with `cargo test` otherwise.
 
 use std::fs;
+use std::path::Path;
 use std::process::ExitStatus;
 
 use anyhow::Result;
@@ -29,11 +30,19 @@ impl Runner {
         Self::CargoTest
     }
 
-    /// Returns the runner's exit status, and how long each test took.
-    pub fn run(self, tier: Tier, extra: &[String]) -> Result<(ExitStatus, Vec<Timing>)> {
+    /// Returns the runner's exit status, and how long each test took. `clients` replaces the pinned packages of the
+    /// differential test.
+    pub fn run(
+        self,
+        tier: Tier,
+        extra: &[String],
+        clients: Option<&Path>,
+    ) -> Result<(ExitStatus, Vec<Timing>)> {
+        let peers = peers::directory()?;
         let command = Cmd::new(workspace::cargo())
             .args(self.args(tier, extra))
-            .env("ONLY1MCP_PEERS", peers::directory()?)
+            .env("ONLY1MCP_PEERS", &peers)
+            .env("ONLY1MCP_CLIENTS", clients.unwrap_or(&peers))
             .env("ONLY1MCP_BIN", workspace::product_binary()?);
         match self {
             Self::Nextest => {

@@ -1,0 +1,49 @@
+// HTTP servers on loopback.
+import { once } from 'node:events';
+import { createServer, request as send } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream';
+import { HOST } from './processes.mjs';
+
+/** @typedef {import('node:http').IncomingMessage} Request */
+/** @typedef {import('node:http').ServerResponse} Response */
+
+/**
+ * Returns the server's URL.
+ * @param {number} port
+ * @param {(request: Request, body: Buffer, response: Response) => void} handle
+ */
+export async function listen(port, handle) {
+  const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
+    buffer(request)
+      .then((body) => handle(request, body, response))
+      .catch(() => response.destroy());
+  });
+  await once(server.listen(port, HOST), 'listening');
+  return `http://${HOST}:${port}`;
+}
+
+/**
+ * Forwards each request to the next of `targets`, without buffering responses. Returns its URL.
+ * @param {number} port
+ * @param {number[]} targets
+ * @param {(request: Request, body: Buffer, forwarded: import('node:http').ClientRequest) => void} [observe]
+ */
+export function proxy(port, targets, observe) {
+  let count = 0;
+  return listen(port, (request, body, response) => {
+    const { method, url: path, headers } = request;
+    const forwarded = send(
+      { host: HOST, port: targets[count++ % targets.length], method, path, headers, agent: false },
+      (answer) => {
+        delete answer.headers.connection;
+        delete answer.headers['keep-alive'];
+        response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
+        pipeline(answer, response, () => {});
+      },
+    );
+    observe?.(request, body, forwarded);
+    response.on('close', () => forwarded.destroy());
+    forwarded.on('error', () => response.destroy()).end(body);
+  });
+}
