@@ -39,7 +39,11 @@ fn repeated_names_and_fallbacks_become_aliases() {
             "id": "compatible",
             "transport": {"http": "http://127.0.0.1:1/v1"},
             "headers": {"Authorization": "Bearer ${MCP_COMPATIBLE_AUTHORIZATION}"},
-            "models": {"preset": "compatible", "models": [{"name": "big"}, {"name": "small-1b", "id": "small:1b"}]},
+            "models": {
+                "preset": "compatible",
+                "apis": ["chat", "responses", "embeddings"],
+                "models": [{"name": "big"}, {"name": "small-1b", "id": "small:1b"}],
+            },
         },
     ]);
     assert_eq!(records["upstreams"], upstreams);
@@ -62,11 +66,25 @@ fn repeated_names_and_fallbacks_become_aliases() {
 #[test]
 fn compatible_server_keeps_the_responses_api() {
     let config = "model_list: [{model_name: a, model_info: {mode: responses}, \
-                  litellm_params: {model: openai/a, api_base: 'http://127.0.0.1:1'}}, \
+                  litellm_params: {model: openai_like/a, api_base: 'http://127.0.0.1:1'}}, \
                   {model_name: b, litellm_params: {model: anthropic/b, api_base: 'http://127.0.0.1:1/v1/messages'}}]";
     let records = Desk::new().records("litellm", config);
     assert_eq!(records["upstreams"][0]["models"]["apis"], json!(["chat", "responses", "embeddings"]));
     assert_eq!(left(&records), ["model_list[1]"]);
+}
+
+#[test]
+fn openai_model_at_another_address_keeps_its_price() {
+    let entry =
+        |url| json!({"model_name": "a", "litellm_params": {"model": "openai/gpt-5", "api_base": url}});
+    let config =
+        json!({"model_list": [entry("http://127.0.0.1:1/v1"), entry("https://eu.api.openai.com/v1")]});
+    let records = Desk::new().records("litellm", config.to_string());
+    assert_eq!(
+        records["upstreams"][0]["models"]["models"],
+        json!([{"name": "gpt-5", "price_provider": "openai"}])
+    );
+    assert_eq!(records["upstreams"][1]["models"]["preset"], "openai");
 }
 
 #[test]

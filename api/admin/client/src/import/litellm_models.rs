@@ -49,7 +49,7 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
     if id.is_empty() || !is_plain(&id) || !is_plain(&base_model) {
         return Err("its model is empty, too long or contains invalid characters".to_owned());
     }
-    let model = DeclaredModel {
+    let mut model = DeclaredModel {
         name: DeclaredModel::name_for(&id),
         id,
         price_provider: price_provider.to_owned(),
@@ -60,9 +60,14 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
     let mut server = provider(preset, &entry.place, &mut params, found)?;
     if let Some(settings) = &mut server.models
         && settings.preset == ModelPreset::Compatible
-        && mode.as_deref() == Some("responses")
+        && (preset == ModelPreset::OpenAi || mode.as_deref() == Some("responses"))
     {
         settings.apis = ModelPreset::OpenAi.default_apis().to_vec();
+        // LiteLLM charges OpenAI's prices at any address.
+        let priced = if model.price_model.is_empty() { &model.id } else { &model.price_model };
+        if preset == ModelPreset::OpenAi && model.price_provider.is_empty() && is_of_openai(priced) {
+            model.price_provider = preset.name().to_owned();
+        }
     }
     let is_dated = server.models.as_ref().is_some_and(|settings| !settings.api_version.is_empty());
     let is_v1 = server.url.as_ref().is_some_and(|url| url.shape().trim_end_matches('/').ends_with("/v1"));
@@ -89,17 +94,20 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
     Ok(())
 }
 
+fn is_of_openai(model: &str) -> bool {
+    ["gpt-", "o1", "o3", "o4", "text-embedding-3", "text-embedding-ada"]
+        .iter()
+        .any(|start| model.starts_with(start))
+}
+
 fn preset_and_id(params: &mut Fields) -> Result<(ModelPreset, String), String> {
     let model = params.text("model")?.ok_or("it has no model")?;
     let custom = params.text("custom_llm_provider")?;
-    let is_openai = ["gpt-", "o1", "o3", "o4", "text-embedding-3", "text-embedding-ada"]
-        .iter()
-        .any(|start| model.starts_with(start));
     let (kind, id) = match (custom.as_deref(), model.split_once('/')) {
         (_, Some(("os.environ", _))) => return Err("its model is a variable".to_owned()),
         (custom, Some((kind, id))) if custom.is_none_or(|custom| custom == kind) => (kind, id),
         (Some(kind), _) => (kind, model.as_str()),
-        (None, _) if is_openai => ("openai", model.as_str()),
+        (None, _) if is_of_openai(&model) => ("openai", model.as_str()),
         (None, _) if model.starts_with("claude-") => ("anthropic", model.as_str()),
         (None, _) => return Err("its model names no provider".to_owned()),
     };
@@ -131,8 +139,10 @@ fn provider(
         return Err("it has named credentials: put api_base and api_key into its litellm_params".to_owned());
     }
     let base = value(params, "api_base")?.or(value(params, "base_url")?);
-    let is_elsewhere =
-        base.as_ref().is_some_and(|url| !format!("{}/", url.shape()).starts_with("https://api.openai.com/"));
+    let is_elsewhere = base.as_ref().is_some_and(|url| {
+        let url = format!("{}/", url.shape());
+        !["", "us.", "eu."].iter().any(|region| url.starts_with(&format!("https://{region}api.openai.com/")))
+    });
     let preset = if preset == ModelPreset::OpenAi && is_elsewhere { ModelPreset::Compatible } else { preset };
     let from_environment = |part: &str| {
         Text::read(&format!("os.environ/{}_API_{part}", preset.name().to_uppercase()), Dialect::Environ)
