@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use only1mcp_client::connect::{Endpoint, McpClient, origin};
-use only1mcp_client::models::ModelClient;
+use only1mcp_client::models::{ModelClient, Provider};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, TenantId, UpstreamId};
 use only1mcp_files::{SecretPlaceholder, to_value};
@@ -110,11 +110,15 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let client = args.client()?;
     let session_setting = args.agent_session.then(|| client.session_setting()).transpose()?;
+    let mut models = Vec::new();
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
             args.tenant =
                 Some(session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner().tenant);
+        }
+        if let Some(tenant) = args.tenant.as_deref().filter(|_| args.model.is_some()) {
+            models = readable(Box::pin(known_models(&session, tenant)).await)?.unwrap_or_default();
         }
         if args.address.is_none() {
             let known = known_address(connection, &session, &args).await?;
@@ -134,7 +138,8 @@ pub(super) async fn run(
     let (url, mut block, mut advice) = match client {
         Client::Mcp(client) => (endpoint.url(), client.block(&endpoint), client.advice(args.login)),
         Client::Model(client) => {
-            (client.base_url(address), client.block(address, args.model.as_ref()), client.advice())
+            let model = args.model.as_ref();
+            (client.base_url(address), client.block(address, model, &models), client.advice(model, &models))
         }
     };
     if let Some(setting) = session_setting {
@@ -166,6 +171,25 @@ async fn list(session: &Session, kind: &str, tenant: &str) -> Result<Option<Vec<
 
 fn text<'r>(record: &'r Value, field: &str) -> Option<&'r str> {
     record.get(field)?.as_str().filter(|text| !text.is_empty())
+}
+
+/// Returns the caller's own models, or all of another tenant's.
+async fn known_models(session: &Session, tenant: &str) -> Result<Vec<pb::OwnModel>, Status> {
+    if session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner().tenant == tenant {
+        let own = session.self_service().list_own_models(pb::ListOwnModelsRequest::default()).await;
+        return Ok(own?.into_inner().models);
+    }
+    let (providers, aliases) = (session.model_providers(tenant).await?, session.model_aliases(tenant).await?);
+    let declared = providers
+        .iter()
+        .flat_map(Provider::rows)
+        .filter(|row| row.enabled)
+        .map(|row| (row.model, Vec::new()));
+    let aliases = aliases.into_iter().filter_map(|entry| entry.alias).map(|alias| (alias.id, alias.targets));
+    Ok(declared
+        .chain(aliases)
+        .map(|(name, targets)| pb::OwnModel { name, targets, ..Default::default() })
+        .collect())
 }
 
 async fn known_address(

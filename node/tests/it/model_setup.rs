@@ -139,6 +139,8 @@ async fn extended_connect_prints_model_settings_only_on_request() {
         ("claude-code --models", true, "ANTHROPIC_BASE_URL='https://a.test'\nexport ANTHROPIC_AUTH_TOKEN="),
         ("codex --model smart", true, "model = \"smart\"\nmodel_provider = \"only1mcp\""),
         ("codex --model smart", true, "\nweb_search = \"disabled\"\n"),
+        ("codex --model openai__gpt-5", true, "model = \"openai/gpt-5\"\n"),
+        ("openai-sdk --model openai__gpt-5", true, "If possible, use gpt-5."),
         ("openai-sdk", true, "OPENAI_BASE_URL='https://a.test/v1'\nexport OPENAI_API_KEY=\"$ONLY1MCP_KEY\""),
         ("anthropic-sdk", true, "ANTHROPIC_BASE_URL='https://a.test'\nexport ANTHROPIC_API_KEY="),
         ("cursor --models", false, "model settings exist for"),

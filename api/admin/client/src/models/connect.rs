@@ -2,6 +2,9 @@
 
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::ModelApi;
+use only1mcp_proto::admin::OwnModel;
+
+use super::names::Chosen;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ModelClient {
@@ -54,22 +57,32 @@ impl ModelClient {
         }
     }
 
-    /// Says where the settings go.
-    pub fn advice(self) -> String {
+    /// Says where the settings go. `known`: the models that the user can call; empty if they are unknown.
+    pub fn advice(self, model: Option<&RecordId>, known: &[OwnModel]) -> String {
         let place = match self {
             Self::ClaudeCode => "Run this in the shell that starts Claude Code.",
             Self::Codex => "Add this to ~/.codex/config.toml, directly above its first table.",
             Self::OpenAiSdk | Self::AnthropicSdk => "Run this in the shell that starts your application.",
         };
-        format!("{place} ONLY1MCP_KEY must hold the client's own API key, not an administrator's.")
+        let hidden = model.and_then(|model| Chosen { name: model.as_str(), known }.hidden_from(self));
+        let warning = hidden.map(|own| {
+            format!(" Clients choose features by the model's name, and may not recognize this one. If possible, use {own}.")
+        });
+        let warning = warning.unwrap_or_default();
+        format!("{place} ONLY1MCP_KEY must hold the client's own API key, not an administrator's.{warning}")
     }
 
     /// Returns shell commands or a part of a file. An id contains no character that closes a quoted string.
-    pub fn block(self, address: &str, model: Option<&RecordId>) -> String {
+    pub fn block(self, address: &str, model: Option<&RecordId>, known: &[OwnModel]) -> String {
         let url = self.base_url(address);
+        let model = model.map(|model| Chosen { name: model.as_str(), known });
         let chosen = |before: &str, after: &str| {
-            model.map(|name| format!("{before}{name}{after}")).unwrap_or_default()
+            model.map(|model| format!("{before}{}{after}", model.name_for(self))).unwrap_or_default()
         };
+        let background = model
+            .and_then(Chosen::background)
+            .filter(|name| RecordId::new(*name).is_ok())
+            .map(|name| Chosen { name, known }.name_for(self));
         let in_code = chosen("\n# In requests: model=\"", "\"");
         let exports = |vendor: &str| {
             format!("export {vendor}_BASE_URL='{url}'\nexport {vendor}_API_KEY=\"$ONLY1MCP_KEY\"{in_code}")
@@ -78,8 +91,9 @@ impl ModelClient {
             Self::ClaudeCode => format!(
                 "export ANTHROPIC_BASE_URL='{url}'\nexport ANTHROPIC_AUTH_TOKEN=\"$ONLY1MCP_KEY\"{}{}",
                 chosen("\nexport ANTHROPIC_MODEL='", "'"),
-                // For background tasks.
-                chosen("\nexport ANTHROPIC_DEFAULT_HAIKU_MODEL='", "'")
+                background
+                    .map(|name| format!("\nexport ANTHROPIC_DEFAULT_HAIKU_MODEL='{name}'"))
+                    .unwrap_or_default()
             ),
             Self::Codex => format!(
                 "{}model_provider = \"only1mcp\"\n\

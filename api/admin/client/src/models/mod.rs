@@ -1,6 +1,7 @@
 //! Sets up model providers: their records, the discovery of their models, and the settings of clients.
 
 mod connect;
+mod names;
 mod prices;
 mod provider;
 mod setup;

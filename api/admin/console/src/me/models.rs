@@ -33,7 +33,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     page.add(visit.filters(search))
         .add(list(visit, &models))
         .add(warning)
-        .add(settings(visit, chosen, &address))
+        .add(settings(visit, chosen, &models, &address))
         .reply()
 }
 
@@ -69,17 +69,18 @@ fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
 }
 
 /// Offers only the clients that speak one of the model's APIs.
-fn settings(visit: &Visit, model: &pb::OwnModel, address: &str) -> Markup {
+fn settings(visit: &Visit, model: &pb::OwnModel, all: &[pb::OwnModel], address: &str) -> Markup {
     let clients: Vec<_> = ModelClient::ALL.into_iter().filter(|client| client.can_use(&model.apis)).collect();
     let chosen = clients.iter().find(|client| client.id() == visit.query.get("client"));
     let Some(&client) = chosen.or(clients.first()) else { return Markup::default() };
     let tab = |one: &ModelClient| {
         (one.title(), visit.here_with(&[("client", one.id())]) + "#connect", *one == client)
     };
-    let block = client.block(address, RecordId::new(model.name.as_str()).ok().as_ref());
+    let name = RecordId::new(model.name.as_str()).ok();
+    let block = client.block(address, name.as_ref(), all);
     let card = Card::new(&format!("Connect to {}", model.name)).body(html! {
         (tabs("Client", clients.iter().map(tab)))
-        p { (client.advice()) }
+        p { (client.advice(name.as_ref(), all)) }
         (code_block(&format!("Settings of {}", client.title()), &block))
         p.muted { "You can find and create keys under " (visit.anchor("me/keys", "My keys")) "." }
         (ctl_command(&["connect", client.id(), "--model", &model.name, "--address", address]))

@@ -115,7 +115,7 @@ const names = ['smart', 'openai__big-2026-01-01', 'openai__small-1b'];
 assert.deepEqual([await main().locator('tbody a').allInnerTexts(), listed.data.map(({ id }) => id)], [names, names]);
 await press('link', 'openai__small-1b');
 await press('link', 'OpenAI SDK');
-assert.match(await words(page.locator('#connect')), /OPENAI_BASE_URL='http:\/\/127\.0\.0\.1:\d+\/v1'.*model="openai__small-1b"/);
+assert.match(await words(page.locator('#connect')), /OPENAI_BASE_URL='http:\/\/127\.0\.0\.1:\d+\/v1'.*model="small-1b"/);
 assert.doesNotMatch(await words(main()), /Claude Code/);
 await checkBothSizes('my-models');
 
