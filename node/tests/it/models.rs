@@ -40,6 +40,8 @@ async fn extended_model_apis_with_a_scripted_provider() {
             "codex",
             "limits",
             "stored",
+            "items",
+            "clients",
             "tools",
             "sessions",
             "stale",

@@ -1,6 +1,5 @@
 //! One call of one target: admission, request, answer and settlement.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -10,16 +9,14 @@ use axum::response::Response;
 use bytes::Bytes;
 use bytestring::ByteString;
 use futures_util::future::BoxFuture;
-use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, StatusCode};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Tags, Upstream};
-use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_domain::model::{Tags, Upstream};
 use only1mcp_gateway::{KeyFinder, SentKey, push_receipt};
 use only1mcp_model_wire::{
-    Endpoint, ModelRequest, Rewrite, TokenUsage, UsageReader, is_json, replace_ids_in_body,
+    ModelRequest, TokenUsage, UsageReader, is_json, replace_ids_in_body, tag_items_in_body,
 };
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
@@ -30,7 +27,9 @@ use crate::body::{ANSWER_BYTES_MAX, BodyError};
 use crate::content::{WholeFormat, WholeMessage, check_masks};
 use crate::exchange::{Exchange, Pending};
 use crate::headers::{self, EVENT_STREAM, JSON};
+use crate::item_ids::AnswerTags;
 use crate::metering::{demand, input_only, reported};
+use crate::outgoing::raise_zero_limit;
 use crate::refusal::Refusal;
 use crate::response_ids::Conversation;
 use crate::shares::{Bound, Share};
@@ -67,12 +66,13 @@ pub(crate) struct Attempt<'a> {
     pub(crate) input: CallInput,
     pub(crate) provider_tools: Vec<String>,
     pub(crate) conversation: Conversation,
+    pub(crate) items: Option<AnswerTags<'a>>,
     pub(crate) is_stream: bool,
     /// Whether the provider may be running the request.
     pub(crate) is_sent: AtomicBool,
     /// Only the provider knows the size of the input.
     has_opaque_input: bool,
-    limits: HeldLimits,
+    pub(crate) limits: HeldLimits,
     started: Instant,
 }
 
@@ -89,13 +89,14 @@ impl Exchange {
         &self,
         target: &ModelTarget,
         fallbacks: &[ModelTarget],
-        request: ModelRequest,
+        mut request: ModelRequest,
         digest: Digest,
         observer: &Observer,
         pending: &mut Pending,
     ) -> Ended {
         let (gateway, tags) = (&self.service.gateway, Tags::default());
         let effects = gateway.cluster().effects();
+        raise_zero_limit(&mut request, &target.upstream);
         // The parser has checked the encoding.
         let arguments = ByteString::try_from(request.body().clone()).unwrap_or_default();
         let previous =
@@ -133,6 +134,7 @@ impl Exchange {
             input: gateway.pipeline().input_of(&call, admitted.handle(), hints, 0),
             provider_tools: request.provider_tools.clone(),
             conversation: Conversation::new(&request, admitted.handle().call(), previous, tokens_max),
+            items: request.stores.then(|| self.item_ids(target).for_answer(&request)).flatten(),
             is_stream: request.stream,
             has_opaque_input: demand.provider_adds_input,
             is_sent: AtomicBool::new(false),
@@ -198,50 +200,6 @@ impl Exchange {
 }
 
 impl Attempt<'_> {
-    /// Returns the provider's request and its size. `masked`: the body, if inspection has changed it.
-    fn prepare(
-        &self,
-        mut request: ModelRequest,
-        masked: Option<ByteString>,
-    ) -> Result<(Request, u64), Interruption> {
-        let (exchange, model) = (self.exchange, self.target.model.provider_id());
-        let previous = self.conversation.previous.as_ref();
-        if let Some(masked) = masked {
-            request = ModelRequest::parse(exchange.endpoint, masked.into_bytes()).map_err(|error| {
-                let why = format!("the request is not valid after masking: {error}");
-                Interruption::withheld(Refusal::because(Reason::ContentNotAllowed, &why))
-            })?;
-        }
-        let preset = self.provider.model_provider().map(|provider| provider.preset);
-        let pieces = request.rewrite(&Rewrite {
-            model,
-            output_limit: self.limits.output,
-            tool_call_limit: self.limits.tool_calls,
-            previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
-            legacy_max_tokens: !matches!(preset, Some(ModelPreset::OpenAi | ModelPreset::Azure)),
-        });
-        let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
-        self.provider
-            .ensure_resolved()
-            .map_err(|_| self.failed("it lacks a secret; ask an administrator to restore it"))?;
-        let unusable = || self.failed("its URL or a header is not valid; ask an administrator to correct it");
-        let is_count = exchange.endpoint == Endpoint::CountTokens;
-        let endpoint = if is_count { ModelEndpoint::CountTokens } else { exchange.api().into() };
-        let mut head = headers::provider_request(&self.provider, endpoint, model, &exchange.caller.headers)
-            .ok_or_else(unusable)?;
-        if exchange.is_beta && head.uri().query().is_none() {
-            *head.uri_mut() = format!("{}?beta=true", head.uri()).parse().map_err(|_| unusable())?;
-        }
-        let body = Body::from_stream(futures_util::stream::iter(pieces.into_iter().map(Ok::<_, Infallible>)));
-        let mut outgoing = head.map(|()| body);
-        let all = outgoing.headers_mut();
-        all.insert(CONTENT_LENGTH, bytes.into());
-        if let Some(span) = &self.observer.span {
-            headers::set(all, "traceparent", &span.as_parent());
-        }
-        Ok((outgoing, bytes))
-    }
-
     async fn run(
         &self,
         admitted: Admitted<'_>,
@@ -369,6 +327,9 @@ impl Attempt<'_> {
         }
         if let Some(ids) = self.exchange.response_ids(self.target).filter(|_| status.is_success()) {
             body = replace_ids_in_body(body, &mut |id| ids.replace(id, &self.conversation, usage.as_ref()));
+        }
+        if let Some(items) = self.items.as_ref().filter(|_| status.is_success()) {
+            body = tag_items_in_body(body, &|origin, id| items.tag(origin, id));
         }
         let fallback = fallback_after_answer(status, &body);
         let used = usage.as_ref().map_or_else(ReportedUsage::nothing, reported);

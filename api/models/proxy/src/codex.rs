@@ -18,8 +18,8 @@ pub(crate) fn adapt_status(response: &mut Response) {
     let headers = response.headers();
     let is_final =
         headers.contains_key(CODE) && headers.get(SHOULD_RETRY).is_some_and(|retry| retry == "false");
-    // A 401 lets the client renew its token.
-    if is_final && response.status() != StatusCode::UNAUTHORIZED {
+    // A 401 lets the client renew its token, and a 426 makes it continue without a WebSocket.
+    if is_final && !matches!(response.status(), StatusCode::UNAUTHORIZED | StatusCode::UPGRADE_REQUIRED) {
         *response.status_mut() = StatusCode::BAD_REQUEST;
     }
 }

@@ -12,13 +12,14 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::MODEL_ALIAS_TARGETS_MAX;
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_inspection::Schema;
-use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, RequestError};
+use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, Recovery, RequestError};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
 use only1mcp_pipeline::{Accepted, ArgumentChanges, Call, FindProtected, NotAdmitted, Pipeline, Protocol};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 use crate::attempt::Fallback;
+use crate::item_ids::ItemIds;
 use crate::proxy::{NO_MODEL, Service};
 use crate::refusal::Refusal;
 use crate::response_ids::ResponseIds;
@@ -98,11 +99,12 @@ impl Exchange {
             Err(error) => error,
         };
         let reason = match error {
-            RequestError::Unsupported(_) => Reason::UnsupportedRequest,
+            RequestError::Unsupported(_) | RequestError::Thread => Reason::UnsupportedRequest,
             RequestError::Invalid(_) | RequestError::Ambiguous(_) => Reason::InvalidRequest,
         };
         self.service.refuse(&self.caller, NO_MODEL, reason).await;
-        Err(Refusal::new(ErrorKind::InvalidRequest, error.code(), error.to_string()))
+        Err(Refusal::new(ErrorKind::InvalidRequest, error.code(), error.to_string())
+            .with_recovery(error.recovery()))
     }
 
     /// Returns the targets that the caller may use, or else the first, whose admission will say why not.
@@ -123,7 +125,15 @@ impl Exchange {
         if let Some(id) = &request.previous_response_id {
             targets.retain(|target| self.response_ids(target).is_some_and(|ids| ids.verify(id).is_some()));
             if targets.is_empty() {
-                return Err(service.refuse(caller, name, Reason::ResponseUnknown).await);
+                let refusal = service.refuse(caller, name, Reason::ResponseUnknown).await;
+                return Err(refusal.with_recovery(Some(Recovery::DropPreviousResponse)));
+            }
+        }
+        if request.has_references() {
+            targets.retain(|target| self.item_ids(target).allow_references(request));
+            if targets.is_empty() {
+                let why = "Item with id not found: an item or container belongs to another caller or provider; send the content";
+                return Err(service.refuse_because(caller, name, Reason::ResponseUnknown, why).await);
             }
         }
         if targets.len() > 1 {
@@ -161,15 +171,20 @@ impl Exchange {
     pub(crate) fn api(&self) -> ModelApi {
         match self.endpoint {
             Endpoint::Chat => ModelApi::Chat,
-            Endpoint::Responses => ModelApi::Responses,
+            Endpoint::Responses | Endpoint::InputTokens => ModelApi::Responses,
             Endpoint::Embeddings => ModelApi::Embeddings,
             Endpoint::Messages | Endpoint::CountTokens => ModelApi::Messages,
         }
     }
 
+    pub(crate) fn item_ids(&self, target: &ModelTarget) -> ItemIds<'_> {
+        ItemIds::new(&self.service.gateway, &self.caller, target)
+    }
+
     /// `None` for an API without stored responses.
     pub(crate) fn response_ids(&self, target: &ModelTarget) -> Option<ResponseIds<'_>> {
-        (self.endpoint == Endpoint::Responses)
+        self.endpoint
+            .has_stored_input()
             .then(|| ResponseIds::new(&self.service.gateway, &self.caller, target))
     }
 }

@@ -3,7 +3,7 @@
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use http::header::CONTENT_TYPE;
+use http::header::{CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request};
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
 use only1mcp_gateway::SentKey;
@@ -18,9 +18,22 @@ pub(crate) const ANTHROPIC_VERSION: &str = "anthropic-version";
 pub(crate) const JSON: &str = "application/json";
 pub(crate) const EVENT_STREAM: &str = "text/event-stream";
 
-/// Those on the provider's account and its rate limits are left out, because tenants can share a provider.
-const FROM_PROVIDER: [&str; 8] = [
+/// The vendors' own headers pass in both directions. Others do not: routers choose the model by them, and proxies in
+/// front of the gateway put credentials into them.
+const VENDOR_PREFIXES: [&str; 6] =
+    ["anthropic-", "openai-", "x-claude-", "x-codex-", "x-openai-", "x-stainless-"];
+/// A vendor's header with one of these words names an account or carries a credential.
+const WITHHELD_WORDS: [&str; 5] = ["account", "authorization", "organization", "project", "workspace"];
+/// The fields that `x-codex-exclude*` may remove from an answer. Others could be needed for metering. INVARIANT: P1
+const EXCLUDABLE: [&str; 4] =
+    ["delta.sequence_number", "reasoning.added.encrypted_content", "tools", "usage.attribution"];
+const FROM_CALLER: [&str; 7] =
+    ["originator", "session-id", "session_id", "thread-id", "user-agent", "x-app", "x-client-request-id"];
+/// All that passes from a shared provider, whose rate limits would show what other tenants do.
+const FROM_ANY_PROVIDER: [&str; 10] = [
     "openai-model",
+    "openai-processing-ms",
+    "openai-version",
     "request-id",
     "retry-after",
     "retry-after-ms",
@@ -47,12 +60,23 @@ pub(crate) fn has_type(headers: &HeaderMap, expected: &str) -> bool {
     named.is_some_and(|named| named.trim().eq_ignore_ascii_case(expected))
 }
 
-/// Whether a caller's header passes. None of these selects the account that is billed.
-fn is_forwarded(name: &str) -> bool {
-    match name.strip_prefix("anthropic-") {
-        Some(rest) => !rest.starts_with("organization") && !rest.starts_with("workspace"),
-        None => matches!(name, "openai-beta" | "x-codex-turn-state"),
+fn is_vendors(name: &str) -> bool {
+    VENDOR_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        && !WITHHELD_WORDS.iter().any(|word| name.contains(word))
+}
+
+fn is_forwarded(name: &str, value: &HeaderValue) -> bool {
+    if name.starts_with("x-codex-exclude") {
+        return value
+            .to_str()
+            .is_ok_and(|fields| fields.split(',').all(|field| EXCLUDABLE.contains(&field.trim())));
     }
+    FROM_CALLER.contains(&name) || is_vendors(name)
+}
+
+fn is_returned(name: &str, is_shared: bool) -> bool {
+    FROM_ANY_PROVIDER.contains(&name)
+        || (!is_shared && (is_vendors(name) || name.starts_with("x-ratelimit-")))
 }
 
 /// Returns a request with the provider's URL and headers, which replace the caller's. `None` if they are not valid.
@@ -66,8 +90,8 @@ pub(crate) fn provider_request(
     let mut request =
         Request::builder().method(method).uri(provider.model_url(endpoint, model)?).body(()).ok()?;
     let mut headers: HeaderMap =
-        of_caller.iter().filter(|(name, _)| is_forwarded(name.as_str())).cloned().collect();
-    set(&mut headers, "user-agent", "only1mcp");
+        of_caller.iter().filter(|(name, value)| is_forwarded(name.as_str(), value)).cloned().collect();
+    headers.entry(USER_AGENT).or_insert(HeaderValue::from_static("only1mcp"));
     let is_anthropic = matches!(endpoint, ModelEndpoint::Messages | ModelEndpoint::CountTokens)
         || provider.model_provider()?.preset == ModelPreset::Anthropic;
     if is_anthropic && !headers.contains_key(ANTHROPIC_VERSION) {
@@ -88,9 +112,52 @@ pub(crate) fn provider_request(
 /// Returns the headers that pass, with the provider's secrets redacted.
 pub(crate) fn to_caller(provider: &Upstream, from_provider: &HeaderMap) -> HeaderMap {
     let key = std::cell::LazyCell::new(|| SentKey::of_failure(provider));
-    let copy = |name: &'static str| {
-        let value = Bytes::copy_from_slice(from_provider.get(name)?.as_bytes());
-        Some((HeaderName::from_static(name), HeaderValue::from_maybe_shared(key.redact_body(value)).ok()?))
+    let copy = |(name, value): (&HeaderName, &HeaderValue)| {
+        let value = key.redact_body(Bytes::copy_from_slice(value.as_bytes()));
+        Some((name.clone(), HeaderValue::from_maybe_shared(value).ok()?))
     };
-    FROM_PROVIDER.into_iter().filter_map(copy).collect()
+    let is_shared = provider.tenant.is_system();
+    from_provider.iter().filter(|(name, _)| is_returned(name.as_str(), is_shared)).filter_map(copy).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_header_passes_that_selects_an_account_or_a_model_or_hides_usage() {
+        let (harmless, usage) =
+            (HeaderValue::from_static("tools,usage.attribution"), HeaderValue::from_static("tools,usage"));
+        assert!(is_forwarded("x-codex-exclude", &harmless));
+        for name in [
+            "anthropic-beta",
+            "x-openai-internal-codex-responses-lite",
+            "x-codex-beta-features",
+            "user-agent",
+        ] {
+            assert!(is_forwarded(name, &usage), "{name}");
+        }
+        for name in [
+            "anthropic-workspace-id",
+            "openai-project",
+            "x-codex-exclude",
+            "idempotency-key",
+            "x-litellm-model",
+        ] {
+            assert!(!is_forwarded(name, &usage), "{name}");
+        }
+    }
+
+    #[test]
+    fn rate_limits_are_returned_only_from_a_tenants_own_provider() {
+        for (name, expected) in [
+            ("retry-after", [true, true]),
+            ("x-ratelimit-remaining-tokens", [true, false]),
+            ("anthropic-ratelimit-requests-limit", [true, false]),
+            ("openai-organization", [false, false]),
+            ("set-cookie", [false, false]),
+        ] {
+            assert_eq!([false, true].map(|is_shared| is_returned(name, is_shared)), expected, "{name}");
+        }
+    }
 }

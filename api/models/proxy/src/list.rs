@@ -11,7 +11,7 @@ use crate::proxy::Service;
 use crate::refusal::Refusal;
 
 impl Service {
-    /// Answers with the list, or with its entry `name`.
+    /// Answers with the list, or with the entry for any `name` that a request can use.
     pub(crate) async fn list(
         &self,
         caller: &CallerInfo,
@@ -27,19 +27,23 @@ impl Service {
                     .is_some_and(|provider| provider.serves(ModelApi::Messages));
             fits && self.gateway.policy().may_call(caller, &target.item)
         };
-        let all = self.directory.list(&caller.tenant);
-        let mut usable = Vec::new();
-        for model in &all {
-            if name.is_none_or(|name| name == model.name)
-                && let Some(target) = model.targets.iter().find(is_usable)
-            {
-                usable.push(ListedModel { id: &model.name, owner: target.upstream.id.as_str() });
+        let Some(name) = name else {
+            let all = self.directory.list(&caller.tenant);
+            let usable = all.iter().filter_map(|model| {
+                let target = model.targets.iter().find(is_usable)?;
+                Some(ListedModel { id: &model.name, owner: target.upstream.id.as_str() })
+            });
+            return Ok(json(model_list(dialect, &usable.collect::<Vec<_>>())));
+        };
+        // The SDKs escape the slash of `PROVIDER/NAME`.
+        let name = name.replace("%2F", "/");
+        let resolve = |api| self.directory.resolve(&caller.tenant, api, &name).ok();
+        let targets: Vec<_> = ModelApi::ALL.into_iter().filter_map(resolve).flatten().collect();
+        match targets.iter().find(is_usable) {
+            Some(target) => {
+                Ok(json(model_entry(dialect, ListedModel { id: &name, owner: target.upstream.id.as_str() })))
             }
-        }
-        match (name, usable.first()) {
-            (None, _) => Ok(json(model_list(dialect, &usable))),
-            (Some(_), Some(model)) => Ok(json(model_entry(dialect, *model))),
-            (Some(name), None) => Err(self.refuse(caller, name, Reason::ModelUnknown).await),
+            None => Err(self.refuse(caller, &name, Reason::ModelUnknown).await),
         }
     }
 }

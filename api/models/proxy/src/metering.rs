@@ -1,7 +1,7 @@
 //! Converts what requests and answers say into the ledger's terms.
 
 use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
-use only1mcp_model_wire::{CacheWrite, Endpoint, ModelRequest, Searches, Tier, TokenUsage};
+use only1mcp_model_wire::{CacheWrite, ModelRequest, Searches, Tier, TokenUsage};
 use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage, ToolLoop};
 
 /// `stored_tokens`: an upper bound of the stored response that the request continues, if one is known.
@@ -32,7 +32,7 @@ pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> Mode
         cache_write_1h: request.cache_write == CacheWrite::Long,
         service: service(&request.tier),
         provider_tools: request.provider_tools.clone(),
-        is_free: request.endpoint == Endpoint::CountTokens,
+        is_free: request.endpoint.counts(),
         tool_loop: request.tool_calls.map(|tools| ToolLoop {
             limits: tools.limits,
             calls: tools.calls,

@@ -9,7 +9,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::Method;
-use http::header::CONTENT_ENCODING;
+use http::header::{CONTENT_ENCODING, UPGRADE};
 use http::request::Parts;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
@@ -28,8 +28,8 @@ use crate::transport::HttpTransport;
 
 /// The item in the record of a request that is refused before its model is known.
 pub(crate) const NO_MODEL: &str = "request";
-const SERVED: &str = "the gateway serves only POST /v1/chat/completions, /v1/responses, /v1/embeddings, /v1/messages \
-                      and /v1/messages/count_tokens, and GET /v1/models";
+const SERVED: &str = "the gateway serves only POST /v1/chat/completions, /v1/responses, /v1/responses/input_tokens, \
+                      /v1/embeddings, /v1/messages and /v1/messages/count_tokens, and GET /v1/models, without WebSockets";
 
 /// One node's model APIs. Cheap to clone; stops with its gateway.
 #[derive(Clone)]
@@ -81,7 +81,7 @@ impl ModelProxy {
         }))
     }
 
-    /// Whether `path` is below `/v1/` or `/t/TENANT/v1/`.
+    /// Whether `path` belongs to the model APIs.
     pub fn answers(path: &str) -> bool {
         model_path(path).is_some()
     }
@@ -132,17 +132,16 @@ impl Service {
             return Err(self.refuse(&caller, NO_MODEL, reason).await);
         }
         let path = path_of(head);
-        let listed = path.strip_prefix("/v1/models/");
-        if head.method == Method::GET && (path == "/v1/models" || listed.is_some()) {
+        let listed = path.strip_prefix("/models/");
+        if head.method == Method::GET && (path == "/models" || listed.is_some()) {
             return self.list(&caller, dialect_of(head), listed).await;
         }
         let Some(endpoint) = Endpoint::from_path(path).filter(|_| head.method == Method::POST) else {
             self.refuse(&caller, NO_MODEL, Reason::UnsupportedRequest).await;
-            return Err(Refusal::new(
-                ErrorKind::NotFound,
-                Reason::UnsupportedRequest.code(),
-                SERVED.to_owned(),
-            ));
+            let is_websocket =
+                head.headers.get(UPGRADE).is_some_and(|to| to.as_bytes().eq_ignore_ascii_case(b"websocket"));
+            let kind = if is_websocket { ErrorKind::NoUpgrade } else { ErrorKind::NotFound };
+            return Err(Refusal::new(kind, Reason::UnsupportedRequest.code(), SERVED.to_owned()));
         };
         let body = self.read(&caller, head, body, source).await?;
         if self.gateway.is_draining() || !self.gateway.runs_here(&caller.tenant) {
@@ -239,6 +238,7 @@ impl Service {
     }
 }
 
+/// Returns the path below `/v1`.
 fn path_of(head: &Parts) -> &str {
     model_path(head.uri.path()).map_or("", |(_, path)| path)
 }

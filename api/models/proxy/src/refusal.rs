@@ -7,7 +7,7 @@ use http::{HeaderValue, StatusCode};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::Upstream;
 use only1mcp_gateway::{Rejection, is_temporary};
-use only1mcp_model_wire::{ApiError, Dialect, Endpoint, ErrorKind};
+use only1mcp_model_wire::{ApiError, Dialect, Endpoint, ErrorKind, Recovery};
 use only1mcp_pipeline::ports::Refused;
 
 use crate::content::ContentError;
@@ -21,11 +21,19 @@ pub(crate) struct Refusal {
     may_retry: bool,
     /// When the exhausted limit's next period begins.
     resets_at_ms: Option<u64>,
+    recovery: Option<Recovery>,
 }
 
 impl Refusal {
     pub(crate) fn new(kind: ErrorKind, code: &str, message: String) -> Self {
-        Self { kind, code: code.to_owned(), message, may_retry: kind.should_retry(), resets_at_ms: None }
+        Self {
+            kind,
+            code: code.to_owned(),
+            message,
+            may_retry: kind.should_retry(),
+            resets_at_ms: None,
+            recovery: None,
+        }
     }
 
     pub(crate) fn because(reason: Reason, why: &str) -> Self {
@@ -38,6 +46,11 @@ impl Refusal {
 
     pub(crate) fn without_retry(self) -> Self {
         Self { may_retry: false, ..self }
+    }
+
+    /// Both vendors give these errors the status 400.
+    pub(crate) fn with_recovery(self, recovery: Option<Recovery>) -> Self {
+        Self { kind: recovery.map_or(self.kind, |_| ErrorKind::InvalidRequest), recovery, ..self }
     }
 
     pub(crate) fn response(&self, dialect: Dialect, now_ms: u64) -> Response {
@@ -64,7 +77,7 @@ impl Refusal {
     }
 
     fn as_error(&self) -> ApiError<'_> {
-        ApiError { kind: self.kind, code: &self.code, message: &self.message }
+        ApiError { kind: self.kind, code: &self.code, message: &self.message, recovery: self.recovery }
     }
 }
 
@@ -89,7 +102,8 @@ impl From<Refused> for Refusal {
         let kind = if is_rate_limit { ErrorKind::RateLimit } else { kind_of(refused.reason) };
         let is_exhausted = is_rate_limit || kind == ErrorKind::Budget;
         let resets_at_ms = refused.limit.map(|(_, at)| at.0).filter(|at| is_exhausted && *at < u64::MAX);
-        Self { resets_at_ms, ..Self::new(kind, refused.reason.code(), refused.message) }
+        let recovery = (refused.reason == Reason::ContextExceeded).then_some(Recovery::ShortenPrompt);
+        Self { resets_at_ms, recovery, ..Self::new(kind, refused.reason.code(), refused.message) }
     }
 }
 

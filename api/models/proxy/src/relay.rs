@@ -12,7 +12,9 @@ use http_body_util::BodyExt as _;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::limits::UPSTREAM_MESSAGE_BYTES_MAX;
 use only1mcp_gateway::{KeyFinder, SentKey};
-use only1mcp_model_wire::{EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event};
+use only1mcp_model_wire::{
+    EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event, tag_items_in_event,
+};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::{Admitted, OpenStream};
 use tokio::sync::mpsc;
@@ -207,6 +209,9 @@ impl Relay<'_> {
         self.is_over |= kind == EventKind::Last;
         if let Some(ids) = &self.ids {
             event = replace_ids_in_event(event, &mut |id| ids.replace(id, &self.attempt.conversation, None));
+        }
+        if let Some(items) = &self.attempt.items {
+            event = tag_items_in_event(event, &|origin, id| items.tag(origin, id));
         }
         match kind {
             EventKind::Withhold => None,

@@ -89,19 +89,8 @@ impl Conversation {
 
 impl<'a> ResponseIds<'a> {
     pub(crate) fn new(gateway: &'a GatewayHandle, caller: &CallerInfo, target: &ModelTarget) -> Self {
-        // The stored record, so that a rotated secret changes nothing.
-        let provider = &target.upstream;
         let model_mark = gateway.mac(MODEL_PURPOSE, target.model.provider_id()).unwrap_or_default() >> 96;
-        let Identity { tenant, principal, .. } = &caller.identity;
-        // A later holder of the principal's id inherits nothing.
-        let vacated_at = gateway.cluster().state().vacated_at(tenant, principal).map_or(0, |at| at.0);
-        let url = provider.urls().next().unwrap_or_default();
-        let deployment = format!("{}\n{}\n{url}", provider.tenant, provider.id);
-        Self {
-            gateway,
-            model_mark: format!("{model_mark:08x}"),
-            binding: format!("{}\n{tenant}\n{principal}\n{vacated_at}\n{deployment}", caller.tenant),
-        }
+        Self { gateway, model_mark: format!("{model_mark:08x}"), binding: binding(gateway, caller, target) }
     }
 
     /// Returns the caller's form of an id in an answer. A stream has no `usage` yet when its id first appears.
@@ -149,4 +138,16 @@ impl<'a> ResponseIds<'a> {
         let tag = self.gateway.mac(PURPOSE, &format!("{}\n{id}", self.binding))?;
         Some(format!("{tag:032x}"))
     }
+}
+
+/// Returns the signed text that names the owner of stored data: the principal, at this deployment.
+pub(crate) fn binding(gateway: &GatewayHandle, caller: &CallerInfo, target: &ModelTarget) -> String {
+    // The stored record, so that a rotated secret changes nothing.
+    let provider = &target.upstream;
+    let Identity { tenant, principal, .. } = &caller.identity;
+    // A later holder of the principal's id inherits nothing.
+    let vacated_at = gateway.cluster().state().vacated_at(tenant, principal).map_or(0, |at| at.0);
+    let url = provider.urls().next().unwrap_or_default();
+    let deployment = format!("{}\n{}\n{url}", provider.tenant, provider.id);
+    format!("{}\n{tenant}\n{principal}\n{vacated_at}\n{deployment}", caller.tenant)
 }

@@ -71,7 +71,7 @@ impl Exchange {
         let operation = match self.endpoint {
             Endpoint::Chat | Endpoint::Responses | Endpoint::Messages => "chat",
             Endpoint::Embeddings => "embeddings",
-            Endpoint::CountTokens => "count_tokens",
+            Endpoint::CountTokens | Endpoint::InputTokens => "count_tokens",
         };
         let preset = target.upstream.model_provider().map(|provider| provider.preset).unwrap_or_default();
         let model = target.model.provider_id();

@@ -15,15 +15,16 @@ pub enum Endpoint {
     Embeddings,
     Messages,
     CountTokens,
+    /// Counts the input of a request of the Responses API.
+    InputTokens,
 }
 
 impl Endpoint {
-    pub const ALL: [Self; 5] =
-        [Self::Chat, Self::Responses, Self::Embeddings, Self::Messages, Self::CountTokens];
+    pub const ALL: [Self; 6] =
+        [Self::Chat, Self::Responses, Self::Embeddings, Self::Messages, Self::CountTokens, Self::InputTokens];
 
-    /// Finds the endpoint with exactly this path, which starts with `/v1`.
+    /// Finds the endpoint with exactly this path below `/v1`.
     pub fn from_path(path: &str) -> Option<Self> {
-        let path = path.strip_prefix("/v1")?;
         Self::ALL.into_iter().find(|endpoint| endpoint.path() == path)
     }
 
@@ -35,12 +36,13 @@ impl Endpoint {
             Self::Embeddings => "/embeddings",
             Self::Messages => "/messages",
             Self::CountTokens => "/messages/count_tokens",
+            Self::InputTokens => "/responses/input_tokens",
         }
     }
 
     pub fn dialect(self) -> Dialect {
         match self {
-            Self::Chat | Self::Responses | Self::Embeddings => Dialect::OpenAi,
+            Self::Chat | Self::Responses | Self::Embeddings | Self::InputTokens => Dialect::OpenAi,
             Self::Messages | Self::CountTokens => Dialect::Anthropic,
         }
     }
@@ -50,13 +52,23 @@ impl Endpoint {
         !self.limit_fields().is_empty()
     }
 
+    /// Whether it only counts tokens, which is free.
+    pub fn counts(self) -> bool {
+        matches!(self, Self::CountTokens | Self::InputTokens)
+    }
+
+    /// Whether a request can refer to stored responses and their items.
+    pub fn has_stored_input(self) -> bool {
+        matches!(self, Self::Responses | Self::InputTokens)
+    }
+
     /// The fields that limit output, the preferred one first.
     pub(crate) fn limit_fields(self) -> &'static [&'static str] {
         match self {
             Self::Chat => &["max_completion_tokens", "max_tokens"],
             Self::Responses => &["max_output_tokens"],
             Self::Messages => &["max_tokens"],
-            Self::Embeddings | Self::CountTokens => &[],
+            Self::Embeddings | Self::CountTokens | Self::InputTokens => &[],
         }
     }
 }

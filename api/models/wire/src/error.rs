@@ -16,6 +16,8 @@ pub enum ErrorKind {
     Permission,
     NotFound,
     TooLarge,
+    /// A WebSocket was requested. At this status, Codex continues over HTTP.
+    NoUpgrade,
     RateLimit,
     Budget,
     Internal,
@@ -42,6 +44,7 @@ impl ErrorKind {
             Self::Permission => (403, "permission_error", "permission_error"),
             Self::NotFound => (404, "invalid_request_error", "not_found_error"),
             Self::TooLarge => (413, "invalid_request_error", "request_too_large"),
+            Self::NoUpgrade => (426, "invalid_request_error", "invalid_request_error"),
             Self::RateLimit => (429, "rate_limit_error", "rate_limit_error"),
             Self::Budget => (429, "insufficient_quota", "billing_error"),
             Self::Internal => (500, "server_error", "api_error"),
@@ -52,12 +55,24 @@ impl ErrorKind {
     }
 }
 
+/// What a client does by itself, if the error has the form that its vendor uses.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Recovery {
+    /// It compacts or trims the conversation.
+    ShortenPrompt,
+    /// It sends the whole conversation, without `previous_response_id`.
+    DropPreviousResponse,
+    /// It sends the whole conversation, without `thread`.
+    DropThread,
+}
+
 /// An error of the gateway.
 #[derive(Clone, Copy, Debug)]
 pub struct ApiError<'a> {
     pub kind: ErrorKind,
     pub code: &'a str,
     pub message: &'a str,
+    pub recovery: Option<Recovery>,
 }
 
 impl ApiError<'_> {
@@ -76,7 +91,7 @@ impl ApiError<'_> {
         match endpoint {
             Endpoint::Chat | Endpoint::Embeddings => SseEvent::new(None, &self.body(dialect)),
             Endpoint::Messages | Endpoint::CountTokens => SseEvent::new(Some("error"), &self.body(dialect)),
-            Endpoint::Responses => {
+            Endpoint::Responses | Endpoint::InputTokens => {
                 // The documented event is flat, but the SDK raises an exception only for a member `error`.
                 let event = json!({
                     "type": "error", "code": self.code, "message": self.message, "param": null,
@@ -91,9 +106,28 @@ impl ApiError<'_> {
         let (_, openai, anthropic) = self.kind.forms();
         match dialect {
             Dialect::OpenAi => {
-                json!({"message": self.message, "type": openai, "param": null, "code": self.code})
+                let (code, param) = match self.recovery {
+                    Some(Recovery::ShortenPrompt) => ("context_length_exceeded", None),
+                    Some(Recovery::DropPreviousResponse) => {
+                        ("previous_response_not_found", Some("previous_response_id"))
+                    }
+                    Some(Recovery::DropThread) | None => (self.code, None),
+                };
+                json!({"message": self.message, "type": openai, "param": param, "code": code})
             }
-            Dialect::Anthropic => json!({"type": anthropic, "message": self.message, "code": self.code}),
+            Dialect::Anthropic => match self.recovery {
+                Some(Recovery::ShortenPrompt) => {
+                    let message = format!("prompt is too long: {}", self.message);
+                    json!({"type": anthropic, "message": message, "code": self.code})
+                }
+                Some(Recovery::DropThread) => {
+                    let details = json!({"error_code": "thread_unsupported_request"});
+                    json!({"type": anthropic, "message": self.message, "code": self.code, "details": details})
+                }
+                Some(Recovery::DropPreviousResponse) | None => {
+                    json!({"type": anthropic, "message": self.message, "code": self.code})
+                }
+            },
         }
     }
 }

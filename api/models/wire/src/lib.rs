@@ -6,6 +6,7 @@
 mod endpoint;
 mod error;
 mod ids;
+mod item_ids;
 mod json;
 mod list;
 mod request;
@@ -16,8 +17,9 @@ mod tier;
 mod usage;
 
 pub use endpoint::{Dialect, Endpoint};
-pub use error::{ApiError, ErrorKind, error_message};
+pub use error::{ApiError, ErrorKind, Recovery, error_message};
 pub use ids::{replace_ids_in_body, replace_ids_in_event};
+pub use item_ids::{ItemOrigin, SentItemId, Tagger, tag_items_in_body, tag_items_in_event};
 pub use json::is_json;
 pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
 pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches, ToolCalls};

@@ -10,7 +10,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use bytes::Bytes;
 use http::request::Parts;
-use http::{HeaderValue, Method, StatusCode};
+use http::{HeaderValue, Method, StatusCode, Uri};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{NodeId, TenantId};
@@ -38,8 +38,11 @@ const OFFERED_METHOD: &str = "MODEL-OFFER";
 const SENT_BYTES_MAX: usize = 1 << 20;
 /// Carries the path and query of such a request.
 const TARGET: &str = "x-only1mcp-target";
+/// The first segments of the model APIs' paths below `/v1`.
+const MODEL_ROOTS: [&str; 5] = ["chat", "embeddings", "messages", "models", "responses"];
 
-/// Splits a path of the model APIs into its tenant and the rest, which begins with `/v1/`.
+/// Splits a path of the model APIs into its tenant and the part below `/v1`. Clients disagree on whether a base URL
+/// includes `/v1`, so it may be missing or doubled.
 pub fn model_path(path: &str) -> Option<(Option<&str>, &str)> {
     let (tenant, rest) = match path.strip_prefix("/t/") {
         Some(after) => {
@@ -48,7 +51,21 @@ pub fn model_path(path: &str) -> Option<(Option<&str>, &str)> {
         }
         None => (None, path),
     };
-    rest.starts_with("/v1/").then_some((tenant, rest))
+    match ["/v1/v1", "/v1"]
+        .into_iter()
+        .find_map(|version| rest.strip_prefix(version).filter(|below| below.starts_with('/')))
+    {
+        Some(below) => Some((tenant, below)),
+        None => MODEL_ROOTS.contains(&rest.split('/').nth(1)?).then_some((tenant, rest)),
+    }
+}
+
+/// Returns the path and query in the one form that nodes of every version serve.
+fn usual_target(uri: &Uri) -> Option<String> {
+    let (tenant, path) = model_path(uri.path())?;
+    let tenant = tenant.map(|tenant| format!("/t/{tenant}")).unwrap_or_default();
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    Some(format!("{tenant}/v1{path}{query}"))
 }
 
 /// A refusal, for the caller to put into its API's form.
@@ -145,7 +162,7 @@ impl GatewayHandle {
             None => (FORWARDED_METHOD, body),
         };
         incoming.method = Method::from_bytes(method.as_bytes()).ok()?;
-        incoming.headers.insert(TARGET, HeaderValue::from_str(head.uri.path_and_query()?.as_str()).ok()?);
+        incoming.headers.insert(TARGET, HeaderValue::from_str(&usual_target(&head.uri)?).ok()?);
         let answer = self.frontend.forwarder.forward(node, &mut incoming, body, None).await?;
         if answer.extensions().get::<ForwardFailed>().is_none() {
             return Some(Ok(answer));
@@ -247,10 +264,29 @@ mod tests {
 
     #[test]
     fn model_paths_do_not_overlap_other_routes() {
-        assert_eq!(model_path("/v1/messages"), Some((None, "/v1/messages")));
-        assert_eq!(model_path("/t/acme/v1/models"), Some((Some("acme"), "/v1/models")));
-        for other in ["/t/v1/mcp", "/s/v1/mcp", "/t/acme/access/v1/evaluation", "/v0.1/servers", "/t/acme"] {
+        assert_eq!(model_path("/v1/batches"), Some((None, "/batches")));
+        assert_eq!(model_path("/t/acme/v1/models"), Some((Some("acme"), "/models")));
+        for other in [
+            "/t/v1/mcp",
+            "/s/v1/mcp",
+            "/t/acme/access/v1/evaluation",
+            "/v0.1/servers",
+            "/t/acme",
+            "/t/chat/mcp",
+            "/v1",
+            "/",
+        ] {
             assert_eq!(model_path(other), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn the_version_of_a_model_path_may_be_missing_or_doubled() {
+        for tenant in ["", "/t/acme"] {
+            for version in ["", "/v1", "/v1/v1"] {
+                let uri = format!("{tenant}{version}/messages/count_tokens?beta=true").parse().unwrap();
+                assert_eq!(usual_target(&uri), Some(format!("{tenant}/v1/messages/count_tokens?beta=true")));
+            }
         }
     }
 }

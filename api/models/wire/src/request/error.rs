@@ -1,5 +1,6 @@
 //! Why a request is refused.
 
+use crate::Recovery;
 use crate::json::Malformed;
 
 /// A refused request. The message has the remedy, and never repeats the caller's text.
@@ -13,6 +14,9 @@ pub enum RequestError {
     /// The gateway could not meter it, or keep it apart from other callers' data.
     #[error("{0}")]
     Unsupported(String),
+    /// A thread is stored at the provider, and its size is unknown.
+    #[error("The gateway does not support `thread`. Send the whole conversation without it.")]
+    Thread,
 }
 
 impl RequestError {
@@ -20,8 +24,12 @@ impl RequestError {
         match self {
             Self::Invalid(_) => "model_request_invalid",
             Self::Ambiguous(_) => "model_request_ambiguous",
-            Self::Unsupported(_) => "model_mode_unsupported",
+            Self::Unsupported(_) | Self::Thread => "model_mode_unsupported",
         }
+    }
+
+    pub fn recovery(&self) -> Option<Recovery> {
+        (*self == Self::Thread).then_some(Recovery::DropThread)
     }
 
     pub(super) fn expected(field: &str, form: &str) -> Self {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::fields::Fields;
+use super::items::{ID_FIELDS, Items};
 use super::tool_calls::CallLimit;
 use super::{CacheWrite, RequestError};
 use crate::Endpoint;
@@ -15,9 +16,9 @@ const NESTED: &[&str] =
 const PLAIN: &[&str] = &[
     "type",
     "role",
-    "id",
     "tools",
     "tool",
+    "container_id",
     "file_data",
     "encrypted_content",
     "cache_control",
@@ -25,7 +26,7 @@ const PLAIN: &[&str] = &[
 ];
 const AUDIO_AND_VIDEO: &[&str] =
     &["audio", "input_audio", "audio_url", "video", "input_video", "video_url", "input_video_reference"];
-pub const STORED: &[&str] = &["file_id", "file_ids", "container_id", "vector_store_ids"];
+pub const STORED: &[&str] = &["file_id", "file_ids", "vector_store_ids"];
 
 /// What the number of input tokens depends on, besides the body's length.
 #[derive(Clone, Copy, Default)]
@@ -48,6 +49,7 @@ pub struct Input {
     pub size: InputSize,
     pub cache_write: CacheWrite,
     pub deployment_bound: bool,
+    pub items: Items,
     pub provider_tools: BTreeSet<String>,
     pub call_limits: Vec<CallLimit>,
     /// A web tool may run code over its results, in further iterations.
@@ -63,6 +65,7 @@ impl Input {
             size: InputSize::default(),
             cache_write: if caches_by_default { CacheWrite::Short } else { CacheWrite::None },
             deployment_bound: false,
+            items: Items::default(),
             provider_tools: BTreeSet::new(),
             call_limits: Vec::new(),
             filters_results: false,
@@ -88,13 +91,15 @@ impl Input {
     }
 
     fn block(&mut self, cursor: &mut Cursor<'_>, is_item: bool) -> Result<(), RequestError> {
-        let media_bytes_before = self.size.media_bytes;
+        let (media_bytes_before, ids_before) = (self.size.media_bytes, self.items.ids.len());
         let block =
-            Fields::read(cursor, &[PLAIN, NESTED, STORED, AUDIO_AND_VIDEO], |cursor, name| match name {
-                // Both vendors let a message add tools.
-                "tools" | "tool" => self.tools(cursor),
-                _ if NESTED.contains(&name) => self.content(cursor, false),
-                _ => Ok(cursor.skip()?),
+            Fields::read(cursor, &[PLAIN, ID_FIELDS, NESTED, STORED, AUDIO_AND_VIDEO], |cursor, name| {
+                match name {
+                    // Both vendors let a message add tools.
+                    "tools" | "tool" => self.tools(cursor),
+                    _ if NESTED.contains(&name) => self.content(cursor, false),
+                    _ => Ok(cursor.skip()?),
+                }
             })?;
         let kind = block.text("type", TYPE_BYTES_MAX)?.unwrap_or_default().to_ascii_lowercase();
         if let Some(name) = block.any_set(STORED) {
@@ -103,8 +108,9 @@ impl Input {
         if block.any_set(AUDIO_AND_VIDEO).is_some() || AUDIO_AND_VIDEO.contains(&kind.as_str()) {
             return Err(RequestError::unmetered("audio or video"));
         }
+        self.items.container(&block, "container_id")?;
         if is_item {
-            check_item(&kind, &block)?;
+            self.items.item(&kind, &block, self.items.ids.len() > ids_before)?;
             self.deployment_bound |= block.any_set(&["encrypted_content"]).is_some();
         }
         if kind.starts_with("compact") {
@@ -155,24 +161,5 @@ impl Input {
             self.cache_write = self.cache_write.max(write);
         }
         Ok(())
-    }
-}
-
-/// Refuses an item that the provider would load by its id.
-fn check_item(kind: &str, item: &Fields<'_>) -> Result<(), RequestError> {
-    let lacks = |names: &[&str]| item.get("id").is_some() && item.any_set(names).is_none();
-    match kind {
-        "item_reference" | "image_generation_call" | "file_search_call" => Err(RequestError::stored(kind)),
-        "" | "message" if item.get("id").is_some() && item.get("content").is_none() => {
-            Err(RequestError::stored("id"))
-        }
-        "" if lacks(&["role"]) => Err(RequestError::stored("id")),
-        "reasoning" | "compaction" if lacks(&["content", "encrypted_content"]) => {
-            Err(RequestError::Unsupported(format!(
-                "A {kind} item without content refers to data stored at the provider. Use `previous_response_id`, or \
-                 add `reasoning.encrypted_content` to `include` and send that back."
-            )))
-        }
-        _ => Ok(()),
     }
 }

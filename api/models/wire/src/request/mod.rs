@@ -3,6 +3,7 @@
 mod error;
 mod fields;
 mod input;
+mod items;
 mod parse;
 mod parsed;
 mod refused;

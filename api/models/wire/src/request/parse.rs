@@ -29,6 +29,8 @@ const SETTINGS: &[&str] = &[
     "web_search_options",
     "max_tool_calls",
     "previous_response_id",
+    "store",
+    "container",
     "modalities",
     "cache_control",
     "prompt_cache_options",
@@ -51,6 +53,7 @@ impl ModelRequest {
         let model =
             fields.text("model", MODEL_BYTES_MAX)?.ok_or_else(|| RequestError::expected("model", "set"))?;
         refused::check(&fields)?;
+        input.items.request_container(&fields)?;
         input.cache_options(&fields)?;
         input.implied_tools(&fields)?;
 
@@ -63,11 +66,21 @@ impl ModelRequest {
             return Err(RequestError::overriding("n"));
         }
         let previous_response_id = fields.text("previous_response_id", RESPONSE_ID_BYTES_MAX)?;
-        if previous_response_id.is_some() && endpoint != Endpoint::Responses {
+        if previous_response_id.is_some() && !endpoint.has_stored_input() {
             return Err(RequestError::stored("previous_response_id"));
+        }
+        if matches!(endpoint, Endpoint::Chat | Endpoint::Embeddings)
+            && input.items.ids.iter().any(|id| id.is_reference)
+        {
+            return Err(RequestError::stored("id"));
         }
         let (thinking_budget, thinking_slot) = thinking_budget(&fields)?.unzip();
         let tool_calls = input.tool_calls(&fields)?;
+        let stores = match endpoint {
+            Endpoint::Responses => fields.get("store").is_none_or(|store| store.raw() != b"false"),
+            Endpoint::Messages => tool_calls.is_some(),
+            Endpoint::Chat | Endpoint::Embeddings | Endpoint::CountTokens | Endpoint::InputTokens => false,
+        };
         let searches = input.searches();
         let sent_limits = endpoint.limit_fields().iter().filter(|name| fields.get(name).is_some());
         let slots = Slots {
@@ -79,6 +92,7 @@ impl ModelRequest {
             thinking_budget: thinking_slot,
             call_limits: input.call_limits,
             previous_response_id: fields.slot("previous_response_id"),
+            item_ids: input.items.untagged,
             usage: if stream && endpoint == Endpoint::Chat { usage_option(&fields)? } else { None },
         };
         Ok(Self {
@@ -95,6 +109,8 @@ impl ModelRequest {
             searches,
             tool_calls,
             previous_response_id,
+            item_ids: input.items.ids,
+            stores,
             deployment_bound: input.deployment_bound,
             body: body.clone(),
             size: input.size,
@@ -108,9 +124,10 @@ fn output_limit(endpoint: Endpoint, fields: &Fields<'_>) -> Result<Option<u64>, 
         return Ok(None);
     }
     let mut limit = None;
+    // Anthropic takes 0 as a request to fill the prompt cache.
+    let least = u64::from(endpoint != Endpoint::Messages);
     for name in LIMITS {
-        // Compatible servers generate output despite a limit of 0.
-        let Some(count) = fields.count(name, 1..=COUNT_MAX)? else { continue };
+        let Some(count) = fields.count(name, least..=COUNT_MAX)? else { continue };
         if !endpoint.limit_fields().contains(name) {
             return Err(RequestError::overriding(name));
         }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::input::InputSize;
 use super::rewrite::Slots;
 use crate::usage::BYTES_PER_TOKEN;
-use crate::{Dialect, Endpoint, Tier, ToolCalls};
+use crate::{Dialect, Endpoint, SentItemId, Tier, ToolCalls};
 
 /// For the chat template and its default system prompt.
 const TEMPLATE_TOKENS_MAX: u64 = 256;
@@ -20,7 +20,7 @@ const ANTHROPIC_IMAGE_TOKENS_MAX: u64 = 8_192;
 const MEDIA_TOKENS_TYPICAL: u64 = 1_500;
 /// Charged for a document or an encrypted summary if usage is missing.
 const OPAQUE_ITEM_TOKENS: u64 = 16_384;
-/// The same for a stored response of unknown size.
+/// The same for stored input of unknown size.
 const STORED_RESPONSE_TOKENS: u64 = 131_072;
 const RESPONSES_OUTPUT_TOKENS_MIN: u64 = 16;
 const THINKING_TOKENS_MIN: u64 = 1_024;
@@ -45,6 +45,10 @@ pub struct ModelRequest {
     pub searches: Searches,
     pub tool_calls: Option<ToolCalls>,
     pub previous_response_id: Option<String>,
+    /// The ids of items and containers. The provider gets them without their tags.
+    pub item_ids: Vec<SentItemId>,
+    /// Whether the provider may keep items or a container that a later request can refer to.
+    pub stores: bool,
     /// It has encrypted items, which only the deployment that issued them can read.
     pub deployment_bound: bool,
     pub(super) body: Bytes,
@@ -103,7 +107,13 @@ impl ModelRequest {
         self.size.has_encrypted_summary
             || self.size.documents > 0
             || self.previous_response_id.is_some()
+            || self.has_references()
             || self.tool_calls.is_some_and(|tools| tools.result_tokens_max.is_none())
+    }
+
+    /// Whether the provider would load items or a container by their ids.
+    pub fn has_references(&self) -> bool {
+        self.item_ids.iter().any(|id| id.is_reference)
     }
 
     /// Whether the provider may summarize the context, in an iteration of its own.
@@ -114,6 +124,7 @@ impl ModelRequest {
     /// Whether the input may include images or documents.
     pub fn may_have_media(&self) -> bool {
         self.size.images + self.size.documents > 0
+            || self.has_references()
             || self.tool_calls.is_some_and(|tools| tools.result_tokens_max.is_none())
     }
 
@@ -127,7 +138,8 @@ impl ModelRequest {
     pub(crate) fn added_tokens_estimate(&self, stored_tokens: Option<u64>) -> u64 {
         let unknown = if self.previous_response_id.is_some() { STORED_RESPONSE_TOKENS } else { 0 };
         let items = self.size.documents + u64::from(self.size.has_encrypted_summary);
-        stored_tokens.unwrap_or(unknown).saturating_add(items * OPAQUE_ITEM_TOKENS)
+        let referenced = u64::from(self.has_references()) * STORED_RESPONSE_TOKENS;
+        stored_tokens.unwrap_or(unknown).saturating_add(referenced + items * OPAQUE_ITEM_TOKENS)
     }
 
     /// The lowest output limit that the provider accepts for this request.

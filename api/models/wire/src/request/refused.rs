@@ -40,10 +40,12 @@ pub const UNMETERED: &[&str] = &[
     "search_parameters",
 ];
 /// Objects in the provider's account, which all callers share.
-pub const STORED: &[&str] =
-    &["cached_content", "container", "conversation", "data_sources", "prompt", "thread"];
+pub const STORED: &[&str] = &["cached_content", "conversation", "data_sources", "prompt", "thread"];
 
 pub fn check(fields: &Fields<'_>) -> Result<(), RequestError> {
+    if fields.any_set(&["thread"]).is_some() {
+        return Err(RequestError::Thread);
+    }
     // A lax server reads `false` as a number, so only null counts as absent.
     if let Some(name) = OVERRIDES.iter().find(|name| fields.get(name).is_some()) {
         return Err(RequestError::overriding(name));

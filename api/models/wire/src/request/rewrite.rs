@@ -50,6 +50,7 @@ pub struct Slots {
     pub thinking_budget: Option<Slot>,
     pub call_limits: Vec<CallLimit>,
     pub previous_response_id: Slot,
+    pub item_ids: Vec<Edit>,
     pub usage: Option<(Slot, &'static str)>,
 }
 
@@ -74,6 +75,7 @@ impl ModelRequest {
             edits.extend(higher.map(|limit| limit.slot.set(most)));
         }
         edits.extend(rewrite.previous_response_id.map(|id| slots.previous_response_id.set(quoted(id))));
+        edits.extend(slots.item_ids.iter().cloned());
         edits.extend(slots.usage.iter().map(|(slot, json)| slot.set(json)));
         splice(&self.body, edits)
     }

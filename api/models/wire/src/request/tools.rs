@@ -25,6 +25,7 @@ const PLAIN: &[&str] = &[
     "execution",
     "environment",
     "container",
+    "container_id",
 ];
 /// The caller's own tools, and wrappers of other tools.
 const CALLER_DEFINED: &[&str] = &["function", "custom", "namespace", "tool_definition", "tool_reference"];
@@ -76,7 +77,7 @@ impl Input {
         })?;
         self.size.has_tools = true;
         self.cache_options(&tool)?;
-        check_stored(&tool)?;
+        self.check_stored(&tool)?;
         let Some(written) = tool.text("type", TYPE_BYTES_MAX)? else {
             let is_known =
                 ["name", "function", "add", "replace", "remove"].iter().any(|name| tool.get(name).is_some());
@@ -111,6 +112,25 @@ impl Input {
         }
     }
 
+    /// Refuses a tool that names stored files or skills, and notes an existing container.
+    fn check_stored(&mut self, tool: &Fields<'_>) -> Result<(), RequestError> {
+        self.items.container(tool, "container_id")?;
+        if tool.get("container").is_some_and(|container| !container.is_object()) {
+            self.items.container(tool, "container")?;
+        }
+        let mut stored = tool.any_set(STORED);
+        for name in ["container", "environment"] {
+            if tool.get(name).is_some_and(|value| value.is_object())
+                && let Some(place) = tool.object(name, &["type", "container_id", "file_ids", "skills"])?
+                && !place.has("type", "local")
+            {
+                self.items.container(&place, "container_id")?;
+                stored = stored.or(place.any_set(&["file_ids", "skills"]));
+            }
+        }
+        stored.map_or(Ok(()), |name| Err(RequestError::stored(name)))
+    }
+
     fn runs_in_client(&self, kind: &str, tool: &Fields<'_>) -> Result<bool, RequestError> {
         Ok(match (self.endpoint.dialect(), kind) {
             (Dialect::OpenAi, "shell") => {
@@ -130,23 +150,6 @@ impl Input {
         }
         Ok(())
     }
-}
-
-/// Refuses a tool that names stored files, skills or an existing container.
-fn check_stored(tool: &Fields<'_>) -> Result<(), RequestError> {
-    if tool.get("container").is_some_and(|container| !container.is_object()) {
-        return Err(RequestError::stored("container"));
-    }
-    let mut stored = tool.any_set(STORED);
-    for name in ["container", "environment"] {
-        if tool.get(name).is_some_and(|value| value.is_object())
-            && let Some(place) = tool.object(name, &["type", "container_id", "file_ids", "skills"])?
-            && !place.has("type", "local")
-        {
-            stored = stored.or(place.any_set(&["container_id", "file_ids", "skills"]));
-        }
-    }
-    stored.map_or(Ok(()), |name| Err(RequestError::stored(name)))
 }
 
 /// Removes endings such as `_20250305` and `_preview_2025_03_11`.

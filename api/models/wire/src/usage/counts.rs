@@ -60,7 +60,7 @@ impl Counts {
             Endpoint::Chat | Endpoint::Embeddings => {
                 ["prompt_tokens", "prompt_tokens_details", "completion_tokens", "completion_tokens_details"]
             }
-            Endpoint::Responses => {
+            Endpoint::Responses | Endpoint::InputTokens => {
                 ["input_tokens", "input_tokens_details", "output_tokens", "output_tokens_details"]
             }
             Endpoint::Messages | Endpoint::CountTokens => {

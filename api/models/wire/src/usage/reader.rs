@@ -124,7 +124,7 @@ impl UsageReader {
 
     /// The usage so far. An error in place of an answer uses nothing.
     pub fn usage(&self) -> TokenUsage {
-        if self.endpoint == Endpoint::CountTokens || (self.failed && !self.started) {
+        if self.endpoint.counts() || (self.failed && !self.started) {
             return TokenUsage { is_rejected: self.failed, ..TokenUsage::default() };
         }
         let mut counts = self.reported;

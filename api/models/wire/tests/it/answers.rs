@@ -1,13 +1,13 @@
 //! Response ids, errors and model lists.
 
 use only1mcp_model_wire::{
-    ApiError, Dialect, Endpoint, ErrorKind, EventKind, ListedModel, SseEvent, UsageReader, error_message,
-    model_list, parse_model_list, replace_ids_in_body, replace_ids_in_event,
+    ApiError, Dialect, Endpoint, ErrorKind, EventKind, ListedModel, Recovery, SseEvent, UsageReader,
+    error_message, model_list, parse_model_list, replace_ids_in_body, replace_ids_in_event,
 };
 
-use crate::kit::request;
+use crate::kit::{parse, request};
 
-const EXHAUSTED: ApiError<'_> = ApiError { kind: ErrorKind::Budget, code: "c", message: "m" };
+const EXHAUSTED: ApiError<'_> = ApiError { kind: ErrorKind::Budget, code: "c", message: "m", recovery: None };
 
 #[test]
 fn only_response_ids_are_replaced() {
@@ -35,6 +35,22 @@ fn an_exhausted_budget_has_the_form_that_clients_display() {
     );
     let handling = [ErrorKind::Budget, ErrorKind::RateLimit].map(|kind| (kind.status(), kind.should_retry()));
     assert_eq!(handling, [(429, false), (429, true)]);
+}
+
+#[test]
+fn recoverable_errors_have_the_vendors_forms() {
+    let thread =
+        parse(Endpoint::Messages, r#""thread":{"type":"create"},"fallbacks":"default""#).unwrap_err();
+    for (recovery, dialect, pointer, expected) in [
+        (thread.recovery(), Dialect::Anthropic, "/error/details/error_code", "thread_unsupported_request"),
+        (Some(Recovery::ShortenPrompt), Dialect::Anthropic, "/error/message", "prompt is too long: m"),
+        (Some(Recovery::ShortenPrompt), Dialect::OpenAi, "/error/code", "context_length_exceeded"),
+        (Some(Recovery::DropPreviousResponse), Dialect::OpenAi, "/error/code", "previous_response_not_found"),
+    ] {
+        let body: serde_json::Value =
+            serde_json::from_slice(&ApiError { recovery, ..EXHAUSTED }.body(dialect)).unwrap();
+        assert_eq!(body.pointer(pointer).unwrap(), expected);
+    }
 }
 
 #[test]

@@ -9,6 +9,7 @@
 
 mod answers;
 mod bounds;
+mod items;
 mod kit;
 mod requests;
 mod rewrites;

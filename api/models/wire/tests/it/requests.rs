@@ -14,8 +14,8 @@ fn assert_refused(code: &str, cases: &[(Endpoint, &str)]) {
 
 #[test]
 fn only_exact_paths_are_endpoints() {
-    assert_eq!(Endpoint::from_path("/v1/messages/count_tokens"), Some(CountTokens));
-    assert_eq!(["/messages", "/v1/messages/", "/v1/messages/batches"].map(Endpoint::from_path), [None; 3]);
+    assert_eq!(Endpoint::from_path("/messages/count_tokens"), Some(CountTokens));
+    assert_eq!(["messages", "/messages/", "/messages/batches"].map(Endpoint::from_path), [None; 3]);
 }
 
 #[test]
@@ -27,6 +27,7 @@ fn settings_are_read() {
         request(Messages, r#""thinking":{"budget_tokens":2000},"speed":"fast","inference_geo":"us""#);
     assert_eq!((messages.thinking_budget, messages.output_limit_min()), (Some(2_000), 1_025));
     assert_eq!([messages.tier.speed.unwrap(), messages.tier.inference_geo.unwrap()], ["fast", "us"]);
+    assert_eq!(request(Messages, r#""max_tokens":0"#).output_limit, Some(0));
     let responses = request(Responses, r#""input":[{"type":"reasoning","id":"r","encrypted_content":"x"}]"#);
     assert_eq!((responses.deployment_bound, responses.output_limit_min()), (true, 16));
 }
@@ -60,12 +61,14 @@ fn ambiguous_requests_are_refused() {
 
 #[test]
 fn invalid_requests_are_refused() {
-    for number in ["0", "-1", "1.0", "1e3", "01", "+1", "\"1\"", "true", "NaN", "18446744073709551617"] {
+    for number in ["-0", "-1", "1.0", "1e3", "01", "+1", "\"1\"", "true", "NaN", "18446744073709551617"] {
         assert_refused("model_request_invalid", &[(Messages, &format!("\"max_tokens\":{number}"))]);
     }
     assert_refused(
         "model_request_invalid",
         &[
+            (Chat, r#""max_tokens":0"#),
+            (Responses, r#""max_output_tokens":0"#),
             (Chat, r#""stream":"true""#),
             (Chat, r#""service_tier":"Priority""#),
             (Chat, r#""tools":["web_search"]"#),

@@ -38,7 +38,7 @@ async fn list() -> Json<Value> {
 pub(super) fn answer(endpoint: Endpoint, body: Bytes) -> Response {
     let refuse = |kind: ErrorKind, code: &str, message: &str| {
         let status = StatusCode::from_u16(kind.status()).unwrap_or(StatusCode::BAD_REQUEST);
-        let body = ApiError { kind, code, message }.body(endpoint.dialect());
+        let body = ApiError { kind, code, message, recovery: None }.body(endpoint.dialect());
         (status, [(CONTENT_TYPE, "application/json")], body).into_response()
     };
     let (json, request) = match (serde_json::from_slice::<Value>(&body), ModelRequest::parse(endpoint, body))
@@ -52,7 +52,9 @@ pub(super) fn answer(endpoint: Endpoint, body: Bytes) -> Response {
     }
     let reply = Reply::to(&json, request.output_limit);
     let output = match endpoint {
-        Endpoint::CountTokens => Output::Whole(json!({"input_tokens": reply.input_tokens})),
+        Endpoint::CountTokens | Endpoint::InputTokens => {
+            Output::Whole(json!({"input_tokens": reply.input_tokens}))
+        }
         _ if reply.input_tokens > MODEL_CONTEXT_TOKENS => {
             let message = format!("The demo model reads at most {MODEL_CONTEXT_TOKENS} words.");
             return refuse(ErrorKind::InvalidRequest, "context_length_exceeded", &message);

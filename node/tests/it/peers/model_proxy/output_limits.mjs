@@ -11,7 +11,7 @@ const names = ['max_tokens', 'max_completion_tokens', 'max_output_tokens'];
 for (const [path, known] of [['chat/completions', names.slice(0, 2)], ['messages', [names[0]]], ['responses', [names[2]]]]) {
   const expect = async (more, status) => assert.equal((await send(`/v1/${path}`, { ...prompt(), ...more })).status, status, `${path} ${JSON.stringify(more)}`);
   for (const name of known) {
-    for (const [limit, status] of [[500, 200], [501, 403], [undefined, 403], [null, 403], [0, 400], [-1, 400], ['501', 400]]) await expect({ [name]: limit }, status);
+    for (const [limit, status] of [[500, 200], [501, 403], [undefined, 403], [null, 403], [0, path === 'messages' ? 200 : 400], [-1, 400], ['501', 400]]) await expect({ [name]: limit }, status);
     for (const other of names.filter((one) => one !== name)) await expect({ [name]: 501, [other]: 1 }, 400);
     await expect({ [name.toUpperCase()]: 1 }, 400);
     await expect({ [name]: 500, n: 2 }, path === 'chat/completions' ? 403 : 400);

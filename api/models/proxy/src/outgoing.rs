@@ -1,0 +1,106 @@
+//! Builds the provider's request from the caller's.
+
+use std::convert::Infallible;
+
+use axum::body::Body;
+use axum::extract::Request;
+use bytestring::ByteString;
+use http::header::CONTENT_LENGTH;
+use only1mcp_domain::decide::{ConditionResults, KeptArguments, Reason};
+use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
+use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite};
+
+use crate::attempt::Attempt;
+use crate::headers;
+use crate::refusal::Refusal;
+use crate::watch::Interruption;
+
+/// Raises an output limit of 0, which other servers than Anthropic's read as no limit. A limit of 1 fills their cache
+/// too. INVARIANT: P1
+pub(crate) fn raise_zero_limit(request: &mut ModelRequest, provider: &Upstream) {
+    if request.output_limit == Some(0) && preset(provider) != Some(ModelPreset::Anthropic) {
+        request.output_limit = Some(1);
+    }
+}
+
+fn preset(provider: &Upstream) -> Option<ModelPreset> {
+    provider.model_provider().map(|provider| provider.preset)
+}
+
+impl Attempt<'_> {
+    /// Returns the provider's request and its size. `masked`: the body, if inspection has changed it.
+    pub(crate) fn prepare(
+        &self,
+        request: ModelRequest,
+        masked: Option<ByteString>,
+    ) -> Result<(Request, u64), Interruption> {
+        let request = match masked {
+            Some(masked) => self.parse_masked(&request, masked)?,
+            None => request,
+        };
+        let previous = self.conversation.previous.as_ref();
+        let pieces = request.rewrite(&Rewrite {
+            model: self.target.model.provider_id(),
+            output_limit: self.limits.output,
+            tool_call_limit: self.limits.tool_calls,
+            previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
+            legacy_max_tokens: self.relies_on_limit()
+                && !matches!(preset(&self.provider), Some(ModelPreset::OpenAi | ModelPreset::Azure)),
+        });
+        let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
+        self.provider
+            .ensure_resolved()
+            .map_err(|_| self.failed("it lacks a secret; ask an administrator to restore it"))?;
+        let unusable = || self.failed("its URL or a header is not valid; ask an administrator to correct it");
+        let body = Body::from_stream(futures_util::stream::iter(pieces.into_iter().map(Ok::<_, Infallible>)));
+        let mut outgoing = self.head().ok_or_else(unusable)?.map(|()| body);
+        let all = outgoing.headers_mut();
+        all.insert(CONTENT_LENGTH, bytes.into());
+        if let Some(span) = &self.observer.span {
+            headers::set(all, "traceparent", &span.as_parent());
+        }
+        Ok((outgoing, bytes))
+    }
+
+    fn parse_masked(
+        &self,
+        original: &ModelRequest,
+        masked: ByteString,
+    ) -> Result<ModelRequest, Interruption> {
+        let invalid = |problem: &dyn std::fmt::Display| {
+            let why = format!("the request is not valid after masking: {problem}");
+            Interruption::withheld(Refusal::because(Reason::ContentNotAllowed, &why))
+        };
+        let mut request =
+            ModelRequest::parse(original.endpoint, masked.into_bytes()).map_err(|error| invalid(&error))?;
+        // An item whose content is removed becomes a reference, which was neither checked nor held. INVARIANT: P7
+        if request.has_references() && request.item_ids != original.item_ids {
+            return Err(invalid(&"it refers to other stored items"));
+        }
+        raise_zero_limit(&mut request, &self.provider);
+        Ok(request)
+    }
+
+    /// Whether a budget or a condition on arguments may depend on the provider's obeying the output limit.
+    fn relies_on_limit(&self) -> bool {
+        self.limits.output.is_some()
+            || self.input.arguments != Some(KeptArguments::Results(ConditionResults::default()))
+    }
+
+    fn head(&self) -> Option<http::Request<()>> {
+        let (exchange, model) = (self.exchange, self.target.model.provider_id());
+        let is_count = exchange.endpoint == Endpoint::CountTokens;
+        let endpoint = if is_count { ModelEndpoint::CountTokens } else { exchange.api().into() };
+        let mut head = headers::provider_request(&self.provider, endpoint, model, &exchange.caller.headers)?;
+        if exchange.endpoint == Endpoint::InputTokens {
+            let url = head.uri().to_string();
+            let (responses, query) = url.split_at(url.find('?').unwrap_or(url.len()));
+            *head.uri_mut() = format!("{responses}/input_tokens{query}").parse().ok()?;
+        }
+        if exchange.is_beta && head.uri().query().is_none() {
+            *head.uri_mut() = format!("{}?beta=true", head.uri()).parse().ok()?;
+        }
+        Some(head)
+    }
+}
