@@ -15,7 +15,7 @@ use tonic::metadata::MetadataMap;
 pub(crate) const SCHEDULE_REQUEST_PREFIX: &str = "schedule/";
 /// Applies if the caller sets no deadline.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
-/// The longest deadline that a caller can set.
+/// The longest deadline that a caller can set, except for a tool call.
 const DEADLINE_MAX: Duration = Duration::from_secs(120);
 /// Part of the caller's deadline that is reserved for sending the answer.
 const ANSWER_MARGIN: Duration = Duration::from_millis(50);
@@ -41,6 +41,8 @@ pub struct AdminCall {
     pub user_agent: String,
     pub request_id: String,
     pub deadline: Instant,
+    /// The deadline of a tool call, which may be as late as an upstream's call timeout allows.
+    pub(crate) tool_deadline: Instant,
     /// Further pages of a list are read from the newest state, not from that of the first page.
     pub(crate) newest_pages: bool,
     /// The digest of a write as it was sent, if addresses in it have been replaced by ids since.
@@ -64,7 +66,8 @@ impl AdminCall {
             ip,
             user_agent,
             request_id,
-            deadline: deadline(metadata),
+            deadline: deadline(metadata, DEADLINE_MAX),
+            tool_deadline: deadline(metadata, Duration::from_millis(limits::CALL_TIMEOUT_MS_MAX)),
             newest_pages: text(metadata, "x-pages").is_some_and(|value| value == "newest"),
             request_digest: None,
         }
@@ -122,8 +125,8 @@ fn text(metadata: &MetadataMap, name: &str) -> Option<String> {
     Some(value.chars().take(limits::EVENT_TEXT_BYTES_MAX / 4).collect())
 }
 
-fn deadline(metadata: &MetadataMap) -> Instant {
-    Instant::now() + requested_timeout(metadata).map_or(DEADLINE_DEFAULT, |time| time.min(DEADLINE_MAX))
+fn deadline(metadata: &MetadataMap, max: Duration) -> Instant {
+    Instant::now() + requested_timeout(metadata).map_or(DEADLINE_DEFAULT, |time| time.min(max))
 }
 
 /// Returns the caller's own timeout, less the time for the answer.

@@ -71,6 +71,7 @@ mod traffic;
 mod trail_columns;
 mod unsaved;
 mod upstream_homes;
+mod upstream_limits;
 mod upstream_record;
 mod upstreams;
 mod webhooks;

@@ -218,7 +218,8 @@ pub(crate) async fn call(
     }
     let began = Instant::now();
     let (gateway, name, purpose) = (&core.ports.gateway, message.name, message.purpose);
-    let response = gateway.call_tool(caller, tenant.clone(), name, arguments, purpose, call.deadline).await;
+    let response =
+        gateway.call_tool(caller, tenant.clone(), name, arguments, purpose, call.tool_deadline).await;
     let duration_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let Response { result, error } = parse::<Box<RawValue>>(&response)?;
     let Some(result) = result else {
@@ -234,7 +235,7 @@ pub(crate) async fn call(
         .and_then(|receipt| CallId::parse_hex(&receipt.call))
         .filter(|_| sees_cost.contains(&true))
     {
-        let until = call.deadline.min(Instant::now() + COST_TIMEOUT);
+        let until = call.tool_deadline.min(Instant::now() + COST_TIMEOUT);
         cost = timeout_at(until, wait_for_cost(core, &tenant, view.state.chain.index.0 + 1, id))
             .await
             .ok()

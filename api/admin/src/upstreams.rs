@@ -23,15 +23,6 @@ use crate::records::{RecordContext, delete_handler};
 use crate::upstream_record::{RecordBuilder, unchanged_put};
 use crate::{unsaved, wire};
 
-/// Concurrent calls per node, if the request names no number.
-const CONCURRENCY_DEFAULT: u32 = 64;
-/// The same for a model provider, whose calls are long streams.
-const PROVIDER_CONCURRENCY_DEFAULT: u32 = 4_096;
-/// Timeout of a call, if the request names none.
-const CALL_TIMEOUT_MS_DEFAULT: u64 = 60_000;
-/// The same for an upstream that limits silence, and for a model provider.
-const LIVELY_CALL_TIMEOUT_MS_DEFAULT: u64 = 3_600_000;
-
 type UpstreamTable = imbl::OrdMap<(TenantId, UpstreamId), Versioned<Upstream>>;
 
 /// Returns a tenant's own upstreams together with the shared ones that it may use.
@@ -64,17 +55,6 @@ pub(crate) fn with_defaults(call: &AdminCall, mut upstream: m::Upstream) -> m::U
         upstream.session_mode = m::SessionMode::PerSession.into();
     }
     fill_provider_url(&mut upstream);
-    let is_provider = upstream.models.is_some();
-    if upstream.concurrency_max == 0 {
-        upstream.concurrency_max =
-            if is_provider { PROVIDER_CONCURRENCY_DEFAULT } else { CONCURRENCY_DEFAULT };
-    }
-    if upstream.call_timeout_ms == 0 {
-        upstream.call_timeout_ms = match upstream.silence_timeout_ms {
-            0 if !is_provider => CALL_TIMEOUT_MS_DEFAULT,
-            silence => silence.max(LIVELY_CALL_TIMEOUT_MS_DEFAULT),
-        };
-    }
     if let Some(sandbox) = &mut upstream.sandbox
         && sandbox.mode == m::SandboxMode::Unspecified as i32
     {

@@ -8,6 +8,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_consensus::{ForwardHandler, ForwardStream, Handle};
 use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_gateway::Gateway;
 use only1mcp_gateway::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
@@ -16,8 +17,9 @@ use only1mcp_proto::peer::{self, forward_mcp_response::Part};
 use tokio::time::{Duration, timeout};
 use tonic::Status;
 
-/// The longest wait until the home node begins to answer. A call may take as long as its upstream.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
+/// The longest wait until the home node begins to answer. A call may take as long as its upstream allows, and the
+/// link's keep-alive detects a lost node.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(CALL_TIMEOUT_MS_MAX);
 /// A home node that does not answer within this counts as gone.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// What a node answers whose gateway is not there yet.

@@ -21,8 +21,6 @@ use crate::dev::summary::{DevKeys, DevTenant};
 const WAIT_MAX: Duration = Duration::from_secs(20);
 pub const TENANTS: [&str; 2] = ["acme", "globex"];
 const OWN_KEYS: u32 = 5;
-const CONCURRENCY: u32 = 256;
-const CALL_TIMEOUT_MS: u64 = 60_000;
 
 /// `--upstream NAME=…`.
 pub struct NamedUpstream {
@@ -131,8 +129,6 @@ pub async fn upstreams(cluster: &Cluster, demo_port: u16, named: &[NamedUpstream
             transport: Some(model::Transport { kind: Some(upstream.transport.clone()) }),
             session_mode: model::SessionMode::PerSession.into(),
             enabled: true,
-            concurrency_max: CONCURRENCY,
-            call_timeout_ms: CALL_TIMEOUT_MS,
             sandbox,
             ..model::Upstream::default()
         };

@@ -168,6 +168,7 @@ impl RecordContext<'_> {
     pub(crate) fn upstream(&self, mut message: m::Upstream) -> Result<Upstream, AdminError> {
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
+        crate::upstream_limits::fill(&mut message, stored, self.view.state.feature_level());
         let personal = &self.core.ports.personal;
         let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         if let Some(readable) = &readable {

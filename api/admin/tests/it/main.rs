@@ -70,6 +70,7 @@ mod tools;
 mod traffic;
 mod trail_columns;
 mod transport;
+mod upstream_limits;
 mod upstream_sandbox;
 mod upstreams;
 mod warnings;

@@ -37,8 +37,11 @@ impl GatewayPort for ScriptedGateway {
         name: String,
         arguments: Box<RawValue>,
         _: String,
-        _: Instant,
+        deadline: Instant,
     ) -> BoxFuture<'_, Bytes> {
+        if name == "files__minutes_left" {
+            return respond(&json!((deadline - Instant::now()).as_secs() / 60));
+        }
         if name == "files__hang" {
             HANGING.add_permits(1);
             return std::future::pending().boxed();

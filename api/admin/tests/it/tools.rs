@@ -66,6 +66,17 @@ async fn arguments_are_one_object_and_keep_their_bytes() {
 }
 
 #[tokio::test]
+async fn tool_call_may_take_longer_than_other_requests() {
+    let world = World::new().await;
+    let name = "files__minutes_left".to_owned();
+    let mut request = tonic::Request::new(pb::CallToolRequest { name, ..Default::default() });
+    request.set_timeout(std::time::Duration::from_secs(3_600));
+    let outcome = tools(&world, "acme/developer").call_tool(request).await.unwrap().into_inner().outcome;
+    let Some(pb::call_tool_response::Outcome::ResultJson(minutes)) = outcome else { panic!("{outcome:?}") };
+    assert!(minutes.parse::<u64>().unwrap() > 2, "{minutes}");
+}
+
+#[tokio::test]
 async fn an_upstream_that_fails_on_any_node_needs_attention() {
     let world = with_upstreams(&["files", "mail"]).await;
     let request = pb::ListUpstreamsRequest { needing_attention: true, ..Default::default() };

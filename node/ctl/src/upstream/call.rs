@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_client::{PAGE_SIZE, Pager};
+use only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX;
 use only1mcp_proto::admin as pb;
 use pb::call_tool_response::Outcome;
 use serde_json::{Value, json};
@@ -12,9 +13,6 @@ use tonic::Request;
 
 use crate::client::session::Session;
 use crate::output::{line, printable};
-
-/// Unless `--timeout` is given. The server allows no more.
-const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Args, Debug)]
 pub(crate) struct Place {
@@ -94,7 +92,7 @@ pub(crate) async fn call(session: &Session, args: CallArgs) -> anyhow::Result<()
         _ => arguments,
     };
     let mut request = Request::new(pb::CallToolRequest { tenant, name, arguments_json, project, purpose });
-    request.set_timeout(session.given_timeout_ms.map_or(CALL_TIMEOUT, Duration::from_millis));
+    request.set_timeout(Duration::from_millis(session.given_timeout_ms.unwrap_or(CALL_TIMEOUT_MS_MAX)));
     let response = session.tools().call_tool(request).await?.into_inner();
     let parse = |json: &str| serde_json::from_str::<Value>(json).unwrap_or_default();
     let (result, error) = match response.outcome.context("the server's answer is incomplete")? {

@@ -159,10 +159,10 @@ pub(crate) struct AddArgs {
     /// Its environment, which conditions can match; production by default.
     #[arg(long, value_parser = ["development", "staging", "production"])]
     environment: Option<String>,
-    /// The maximum number of concurrent calls from each node, per replica.
+    /// The maximum number of concurrent calls from each node, per replica. Default: the stored number, or 4096.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     concurrency: u32,
-    /// Time limit of a whole call, up to 24h. Default: 60s, or 1h with --silence-timeout.
+    /// Time limit of a whole call, up to 24h. Default: the stored limit, or 24h for a new upstream.
     #[arg(long, value_parser = duration_or_seconds)]
     call_timeout: Option<u64>,
     /// End a call after this time without progress or an open question to the client, such as 60s.

@@ -121,7 +121,7 @@ pub fn upstream(tenant: &TenantId, id: &UpstreamId, url: &str, now: TimestampMs)
         enabled: true,
         disabled_tools: Vec::new(),
         concurrency_max: 1_000,
-        call_timeout_ms: 30_000,
+        call_timeout_ms: only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX,
         handling: Default::default(),
         created_at: now,
         updated_at: now,

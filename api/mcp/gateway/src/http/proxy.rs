@@ -13,6 +13,7 @@ use http::header::{HOST, HeaderName, HeaderValue};
 use http_body_util::BodyExt as _;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX;
 use only1mcp_domain::model::TenantStatus;
 use only1mcp_domain::placement::TenantPlacement;
 use tokio::time::{Duration, timeout};
@@ -34,8 +35,8 @@ use crate::upstream::UpstreamError;
 const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
 /// Names the client. The tenant's cluster believes it if it lists this node among its trusted proxies.
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
-/// The longest wait until the tenant's cluster begins to answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
+/// The longest wait until the tenant's cluster begins to answer. That cluster applies the call timeout.
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(CALL_TIMEOUT_MS_MAX);
 
 /// A tenant, and the URL of its cluster.
 pub struct DedicatedCluster(TenantId, String);

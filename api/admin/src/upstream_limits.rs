@@ -1,0 +1,31 @@
+//! The limits of an upstream whose request names none.
+
+use only1mcp_domain::limits::{CALL_TIMEOUT_MS_MAX, EARLIER_CALL_TIMEOUT_MS_MAX, FEATURE_LEVEL_HANDLING};
+use only1mcp_domain::model::Upstream;
+use only1mcp_proto::model as m;
+
+/// Concurrent calls per node. It is high because a call counts while it streams or waits for a person.
+const CONCURRENCY_DEFAULT: u32 = 4_096;
+/// The call timeout of a model provider, and the least that an upstream gets with a new silence timeout.
+const HOUR_MS: u64 = 3_600_000;
+
+/// A stored upstream keeps its limits. A new MCP server gets the longest timeout, so that its clients decide how long
+/// they wait, as they do without a gateway.
+pub(crate) fn fill(request: &mut m::Upstream, stored: Option<&Upstream>, feature_level: u32) {
+    if request.concurrency_max == 0 {
+        request.concurrency_max = stored.map_or(CONCURRENCY_DEFAULT, |stored| stored.concurrency_max);
+    }
+    if request.call_timeout_ms != 0 {
+        return;
+    }
+    let silence_ms = request.silence_timeout_ms;
+    request.call_timeout_ms = match stored {
+        Some(stored) if [0, stored.handling.silence_timeout_ms].contains(&silence_ms) => {
+            stored.call_timeout_ms
+        }
+        Some(stored) => stored.call_timeout_ms.max(silence_ms).max(HOUR_MS),
+        None if request.models.is_some() => silence_ms.max(HOUR_MS),
+        None if feature_level < FEATURE_LEVEL_HANDLING => EARLIER_CALL_TIMEOUT_MS_MAX,
+        None => CALL_TIMEOUT_MS_MAX,
+    };
+}
