@@ -25,6 +25,8 @@ pub(crate) const LONG_CALL: Duration = Duration::from_millis(250);
 #[non_exhaustive]
 pub struct Released<A> {
     pub answer: A,
+    /// Whether a mask or an inspection rule has changed it.
+    pub is_masked: bool,
     pub receipt: Receipt,
     pub handle: CallHandle,
 }
@@ -127,7 +129,7 @@ impl Admitted<'_> {
         self.handle.port.count_result(&|| (!answer.is_deferred()).then(|| answer.tokens()));
         self.handle.port.record_content(CallPart::Result, answer.body(), is_masked);
         self.complete(ending).await.map_err(Failure::Refused)?;
-        Ok(Released { answer, receipt, handle: self.handle })
+        Ok(Released { answer, is_masked, receipt, handle: self.handle })
     }
 
     /// Ends a call with an error. It leaves only when the admission is sealed, because the upstream caused the failure.

@@ -60,7 +60,7 @@ async fn cancelled(world: &mut World<'_>) {
                             "params": {"requestId": client.next_id + 1}});
         assert_eq!(client.post(&cancel.to_string()).await.unwrap().status, 202);
         let exchange = call.await.unwrap();
-        assert_eq!(exchange.answer["error"]["code"], -32800, "{exchange:?}");
+        assert_eq!(exchange.answer.get("id"), None, "{exchange:?}");
         world.at_the_gate(0).await;
         world.assert_charged(1).await;
     }

@@ -126,7 +126,8 @@ impl Client {
         let ours = |reply: &Value| reply["id"] == message["id"] && reply.get("method").is_none();
         let found = match before.iter().position(ours) {
             Some(at) => before.remove(at),
-            None if answer.is_stream() => {
+            // The stream of a canceled call is empty.
+            None if answer.is_stream() && !answer.body.is_empty() => {
                 anyhow::bail!("the stream ended without an answer: {}", answer.text())
             }
             None => serde_json::from_slice(&answer.body).unwrap_or(Value::Null),

@@ -42,7 +42,7 @@ async fn call_is_cancelled_through_another_node() {
             assert_eq!(canceller.post(&cancel.to_string()).await.unwrap().status, 202);
         }
         let exchange = call.await.unwrap();
-        assert_eq!(exchange.answer["error"]["code"], -32800, "{exchange:?}");
+        assert_eq!(exchange.answer.get("id"), None, "{exchange:?}");
         assert_eq!(cluster.metric(2, "only1mcp_requests_in_flight").await, 0.0);
     }
 }

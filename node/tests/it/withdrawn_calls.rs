@@ -42,7 +42,7 @@ pub async fn cancelled_waiting_call_leaves_the_queue(cluster: &Cluster, gate: &G
                             "params": {"requestId": waiter.next_id + 1}});
         assert_eq!(through.post(&cancel.to_string()).await.unwrap().status, 202);
         let exchange = waiting.await.unwrap();
-        assert_eq!(exchange.answer["error"]["code"], -32800, "{}", exchange.answer);
+        assert_eq!(exchange.answer.get("id"), None, "{}", exchange.answer);
         wait_in_flight(cluster, 2, 0.0).await;
     }
     // Cancelled by a disconnect, on the session's home node and on another node.

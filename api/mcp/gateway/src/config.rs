@@ -36,6 +36,10 @@ pub struct Config {
     pub session_reopen_ms_min: u64,
     /// How long a call waits at an upstream that has reached its concurrency limit.
     pub permit_wait_ms_max: u64,
+    /// A call that its client cancels after this time without a sign of work counts as timed out in the upstream's health.
+    pub hung_after_ms: u64,
+    /// After this time a call that waits for a sessionless client's input may have to make room for newer ones.
+    pub abandoned_after_ms: u64,
     /// The pause between two health checks of a replica.
     pub health_check_interval_ms: u64,
     pub health_check_ms_max: u64,
@@ -64,9 +68,9 @@ pub struct Config {
     pub idle_listings_max: usize,
     /// A list request replaces a listing connection of this age, so that an updated server is noticed.
     pub listing_age_ms_max: u64,
-    /// How often a comment is sent on an idle event stream.
+    /// How often a comment is sent on an idle event stream, or white space before a slow JSON response.
     pub keep_alive_ms: u64,
-    /// A response that takes longer becomes an event stream, which can be kept alive.
+    /// A response that takes longer is begun, so that it can be kept alive.
     pub stream_after_ms: u64,
     /// The most unread events of one stream. Beyond this bound the stream is dropped.
     pub stream_unread_events_max: usize,
@@ -126,6 +130,8 @@ impl Default for Config {
             listen_ms_max: 500,
             session_reopen_ms_min: 10_000,
             permit_wait_ms_max: 2_000,
+            hung_after_ms: 25_000,
+            abandoned_after_ms: 60_000,
             health_check_interval_ms: 1_000,
             health_check_ms_max: 2_000,
             health_check_idle_ms: 10 * 60_000,

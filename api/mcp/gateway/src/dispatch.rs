@@ -9,6 +9,7 @@ use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::model::{SessionMode, Upstream};
 use only1mcp_pipeline::Pipeline;
 use serde_json::value::RawValue;
+use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use crate::call::{Admitter, GatewayCall, Running, Target, run};
@@ -31,7 +32,7 @@ use crate::shared::Shared;
 use crate::tasks::TaskRequest;
 use crate::trace::Tracer;
 use crate::upstream::Connection;
-use crate::waiting::{Client, Questions, Results, Waiters, own_question};
+use crate::waiting::{Client, Questions, Results, TaskCall, Waiters, own_question};
 
 pub(crate) const LOG_LEVELS: [&str; 8] =
     ["debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"];
@@ -244,11 +245,40 @@ impl Dispatcher {
     }
 
     pub(crate) fn start_call(self: &Arc<Self>, sender: &Sender, id: RequestId, target: Target) -> Reply {
+        if sender.is_sessionless
+            || target.method != Method::CallTool
+            || target.params.source("task").is_none()
+        {
+            return self.start_call_with(sender, id, target, None);
+        }
+        self.start(sender, &id.clone(), |sink, flight| {
+            self.clone().run_task_call(TaskCall { sender: sender.clone(), id, target, sink }, flight)
+        })
+    }
+
+    pub(crate) fn start_call_with(
+        self: &Arc<Self>,
+        sender: &Sender,
+        id: RequestId,
+        target: Target,
+        task_created: Option<Arc<Notify>>,
+    ) -> Reply {
         let Sender { caller, session, is_leaving, is_sessionless, client, .. } = sender.clone();
         self.start(sender, &id.clone(), |sink, flight| {
             run(
                 self.clone(),
-                GatewayCall { caller, session, id, target, sink, flight, is_leaving, is_sessionless, client },
+                GatewayCall {
+                    caller,
+                    session,
+                    id,
+                    target,
+                    sink,
+                    flight,
+                    is_leaving,
+                    is_sessionless,
+                    client,
+                    task_created,
+                },
             )
         })
     }

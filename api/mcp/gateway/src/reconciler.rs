@@ -14,7 +14,7 @@ use crate::config::{Config, ms};
 use crate::dispatch::Dispatcher;
 use crate::json::is_temporary;
 use crate::lifecycle::Lifecycle;
-use crate::pool::UpstreamPool;
+use crate::pool::{UpstreamPool, reject_server_request};
 use crate::ports::{CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
 use crate::session::{EndReason, Session, SessionStore};
 use crate::shared::Shared;
@@ -76,18 +76,10 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         reconciler.pool.warm_upstreams();
         reconciler.pool.move_subscriptions();
         reconciler.pool.close_idle_listings();
-        reconciler.dispatcher.parked.remove_abandoned();
+        reconciler.dispatcher.parked.remove_abandoned(&reconciler.config);
         reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());
         for session in reconciler.store.sessions.all() {
-            let read = session.stream.has_reader()
-                || !session.listeners.is_empty()
-                || reconciler.store.flights.has_session(session.id);
-            let idle = !read && session.idle_for() >= ms(reconciler.config.session_idle_ms);
-            if now_ms >= session.expires_at_ms && !session.is_implied() {
-                reconciler.store.close_session(session.id, &EndReason::SessionClosed);
-            } else if idle {
-                reconciler.store.sessions.retire(session.id);
-            }
+            reconciler.reap_session(&session, now_ms);
         }
     }
 }
@@ -135,6 +127,25 @@ impl Reconciler {
             catalogue: catalogue.clone(),
             dispatcher: dispatcher.clone(),
         })
+    }
+
+    /// Neither a session's lifetime nor its idle time ends a running call.
+    fn reap_session(&self, session: &Arc<Session>, now_ms: u64) {
+        if session.has_reader() {
+            session.touch();
+        }
+        let is_idle = session.idle_for() >= ms(self.config.session_idle_ms);
+        if self.store.flights.has_session(session.id) {
+            // The client is gone, so an upstream would wait for its answer until the call timeout.
+            for number in session.open_questions().into_iter().filter(|_| is_idle) {
+                let session = session.clone();
+                self.lifecycle.tasks.spawn(async move { reject_server_request(&session, number).await });
+            }
+        } else if now_ms >= session.expires_at_ms && !session.is_implied() {
+            self.store.close_session(session.id, &EndReason::SessionClosed);
+        } else if is_idle && !session.has_reader() {
+            self.store.sessions.retire(session.id);
+        }
     }
 
     /// Whether the caller has lost the right to use sessions at all. False while this node cannot decide.

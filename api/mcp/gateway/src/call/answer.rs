@@ -104,7 +104,11 @@ impl McpFormat<'_> {
         }
         match target.method {
             Method::CallTool | Method::GetPrompt | Method::ReadResource => Work::Ran,
-            Method::Subscribe | Method::Unsubscribe | Method::Complete => Work::Auxiliary,
+            Method::Subscribe
+            | Method::Unsubscribe
+            | Method::Complete
+            | Method::GetSkill
+            | Method::ReadDirectory => Work::Auxiliary,
         }
     }
 }

@@ -11,12 +11,15 @@ use serde_json::value::RawValue;
 use crate::call::answer::{McpAnswer, McpFormat};
 use crate::call::receipt::add_receipt;
 use crate::call::run::{End, GatewayCall, SentTo, upstream_failure};
+use crate::catalogue::SkillView;
 use crate::dispatch::Dispatcher;
 use crate::inspection::ChangeNote;
 use crate::inspection::check_error_text;
 use crate::json::{CANCELLED, Line, RawObject, RpcError, code, notification, number, string};
+use crate::mask::{hides_data, keep_acceptable};
 use crate::pool::{expose_error, expose_result};
 use crate::ports::Refused;
+use crate::protocol::Method;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
 
@@ -39,7 +42,17 @@ impl GatewayCall {
                 let format =
                     McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
-                    Ok(released) => return self.write_answer(dispatcher, released, &connection, sent, note),
+                    Ok(mut released) => {
+                        if released.is_masked
+                            && released.answer.outcome == CallOutcome::Success
+                            && self.target.method == Method::CallTool
+                            && !hides_data(released.handle.masks())
+                            && let Some(result) = &mut released.answer.result
+                        {
+                            Box::pin(keep_acceptable(dispatcher, self, &connection.upstream, result)).await;
+                        }
+                        return self.write_answer(dispatcher, released, &connection, sent, note);
+                    }
                     Err(failure) => failure,
                 }
             }
@@ -80,7 +93,12 @@ impl GatewayCall {
                 admitted.fail(CallOutcome::UpstreamFailed, error).await
             }
             End::NotOffered { why } => {
-                let error = RpcError::new(code::METHOD_NOT_FOUND, why);
+                // The gateway has declared the extension, so for its client it is the URI that names no skill.
+                let is_of_skills = matches!(self.target.method, Method::GetSkill | Method::ReadDirectory);
+                let error = RpcError::new(
+                    if is_of_skills { code::INVALID_PARAMS } else { code::METHOD_NOT_FOUND },
+                    why,
+                );
                 admitted.fail(CallOutcome::UpstreamFailed, error).await
             }
         };
@@ -117,6 +135,14 @@ impl GatewayCall {
             }
             return (object.to_line(), outcome);
         };
+        let skills = SkillView {
+            pipeline: &dispatcher.pipeline,
+            caller: &self.caller,
+            upstream: &connection.upstream.id,
+        };
+        if let Err(error) = skills.show_result(self.target.method, &mut result) {
+            return (error.to_response(Some(&self.id.raw)).into(), outcome);
+        }
         if self.caller.sees_prefixes() {
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }

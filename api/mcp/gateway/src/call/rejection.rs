@@ -29,7 +29,12 @@ pub(super) fn is_rejecting_error(error: &RawObject, method: Method) -> bool {
             message.starts_with("Unknown prompt: ") || message.starts_with("Missing required arguments: ")
         }
         Method::ReadResource => code == code::RESOURCE_NOT_FOUND || message.starts_with("Unknown resource: "),
-        Method::CallTool | Method::Subscribe | Method::Unsubscribe | Method::Complete => false,
+        Method::CallTool
+        | Method::Subscribe
+        | Method::Unsubscribe
+        | Method::Complete
+        | Method::GetSkill
+        | Method::ReadDirectory => false,
     };
     is_unknown_item || (CODES.contains(&code) && !AFTER_RUNNING.iter().any(|text| message.contains(text)))
 }

@@ -10,12 +10,14 @@ use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 use only1mcp_pipeline::held::{Final, Held};
 use only1mcp_pipeline::{Accepted, Admitted, Call, NeedsApproval, Origin};
 use serde_json::value::RawValue;
+use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use crate::call::IdleTimeout;
 use crate::call::failover::PendingCall;
 use crate::call::interim::forward_interim;
 use crate::call::target::Target;
+use crate::config::ms;
 use crate::dispatch::Dispatcher;
 use crate::json::{Line, Message, RawObject, RequestId, RpcError, SendState, code, request_line};
 use crate::metrics::Names;
@@ -40,6 +42,8 @@ pub(crate) struct GatewayCall {
     /// Its client speaks 2026-07-28.
     pub(crate) is_sessionless: bool,
     pub(crate) client: Client,
+    /// Notified if the upstream has created a task, and the call goes on until it has the result.
+    pub(crate) task_created: Option<Arc<Notify>>,
 }
 
 impl GatewayCall {
@@ -122,8 +126,9 @@ pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
             EndReason::ByClient { .. } | EndReason::Shutdown => answer,
         },
     };
-    call.sink.push_last(answer);
+    call.flight.answer(&call.sink, answer);
     if let Some(session) = &call.session {
+        session.touch();
         session.remove_server_requests(call.sink.stream);
     }
 }
@@ -153,6 +158,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
         dispatcher.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
     call.sink.add_origin(Origin::of_call(&admitted, input));
     let sent = SentTo { request: Mutex::default(), state: SendState::tracked() };
+    call.sink.track(&sent.state);
     let mut end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
@@ -165,7 +171,11 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
     {
         end = End::Failed(UpstreamError::Superseded);
     }
-    if matches!(end, End::TimedOut { .. })
+    // Under a long call timeout, it is the clients that give up on a hung upstream.
+    let seems_hung = matches!(end, End::Stopped(EndReason::ByClient { .. }))
+        && !sent.state.has_started()
+        && started.elapsed() >= ms(dispatcher.config.hung_after_ms);
+    if (seems_hung || matches!(end, End::TimedOut { .. }))
         && let Some(state) = dispatcher.pool.find_state(&upstream.tenant, &upstream.id)
     {
         sent.record_timeout(&state);
@@ -217,25 +227,13 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
         return End::NotOffered { why: "this upstream does not support the method" };
     }
     // INVARIANT: P1 (usage stands in the result, so a metered call lasts until there is one)
-    let (is_metered, asks_for_task) = (admitted.is_metered(), call.target.params.source("task").is_some());
-    if is_metered && asks_for_task && !call.is_sessionless && !connection.is_modern() {
-        return End::NotOffered {
-            why: "this tool's usage is metered, so it does not run as a task: call it without one",
-        };
-    }
-    // Masks apply to results, so the same holds for them.
-    if !admitted.masks().is_empty() && asks_for_task && !call.is_sessionless && !connection.is_modern() {
-        return End::NotOffered {
-            why: "this tool's answers are masked, so it does not run as a task: call it without one",
-        };
-    }
-    let is_guarded = admitted.guards_answers() || admitted.records_subjects();
-    if is_guarded && asks_for_task && !call.is_sessionless && !connection.is_modern() {
-        return End::NotOffered {
-            why: "this tool's answers are inspected, so it does not run as a task: call it without one",
-        };
-    }
-    let needs_result = is_metered || is_guarded || !admitted.masks().is_empty() || call.client.is_task();
+    // Masks, inspection rules and the search for data subjects need the result too.
+    let needs_result = admitted.is_metered()
+        || admitted.guards_answers()
+        || admitted.records_subjects()
+        || !admitted.masks().is_empty()
+        || call.client.is_task();
+    let awaits_task = call.target.params.source("task").is_some() && (call.is_sessionless || needs_result);
     let Handling { stateful, silence_timeout_ms, .. } = connection.upstream.handling;
     if let Some(session) = session.filter(|_| stateful) {
         match session.stateful.bind(&connection) {
@@ -282,13 +280,24 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     if let Err(error) = dispatcher.pool.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
         return End::Failed(error);
     }
+    dispatcher.pool.renew_identity(&call.caller, &connection.upstream, &sent.state);
     let message = request_line(id, call.target.method.name(), &params).tracked_by(sent.state.clone());
     let permit = dispatchable.permit(message.len() as u64).await;
     *sent.request.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.call(permit, id, message, headers).await;
-    if call.is_sessionless && asks_for_task {
-        exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone());
+    if awaits_task {
+        let (pipeline, admitted, created) =
+            (dispatcher.pipeline.clone(), admitted.clone(), call.task_created.clone());
+        let on_task = async move {
+            // INVARIANT: P2
+            if let Some(created) = created
+                && pipeline.wait_for_seal(&admitted).await
+            {
+                created.notify_one();
+            }
+        };
+        exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone(), on_task);
     }
     loop {
         let inbound = tokio::select! {
@@ -334,7 +343,9 @@ fn record_subscription(call: &GatewayCall, slot: &Slot, accepted: bool) {
         | Method::CallTool
         | Method::GetPrompt
         | Method::ReadResource
-        | Method::Complete => {}
+        | Method::Complete
+        | Method::GetSkill
+        | Method::ReadDirectory => {}
     }
 }
 

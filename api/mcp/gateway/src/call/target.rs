@@ -58,7 +58,11 @@ impl Target {
         let reference = params.object("ref");
         reference.iter().try_for_each(forwarded::check_names)?;
         let of_resource = match method {
-            Method::ReadResource | Method::Subscribe | Method::Unsubscribe => true,
+            Method::ReadResource
+            | Method::Subscribe
+            | Method::Unsubscribe
+            | Method::GetSkill
+            | Method::ReadDirectory => true,
             Method::CallTool | Method::GetPrompt => false,
             Method::Complete => match reference.as_ref().and_then(|one| one.text("type")).as_deref() {
                 Some("ref/prompt") => false,
@@ -106,7 +110,11 @@ impl Target {
         });
         let arguments = match method {
             Method::CallTool | Method::GetPrompt => params.shared("arguments"),
-            Method::ReadResource | Method::Subscribe | Method::Unsubscribe => params.shared("uri"),
+            Method::ReadResource
+            | Method::Subscribe
+            | Method::Unsubscribe
+            | Method::GetSkill
+            | Method::ReadDirectory => params.shared("uri"),
             Method::Complete => params.shared("argument"),
         };
         let arguments = arguments.unwrap_or_default();

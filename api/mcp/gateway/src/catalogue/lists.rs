@@ -20,7 +20,7 @@ use crate::catalogue::decoys::decoy_tools;
 use crate::catalogue::definition::as_pinned;
 use crate::catalogue::tool_names::{alias_for, may_host_apps};
 use crate::catalogue::upstream_login::login_tool;
-use crate::catalogue::{Catalogue, as_offered};
+use crate::catalogue::{Catalogue, SkillView, as_offered};
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
@@ -194,7 +194,10 @@ impl Catalogue {
                     Some(pin_kind) => as_pinned(&gathered.state, upstream, pin_kind, item)?,
                     None => Cow::Borrowed(&*item.raw),
                 };
-                if let Some(server) = &caller.server {
+                if kind == ListKind::Skills {
+                    let view = SkillView { pipeline: &self.pipeline, caller, upstream: &upstream.id };
+                    raw = Cow::Owned(view.skill(&raw)?);
+                } else if let Some(server) = &caller.server {
                     raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
                 }
                 if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten() {

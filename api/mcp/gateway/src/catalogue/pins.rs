@@ -17,7 +17,12 @@ impl Catalogue {
         let kind = match method {
             Method::CallTool => ListKind::Tools,
             Method::GetPrompt => ListKind::Prompts,
-            Method::ReadResource | Method::Subscribe | Method::Unsubscribe | Method::Complete => return None,
+            Method::ReadResource
+            | Method::Subscribe
+            | Method::Unsubscribe
+            | Method::Complete
+            | Method::GetSkill
+            | Method::ReadDirectory => return None,
         };
         self.cluster.state().pins_kind(upstream, kind.pin_kind()?).then_some(kind)
     }

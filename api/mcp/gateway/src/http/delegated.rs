@@ -20,7 +20,7 @@ use crate::config::ms;
 use crate::dispatch::{Reply, Sender};
 use crate::http::Frontend;
 use crate::http::access::{random_id, request_id};
-use crate::http::post::last_message;
+use crate::http::reply::last_message;
 use crate::json::{Line, Message, RawObject, RpcError, code, number, request, response, string, too_deep};
 use crate::ports::{CallerInfo, ForwardError, Forwarded, Identity, SessionPermit};
 use crate::protocol::{ClientCapabilities, Version};
@@ -226,8 +226,8 @@ impl Frontend {
         };
         match self.dispatcher.dispatch(&sender, message).await {
             Reply::Now(answer) => Ok(answer),
-            Reply::Later(reader, call) => {
-                let answer = call.until(last_message(&sender, reader)).await;
+            Reply::Later(mut reader, call) => {
+                let answer = call.until(last_message(&sender, &mut reader)).await;
                 answer.map(Line::into_bytes).ok_or_else(|| RpcError::reason(Reason::SessionClosed))
             }
             Reply::Refused(_, problem) => Err(problem),

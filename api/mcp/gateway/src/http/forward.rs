@@ -20,7 +20,8 @@ use crate::http::delegated::DELEGATED;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::offered_body::{FETCH_BODY, OfferedBodies};
 use crate::http::routes::handle;
-use crate::http::stream::Events;
+use crate::http::slow_json::KEEP_ALIVE;
+use crate::http::stream::{Events, event_of};
 use crate::json::{Message, RequestId, RpcError};
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
@@ -82,7 +83,9 @@ impl Forwarder {
         let listens =
             incoming.headers.get("mcp-method").is_some_and(|method| method == "subscriptions/listen");
         let body = match id.filter(|_| !listens) {
-            Some(id) if is_stream => ending_with_answer(answer.body, id.clone(), self.lifecycle.left.clone()),
+            Some(id) if answer.status == StatusCode::OK.as_u16() => {
+                ending_with_answer(answer.body, is_stream, id.clone(), self.lifecycle.left.clone())
+            }
             None if is_stream && (listens || incoming.method == Method::GET) => {
                 // A stream that ends is opened again by its client.
                 answer
@@ -151,21 +154,26 @@ impl Forwarder {
     }
 }
 
-/// Ends the stream of a call with an error if it breaks, because its client would wait for the answer.
-fn ending_with_answer(events: Events, id: RequestId, left: CancellationToken) -> Events {
-    let next = |state: Option<(Events, RequestId, CancellationToken)>| async move {
-        let (mut events, id, left) = state?;
-        let problem = match left.run_until_cancelled(events.next()).await {
-            Some(Some(Ok(chunk))) => return Some((Ok(chunk), Some((events, id, left)))),
+/// Ends the response to a call with an error if it breaks, because its client would wait for the answer. JSON can take the
+/// error only while it is still kept alive.
+fn ending_with_answer(body: Events, is_stream: bool, id: RequestId, left: CancellationToken) -> Events {
+    let next = move |state: Option<(Events, RequestId, CancellationToken)>| async move {
+        let (mut body, id, left) = state?;
+        let problem = match left.run_until_cancelled(body.next()).await {
+            Some(Some(Ok(chunk))) if is_stream || chunk == KEEP_ALIVE => {
+                return Some((stream::iter([Ok(chunk)]).boxed(), Some((body, id, left))));
+            }
+            Some(Some(Ok(chunk))) => return Some((stream::iter([Ok(chunk)]).chain(body).boxed(), None)),
             Some(None) => return None,
             Some(Some(Err(_))) => RpcError::node_lost(),
             None => RpcError::node_leaving(),
         };
-        // The first blank line ends an event that broke off.
-        let event = [b"\n\ndata: ".as_slice(), &problem.to_response(Some(&id.raw)), b"\n\n"].concat();
-        Some((Ok(event.into()), None))
+        let answer = problem.to_response(Some(&id.raw));
+        // The blank line ends an event that broke off.
+        let end = if is_stream { [b"\n\n".as_slice(), &event_of(&answer)].concat().into() } else { answer };
+        Some((stream::iter([Ok(end)]).boxed(), None))
     };
-    stream::unfold(Some((events, id, left)), next).boxed()
+    stream::unfold(Some((body, id, left)), next).flatten().boxed()
 }
 
 pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {

@@ -48,6 +48,10 @@ impl Frontend {
                 session.resume(stream, seen).ok_or_else(unknown)?
             }
         };
+        // Clients resume a stream that ends without a result, as that of a canceled call does, until they get this status.
+        if reader.is_exhausted() {
+            return Ok(empty(StatusCode::NO_CONTENT));
+        }
         let options = StreamOptions {
             ids: true,
             primed: token.version.primes_streams(),

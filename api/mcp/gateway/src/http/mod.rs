@@ -18,8 +18,10 @@ mod origin;
 mod post;
 mod proxy;
 mod registry;
+mod reply;
 mod routes;
 mod sessionless;
+mod slow_json;
 mod stream;
 
 pub(crate) use delegated::{DelegatedRequest, Operation};

@@ -1,32 +1,29 @@
-//! POST: receives messages of a client and answers them.
+//! POST: receives messages of a client and brings them to the node that answers them.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use bytestring::ByteString;
 use futures_util::future::join_all;
-use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use only1mcp_domain::decide::Reason;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, timeout};
 
-use crate::call::Running;
 use crate::config::ms;
-use crate::dispatch::{Reply, Sender};
+use crate::dispatch::Sender;
 use crate::http::Frontend;
-use crate::http::access::{check_version, session_not_found, session_refused};
-use crate::http::answer::{Answer, empty, error, json};
+use crate::http::access::check_version;
+use crate::http::answer::{Answer, empty, error};
 use crate::http::headers::{accepts, is_json};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
-use crate::http::stream::{Events, StreamOptions, events, streamed};
-use crate::json::{BadMessage, Kind, Line, Message, RequestId, RpcError, code, too_deep};
+use crate::http::slow_json::Accepted;
+use crate::json::{BadMessage, Kind, Message, RequestId, RpcError, code, too_deep};
 use crate::pool::answered_number;
 use crate::ports::CallerInfo;
 use crate::protocol::ClientCapabilities;
-use crate::session::{EventReader, TokenText};
 use crate::waiting::{Client, own_question};
 
 /// What is read of the body of a refused request.
@@ -158,9 +155,9 @@ impl Frontend {
                 elsewhere.into_iter().map(|message| self.forwarder.broadcast(&incoming, message)).collect();
             join_all(broadcasts).await;
         }
-        let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
+        let accepted = Accepted::by(&incoming.headers);
         // Without a stream only the session's home can put a question.
-        let can_be_asked = takes_streams || session.is_some();
+        let can_be_asked = accepted.stream || session.is_some();
         let sender = Sender {
             client: Client::Session(if can_be_asked {
                 token.capabilities
@@ -173,87 +170,10 @@ impl Frontend {
             is_leaving,
             is_sessionless: false,
         };
-        self.reply(&sender, &token, messages, batch, takes_streams).await
-    }
-
-    async fn reply(
-        self: &Arc<Self>,
-        sender: &Sender,
-        token: &TokenText,
-        mut messages: Vec<Message>,
-        batch: bool,
-        takes_streams: bool,
-    ) -> Result<Answer, Answer> {
-        let options = StreamOptions {
-            ids: sender.session.is_some(),
-            primed: token.version.primes_streams(),
-            later_reader: None,
-        };
-        let one = if batch { None } else { messages.pop() };
-        if let Some(message) = one {
-            return match self.dispatcher.dispatch(sender, message).await {
-                Reply::Accepted => Ok(empty(StatusCode::ACCEPTED)),
-                Reply::Now(answer) => Ok(json(StatusCode::OK, answer)),
-                Reply::Later(reader, call) if !takes_streams => {
-                    let answer = call.until(last_message(sender, reader)).await;
-                    Ok(json(StatusCode::OK, answer.ok_or_else(session_not_found)?))
-                }
-                Reply::Later(reader, call) => self.answer_of(sender, (reader, call), &options).await,
-                Reply::Refused(status, problem) => Err(error(status, &problem, None)),
-            };
+        match messages.pop_if(|_| !batch) {
+            Some(message) => self.reply_to_one(&sender, &token, message, accepted).await,
+            None => Ok(self.reply_to_batch(&sender, &token, messages, accepted).await),
         }
-        let (mut now, mut later) = (Vec::new(), Vec::new());
-        for message in messages {
-            match self.dispatcher.dispatch(sender, message).await {
-                Reply::Accepted => {}
-                Reply::Now(answer) => now.push(answer),
-                Reply::Later(reader, _in_its_own_task) => later.push(reader),
-                Reply::Refused(_, problem) => now.push(problem.to_response(None)),
-            }
-        }
-        if !takes_streams {
-            let answers = join_all(later.drain(..).map(|reader| last_message(sender, reader))).await;
-            now.extend(answers.into_iter().flatten().map(Line::into_bytes));
-        }
-        if later.is_empty() {
-            return Ok(if now.is_empty() {
-                empty(StatusCode::ACCEPTED)
-            } else {
-                json(StatusCode::OK, array(&now))
-            });
-        }
-        let ready = now.into_iter().map(|answer| {
-            let text = [b"data: ".as_slice(), &answer, b"\n\n"].concat();
-            Ok(Bytes::from(text))
-        });
-        let made: Vec<Events> =
-            later.into_iter().map(|reader| events(self, reader, None, &options)).collect();
-        Ok(streamed(stream::iter(ready).chain(stream::select_all(made)).boxed()))
-    }
-
-    /// Answers with plain JSON if the answer is the first message and comes soon, otherwise with an event stream.
-    async fn answer_of(
-        self: &Arc<Self>,
-        sender: &Sender,
-        (mut reader, call): (EventReader, Running),
-        options: &StreamOptions,
-    ) -> Result<Answer, Answer> {
-        let first = match call.until(timeout(ms(self.config.stream_after_ms), reader.next())).await {
-            Ok(None) => {
-                // The session ended during the call. If its authority was withdrawn, the answer says so.
-                let lost = self.session_control.check_session(&sender.caller).err();
-                return Err(lost.map_or_else(session_not_found, |refused| session_refused(&refused)));
-            }
-            Ok(Some(event)) if event.last => {
-                if let Some(session) = &sender.session {
-                    session.forget_stream(reader.stream());
-                }
-                return Ok(json(StatusCode::OK, event.message));
-            }
-            Ok(Some(event)) => Some(event),
-            Err(_) => None,
-        };
-        Ok(streamed(events(self, reader, first, options)))
     }
 
     /// Reads the whole body, within bounds of size and time.
@@ -303,30 +223,4 @@ impl Frontend {
         }
         Ok(Posted::Batch(parts.into_iter().map(|part| message(part.get())).collect::<Result<_, _>>()?))
     }
-}
-
-/// Returns a call's answer for a client that takes no stream. What comes before it goes to the session's own stream.
-pub(super) async fn last_message(sender: &Sender, mut reader: EventReader) -> Option<Line> {
-    loop {
-        let event = reader.next().await?;
-        if event.last {
-            sender.session.iter().for_each(|session| session.forget_stream(reader.stream()));
-            return Some(event.message);
-        }
-        if let Some(session) = &sender.session {
-            session.notify_client_from(event.message, &event.origins);
-        }
-    }
-}
-
-fn array(answers: &[Bytes]) -> Bytes {
-    let mut out = vec![b'['];
-    for (at, answer) in answers.iter().enumerate() {
-        if at > 0 {
-            out.push(b',');
-        }
-        out.extend_from_slice(answer);
-    }
-    out.push(b']');
-    out.into()
 }

@@ -7,17 +7,16 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
 use only1mcp_domain::decide::Reason;
-use tokio::time::timeout;
 
 use crate::call::{Running, Target};
-use crate::config::ms;
 use crate::delivery::Origins;
 use crate::dispatch::Sender;
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error, json};
-use crate::http::headers::{SESSION, VERSION, accepts};
+use crate::http::headers::{SESSION, VERSION};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
+use crate::http::slow_json::{Accepted, before_keep_alive, slow_json};
 use crate::http::stream::{streamed, written};
 use crate::json::Message;
 use crate::ports::CallerInfo;
@@ -69,7 +68,8 @@ impl Frontend {
         let client = Client::Sessionless(envelope.clone(), Round::take(&mut message));
         let is_wrapped = self.catalogue.unwrap_call(&caller, &mut message);
         crate::trace::take_headers(&incoming.headers, &mut message);
-        let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
+        let (accepted, wants_notifications) =
+            (Accepted::by(&incoming.headers), envelope.wants_notifications());
         let target = Method::of(&envelope.method)
             .and_then(|method| Target::read(method, message.params()?, caller.server.as_deref()).ok());
 
@@ -82,7 +82,7 @@ impl Frontend {
             }
             let steps =
                 self.dispatcher.resume_parked(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
-            return self.answer_with(steps, Running::default(), takes_streams).await;
+            return self.answer_with(steps, Running::default(), accepted, wants_notifications).await;
         }
 
         let (mut session, mut is_leaving) =
@@ -109,23 +109,28 @@ impl Frontend {
         let begun = Box::pin(self.dispatcher.begin(sender, envelope, message, target, headers)).await;
         let (steps, call) =
             begun.map_err(|problem| error(status_of(problem.code), &problem, Some(&id.raw)))?;
-        self.answer_with(steps, call, takes_streams).await
+        self.answer_with(steps, call, accepted, wants_notifications).await
     }
 
-    /// Answers with plain JSON if the answer is the first message and comes soon, or if the client takes nothing else.
+    /// Answers with an event stream if a notification comes first, or if the answer is slow and one may still come.
     async fn answer_with(
         self: &Arc<Self>,
         steps: Steps,
         call: Running,
-        takes_streams: bool,
+        accepted: Accepted,
+        wants_notifications: bool,
     ) -> Result<Answer, Answer> {
-        let mut steps = steps.filter(move |(_, status)| ready(takes_streams || status.is_some()));
-        let patience =
-            ms(if takes_streams { self.config.stream_after_ms } else { self.config.session_ms_max });
-        let first = match call.until(timeout(patience, steps.next())).await {
-            Ok(Some((answer, Some(status)))) => return Ok(json(status, answer)),
-            Ok(first) => first,
-            Err(_) => None,
+        let mut steps = steps.filter(move |(_, status)| ready(accepted.stream || status.is_some()));
+        let needs_stream = accepted.stream && wants_notifications;
+        let first = before_keep_alive(&self.config, steps.next(), || needs_stream && accepted.json);
+        let first = match call.until(first).await {
+            Some(Some((answer, Some(status)))) => return Ok(json(status, answer)),
+            Some(first) => first,
+            None if needs_stream || !accepted.json => None,
+            None => {
+                let mut answers = steps.filter_map(|(message, status)| ready(status.map(|_| message)));
+                return Ok(slow_json(&self.config, async move { answers.next().await.unwrap_or_default() }));
+            }
         };
         let events = stream::iter(first).chain(steps).map(|(message, status)| Event {
             seq: 0,

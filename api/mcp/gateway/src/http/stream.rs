@@ -17,6 +17,8 @@ use crate::session::{Event, EventReader};
 
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 const KEEP_ALIVE: Bytes = Bytes::from_static(b": keep-alive\n\n");
+/// The default name of an event. The official servers state it, and some clients ignore events without it.
+const EVENT_NAME: &str = "event: message\n";
 
 /// Options for writing a stream.
 pub(crate) struct StreamOptions {
@@ -92,16 +94,26 @@ pub(super) fn written(
 /// Each message is a single line. One of several pieces is large, and is not copied.
 fn encode(stream: Option<u64>, event: Event) -> Vec<Bytes> {
     let id = stream.map(|stream| format!("id: {stream}-{}\n", event.seq)).unwrap_or_default();
-    let (before, after) = (Bytes::from(id + "data: "), Bytes::from_static(b"\n\n"));
+    let (before, after) = (Bytes::from([EVENT_NAME, &id, "data: "].concat()), Bytes::from_static(b"\n\n"));
     let pieces: Vec<Bytes> = [before].into_iter().chain(event.message.pieces()).chain([after]).collect();
     if let [_, _, _] = *pieces { vec![pieces.concat().into()] } else { pieces }
 }
 
+/// Returns the event of a message that cannot be resumed.
+pub(super) fn event_of(message: &[u8]) -> Bytes {
+    [EVENT_NAME.as_bytes(), b"data: ", message, b"\n\n"].concat().into()
+}
+
 pub(crate) fn streamed(events: Events) -> Answer {
+    unbuffered("text/event-stream", events)
+}
+
+/// Returns a response whose body reaches the client as it is written.
+pub(super) fn unbuffered(content_type: &'static str, events: Events) -> Answer {
     let mut answer = Response::new(Body::from_stream(events));
     *answer.status_mut() = StatusCode::OK;
     let headers = answer.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache, no-transform"));
     // Tells proxies not to buffer the stream.
     headers.insert(ACCEL_BUFFERING, HeaderValue::from_static("no"));
@@ -117,7 +129,10 @@ pub(crate) fn as_stream(mut answer: Answer) -> Answer {
     }
     answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
     let text = |text: &'static str| stream::iter([Ok(Bytes::from(text))]);
-    answer.map(|body| Body::from_stream(text("data: ").chain(body.into_data_stream()).chain(text("\n\n"))))
+    answer.map(|body| {
+        let start = text(EVENT_NAME).chain(text("data: "));
+        Body::from_stream(start.chain(body.into_data_stream()).chain(text("\n\n")))
+    })
 }
 
 /// Returns the stream and sequence number of an event id.

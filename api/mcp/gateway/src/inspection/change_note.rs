@@ -34,7 +34,12 @@ impl ChangeNote {
         let (list, note) = match method {
             Method::CallTool => ("content", block),
             Method::GetPrompt => ("messages", json!({"role": "user", "content": block})),
-            Method::Complete | Method::ReadResource | Method::Subscribe | Method::Unsubscribe => return,
+            Method::Complete
+            | Method::ReadResource
+            | Method::Subscribe
+            | Method::Unsubscribe
+            | Method::GetSkill
+            | Method::ReadDirectory => return,
         };
         let mut all = result.array(list).unwrap_or_default();
         all.push(raw(&note));

@@ -1,11 +1,11 @@
 //! Tracks whether an upstream may have run a request. The state travels with the request's [`super::Line`], so that token
 //! requests, pings and list requests on its behalf do not count. INVARIANT: P1
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU32};
+use std::sync::{Arc, OnceLock};
 
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 
 use crate::cookies::CookieJar;
 
@@ -18,10 +18,21 @@ struct Attempts {
     /// How many were sent and not rejected.
     open: AtomicU32,
     has_started: AtomicBool,
+    is_streamed: AtomicBool,
     /// The HTTP status of the last response; 0 before the first.
     status: AtomicU16,
     /// The cookies that only this call may send.
     cookies: CookieJar,
+    headers: OnceLock<HeaderSource>,
+}
+
+/// Makes the headers that expire, such as the caller's signed identity.
+struct HeaderSource(Box<dyn Fn() -> HeaderMap + Send + Sync>);
+
+impl std::fmt::Debug for HeaderSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("HeaderSource")
+    }
 }
 
 impl SendState {
@@ -81,12 +92,38 @@ impl SendState {
         self.0.as_ref().is_some_and(|attempts| attempts.has_started.load(Relaxed))
     }
 
+    /// Records that the upstream answers with an event stream.
+    pub(crate) fn streamed(&self) {
+        if let Some(attempts) = &self.0 {
+            attempts.is_streamed.store(true, Relaxed);
+        }
+    }
+
+    pub(crate) fn is_streamed(&self) -> bool {
+        self.0.as_ref().is_some_and(|attempts| attempts.is_streamed.load(Relaxed))
+    }
+
     pub(crate) fn status(&self) -> Option<u16> {
         Some(self.0.as_ref()?.status.load(Relaxed)).filter(|status| *status != 0)
     }
 
     pub(crate) fn cookies(&self) -> Option<&CookieJar> {
         self.0.as_ref().map(|attempts| &attempts.cookies)
+    }
+
+    pub(crate) fn set_header_source(&self, source: impl Fn() -> HeaderMap + Send + Sync + 'static) {
+        if let Some(attempts) = &self.0 {
+            attempts.headers.get_or_init(|| HeaderSource(Box::new(source)));
+        }
+    }
+
+    /// Renews the headers of a later round, which may follow a person's answer by hours.
+    pub(crate) fn renew(&self, mut headers: HeaderMap) -> HeaderMap {
+        let source = self.0.as_ref().and_then(|attempts| attempts.headers.get());
+        if let Some(HeaderSource(source)) = source.filter(|_| self.has_started()) {
+            headers.extend(source());
+        }
+        headers
     }
 
     /// Whether the request may go to another server. A 503 is not charged, but is no proof that nothing ran.

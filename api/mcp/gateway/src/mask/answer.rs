@@ -100,7 +100,7 @@ pub(crate) async fn mask_answer(
 }
 
 /// Returns what was approved of the called tool, or else what is listed. `Some(None)` for a tool that is in no list.
-async fn definition(
+pub(super) async fn definition(
     dispatcher: &Arc<Dispatcher>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,

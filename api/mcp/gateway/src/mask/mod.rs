@@ -3,6 +3,7 @@
 mod answer;
 #[cfg(test)]
 mod fuzz_tests;
+mod output_schema;
 mod parts;
 mod plan;
 mod roots;
@@ -10,5 +11,6 @@ mod side_channels;
 mod walk;
 
 pub(crate) use answer::{Masked, mask_answer};
+pub(crate) use output_schema::keep_acceptable;
 pub(crate) use plan::hides_data;
 pub(crate) use side_channels::{as_masked, check_task, has_masks, without_data};

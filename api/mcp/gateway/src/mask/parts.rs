@@ -101,7 +101,9 @@ impl<'p> AnswerParts<'p> {
                 let none = Json::object([("values", Some(Json::List(Vec::new())))]);
                 Json::object([("completion", Some(none))])
             }
-            Method::Subscribe | Method::Unsubscribe => Json::object([]),
+            Method::Subscribe | Method::Unsubscribe | Method::GetSkill | Method::ReadDirectory => {
+                Json::object([])
+            }
         };
         for says_nothing in ["resultType", "ttlMs", "cacheScope"] {
             result.take(says_nothing);

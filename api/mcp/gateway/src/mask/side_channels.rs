@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 use only1mcp_domain::decide::{Decision, Evidence};
-use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 use serde_json::value::RawValue;
 use serde_json::{Map, json};
 
@@ -19,20 +18,12 @@ use crate::upstream::Connection;
 use crate::waiting::ParkedTask;
 
 /// Returns a tool as it is listed for a caller with this evidence. Clients refuse answers that do not meet the output
-/// schema, and masked ones need not.
+/// schema, and those from which a mask takes fields rarely do.
 pub(crate) fn as_masked<'t>(evidence: &Evidence, listed: Cow<'t, RawValue>) -> Cow<'t, RawValue> {
-    let Some(mut tool) = guards_answers(evidence).then(|| RawObject::of(&listed)).flatten() else {
+    let Some(mut tool) = hides_data(&evidence.masks).then(|| RawObject::of(&listed)).flatten() else {
         return listed;
     };
-    let masks_results =
-        |rule: &InspectionRule| rule.action == InspectionAction::Mask && rule.inspects(Place::Results);
-    if hides_data(&evidence.masks) || evidence.inspection_rules.iter().any(|rule| masks_results(&rule.record))
-    {
-        tool.remove("outputSchema");
-    }
-    if tool.object("execution").is_some_and(|execution| execution.sorted("taskSupport") == "optional") {
-        tool.remove("execution");
-    }
+    tool.remove("outputSchema");
     Cow::Owned(tool.to_raw())
 }
 

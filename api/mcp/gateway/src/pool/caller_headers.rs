@@ -1,8 +1,11 @@
 //! The headers that an upstream gets from or about the caller: those on its allow-list, and the caller's identity.
 
+use std::sync::Arc;
+
 use http::{HeaderMap, HeaderName, HeaderValue};
 use only1mcp_domain::model::{Handling, Upstream};
 
+use crate::json::SendState;
 use crate::pool::UpstreamPool;
 use crate::ports::CallerInfo;
 use crate::upstream::UpstreamError;
@@ -26,6 +29,25 @@ pub(crate) fn forwardable(headers: &HeaderMap, credentials: &[&str]) -> Vec<(Hea
 }
 
 impl UpstreamPool {
+    /// Has the later rounds of a call carry a new token of the caller's identity.
+    pub(crate) fn renew_identity(
+        self: &Arc<Self>,
+        caller: &Arc<CallerInfo>,
+        upstream: &Arc<Upstream>,
+        sent: &SendState,
+    ) {
+        if upstream.handling.identity_header.is_empty() {
+            return;
+        }
+        let (pool, caller, upstream) = (Arc::downgrade(self), caller.clone(), upstream.clone());
+        sent.set_header_source(move || {
+            let mut headers = HeaderMap::new();
+            // Without a new token the round carries the first, which the upstream may still accept.
+            let _ = pool.upgrade().map(|pool| pool.add_caller_headers(&caller, &upstream, &mut headers));
+            headers
+        });
+    }
+
     /// Errors: the upstream wants the caller's identity, and the caller impersonates someone or this node cannot sign it.
     pub(crate) fn add_caller_headers(
         &self,

@@ -99,16 +99,26 @@ impl UpstreamPool {
         let upstream = &slot.state.upstream;
         let is_down = slot.state.is_circuit_open();
         let leased = session.and_then(|session| session.leases.slot(&upstream.id));
-        if !is_down && leased.is_some_and(|shared| shared.is_connected()) {
+        let is_process = matches!(upstream.transport, Transport::Stdio { .. });
+        let mut connected_at = None;
+        if !is_down
+            && !slot.is_connected()
+            && (is_process || leased.is_some_and(|shared| shared.is_connected()))
+        {
             // The first call starts the session's process, which may take longer than a list is waited for.
             let connecting = Box::pin(self.connect(slot, session));
             if matches!(timeout(ms(upstream.call_timeout_ms), connecting).await, Ok(Err(_))) {
                 return None;
             }
+            connected_at = Some(Instant::now());
         }
         let listing = self.listing(slot, session, kind);
         let wait_ms = if is_down { self.config.known_list_ms_max } else { self.config.list_ms_max };
-        timeout_at(listing.began + ms(wait_ms), listing.result.wait()).await.ok()?.clone().ok()
+        timeout_at(connected_at.unwrap_or(listing.began) + ms(wait_ms), listing.result.wait())
+            .await
+            .ok()?
+            .clone()
+            .ok()
     }
 
     /// Returns the request that is under way, or begins one.

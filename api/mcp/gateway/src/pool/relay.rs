@@ -219,7 +219,11 @@ pub(crate) fn expose_result(upstream: &UpstreamId, target: &Target, result: &mut
         Method::ReadResource => {
             expose_each(result, "contents", |content| expose_requested_uri(upstream, target, content))
         }
-        Method::Subscribe | Method::Unsubscribe | Method::Complete => false,
+        Method::Subscribe
+        | Method::Unsubscribe
+        | Method::Complete
+        | Method::GetSkill
+        | Method::ReadDirectory => false,
     };
 }
 

@@ -5,6 +5,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::json::{RawObject, raw, string};
+use crate::protocol::modern::{SKILLS, TASKS};
 use crate::protocol::{ClientCapabilities, Version};
 use crate::upstream::implementation;
 
@@ -67,11 +68,15 @@ pub(crate) fn initialize_result(version: Version, instructions: &str, has_tasks:
     let (mut capabilities, mut result) =
         (RawObject::of(&raw(&capabilities)).unwrap_or_default(), RawObject::default());
     if version == Version::SESSIONLESS {
-        capabilities.set("extensions", raw(&json!({super::modern::TASKS: {}})));
+        capabilities.set("extensions", raw(&json!({TASKS: {}, SKILLS: {"directoryRead": true}})));
         result.set("supportedVersions", raw(&Version::supported()));
     } else {
         result.set("protocolVersion", string(version.text()));
         result.set("serverInfo", implementation());
+    }
+    // The extension is specified for 2026-07-28, but servers declare it in `initialize` too.
+    if version == Version::LATEST {
+        capabilities.set("extensions", raw(&json!({SKILLS: {"directoryRead": true}})));
     }
     if version == Version::LATEST && has_tasks {
         capabilities

@@ -32,11 +32,13 @@ pub(crate) enum ListKind {
     Prompts,
     Resources,
     Templates,
+    Skills,
 }
 
 impl ListKind {
-    pub(crate) const ALL: [Self; 4] = [Self::Tools, Self::Prompts, Self::Resources, Self::Templates];
-    /// The kinds whose changes are announced. Templates change with resources.
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Tools, Self::Prompts, Self::Resources, Self::Templates, Self::Skills];
+    /// The kinds whose changes are announced. Templates and skills change with resources.
     pub(crate) const ANNOUNCED: [Self; 3] = [Self::Tools, Self::Prompts, Self::Resources];
 
     pub(crate) fn method(self) -> &'static str {
@@ -45,6 +47,7 @@ impl ListKind {
             Self::Prompts => "prompts/list",
             Self::Resources => "resources/list",
             Self::Templates => "resources/templates/list",
+            Self::Skills => "skills/list",
         }
     }
 
@@ -59,12 +62,13 @@ impl ListKind {
             Self::Prompts => "prompts",
             Self::Resources => "resources",
             Self::Templates => "resourceTemplates",
+            Self::Skills => "skills",
         }
     }
 
     /// Returns the notification that announces a changed list of this kind.
     pub(crate) fn changed_method(self) -> String {
-        let announced = if self == Self::Templates { Self::Resources } else { self };
+        let announced = if matches!(self, Self::Templates | Self::Skills) { Self::Resources } else { self };
         format!("notifications/{}/list_changed", announced.member())
     }
 
@@ -73,7 +77,7 @@ impl ListKind {
         match notification {
             "notifications/tools/list_changed" => &[Self::Tools],
             "notifications/prompts/list_changed" => &[Self::Prompts],
-            "notifications/resources/list_changed" => &[Self::Resources, Self::Templates],
+            "notifications/resources/list_changed" => &[Self::Resources, Self::Templates, Self::Skills],
             _ => &[],
         }
     }
@@ -83,7 +87,7 @@ impl ListKind {
         match self {
             Self::Tools => Some(PinKind::Tool),
             Self::Prompts => Some(PinKind::Prompt),
-            Self::Resources | Self::Templates => None,
+            Self::Resources | Self::Templates | Self::Skills => None,
         }
     }
 
@@ -94,6 +98,7 @@ impl ListKind {
             Self::Prompts => "prompt",
             Self::Resources => "resource",
             Self::Templates => "resource template",
+            Self::Skills => "skill",
         }
     }
 
@@ -101,13 +106,13 @@ impl ListKind {
     pub(crate) fn name_member(self) -> &'static str {
         match self {
             Self::Tools | Self::Prompts => "name",
-            Self::Resources => "uri",
+            Self::Resources | Self::Skills => "uri",
             Self::Templates => "uriTemplate",
         }
     }
 }
 
-/// A tool, prompt, resource or template in the form that clients get.
+/// A tool, prompt, resource or template in the form that clients get, or a skill with the upstream's own URIs.
 #[derive(Clone, Debug)]
 pub(crate) struct Item {
     /// Its name or URI at the upstream.

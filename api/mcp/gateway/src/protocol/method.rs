@@ -8,16 +8,20 @@ pub(crate) enum Method {
     Subscribe,
     Unsubscribe,
     Complete,
+    GetSkill,
+    ReadDirectory,
 }
 
 impl Method {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 8] = [
         Self::CallTool,
         Self::GetPrompt,
         Self::ReadResource,
         Self::Subscribe,
         Self::Unsubscribe,
         Self::Complete,
+        Self::GetSkill,
+        Self::ReadDirectory,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -28,6 +32,8 @@ impl Method {
             Self::Subscribe => "resources/subscribe",
             Self::Unsubscribe => "resources/unsubscribe",
             Self::Complete => "completion/complete",
+            Self::GetSkill => "skills/get",
+            Self::ReadDirectory => "resources/directory/read",
         }
     }
 

@@ -7,6 +7,7 @@ pub(crate) const SERVER_INFO: &str = "io.modelcontextprotocol/serverInfo";
 pub(crate) const LOG_LEVEL: &str = "io.modelcontextprotocol/logLevel";
 pub(crate) const SUBSCRIPTION_ID: &str = "io.modelcontextprotocol/subscriptionId";
 pub(crate) const TASKS: &str = "io.modelcontextprotocol/tasks";
+pub(crate) const SKILLS: &str = "io.modelcontextprotocol/skills";
 pub(crate) const ACKNOWLEDGED: &str = "notifications/subscriptions/acknowledged";
 
 /// What a client may be asked, with the capability that it needs.

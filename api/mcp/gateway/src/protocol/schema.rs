@@ -93,12 +93,22 @@ const TEMPLATE: Shape = Shape::Object(&[
     optional("_meta", ANY_OBJECT),
 ]);
 
+/// Source: `Skill` in SEP-2640. Its `resources` are checked when it is shown.
+const SKILL: Shape = Shape::Object(&[
+    required("uri", Shape::Uri),
+    required(
+        "frontmatter",
+        Shape::Object(&[required("name", Shape::Text), required("description", Shape::Text)]),
+    ),
+]);
+
 pub(super) const fn item(kind: ListKind) -> &'static Shape {
     match kind {
         ListKind::Tools => &TOOL,
         ListKind::Prompts => &PROMPT,
         ListKind::Resources => &RESOURCE,
         ListKind::Templates => &TEMPLATE,
+        ListKind::Skills => &SKILL,
     }
 }
 
@@ -129,6 +139,9 @@ mod tests {
                 json!({"uri": "file:///a", "size": 7, "mimeType": "m", "annotations": annotations})
             }
             ListKind::Templates => json!({"uriTemplate": "file:///{a}", "annotations": annotations}),
+            ListKind::Skills => {
+                return json!({"uri": "skill://n/SKILL.md", "frontmatter": {"name": "n", "description": "d", "x": null}});
+            }
         };
         let common = json!({"name": "n", "title": "t", "description": "d", "icons": icons, "_meta": {"k": null},
             "unknown": null, "x": [null, 1e3]});

@@ -88,6 +88,10 @@ impl ClientCapabilities {
         Self(Self::NAMES.into_iter().rev().fold(0, |bits, named| bits << 1 | u8::from(has(named))))
     }
 
+    pub(crate) fn can_be_asked(self) -> bool {
+        self != Self::default()
+    }
+
     /// Returns them as a client would state them.
     pub(crate) fn stated(self) -> Box<RawValue> {
         let mut stated = RawObject::default();

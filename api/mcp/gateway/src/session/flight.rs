@@ -9,8 +9,9 @@ use only1mcp_domain::ids::McpSessionId;
 use serde_json::value::RawValue;
 use tokio::sync::SetOnce;
 
-use crate::json::{RequestId, RpcError, code};
+use crate::json::{Line, RequestId, RpcError, code};
 use crate::ports::CallerInfo;
+use crate::session::EventLog;
 
 /// The reason why a request in flight must end early.
 #[derive(Clone, Debug)]
@@ -148,6 +149,16 @@ impl Flight {
     /// Resolves with the reason when the request must end early.
     pub(crate) async fn ended(&self) -> EndReason {
         self.entry.ended.wait().await.clone()
+    }
+
+    /// Ends the request's stream with its answer. A canceled request gets none, because clients have forgotten its id and
+    /// report the answer as an error. Source: MCP 2025-11-25, Cancellation.
+    pub(crate) fn answer(&self, sink: &EventLog, answer: Line) {
+        if matches!(self.entry.ended.get(), Some(EndReason::ByClient { .. })) {
+            sink.cancel();
+        } else {
+            sink.push_last(answer);
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 
 use crate::config::Config;
 use crate::delivery::{Origin, Origins};
-use crate::json::Line;
+use crate::json::{Line, SendState};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Event {
@@ -75,6 +75,10 @@ struct LogState {
     /// How many readers are not dropped yet, including those that were replaced.
     readers: usize,
     finished: bool,
+    /// The client has canceled the request, which therefore has no answer.
+    is_canceled: bool,
+    /// How far the request has come at its upstream.
+    sent: SendState,
     /// The client has received an event id from which it can resume the stream.
     resumable: bool,
     /// Those of all further events.
@@ -136,6 +140,25 @@ impl EventLog {
     pub(crate) fn finish(&self) {
         self.lock().finished = true;
         self.changed.notify_waiters();
+    }
+
+    /// Ends the stream without an answer.
+    pub(crate) fn cancel(&self) {
+        self.lock().is_canceled = true;
+        self.finish();
+    }
+
+    pub(crate) fn is_canceled(&self) -> bool {
+        self.lock().is_canceled
+    }
+
+    /// Names the request to an upstream that this stream answers.
+    pub(crate) fn track(&self, sent: &SendState) {
+        self.lock().sent = sent.clone();
+    }
+
+    pub(crate) fn is_streamed_by_upstream(&self) -> bool {
+        self.lock().sent.is_streamed()
     }
 
     pub(crate) fn is_finished(&self) -> bool {
@@ -254,6 +277,18 @@ impl EventReader {
 
     pub(crate) fn make_resumable(&self) {
         self.log.make_resumable();
+    }
+
+    pub(crate) fn log(&self) -> Arc<EventLog> {
+        self.log.clone()
+    }
+
+    /// Whether this is a request's stream that has nothing more to read.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        let state = self.log.lock();
+        self.log.bounds.overflow == Overflow::Lose
+            && state.finished
+            && state.events.iter().all(|event| event.seq <= self.seen)
     }
 
     /// Returns the sequence number up to which events were written. `ready` was read but not written yet.

@@ -26,7 +26,7 @@ use crate::upstream::{Audience, Connection, is_same_id};
 
 /// The most unanswered requests of upstreams to one session's client.
 pub(crate) const SERVER_REQUESTS_MAX: usize = 64;
-/// A request outside a call that is not answered within this time is dropped.
+/// At that limit, requests of this age that name no call are dropped.
 const SERVER_REQUEST_AGE_MAX: Duration = Duration::from_secs(3_600);
 
 /// A request of an upstream to the client: the connection that gets the answer, and the upstream's id for it.
@@ -173,6 +173,13 @@ impl Session {
         *self.used.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
     }
 
+    /// Whether the client reads the session's stream, or that of a call.
+    pub(crate) fn has_reader(&self) -> bool {
+        self.stream.has_reader()
+            || !self.listeners.is_empty()
+            || self.lock().streams.iter().any(|stream| stream.has_reader())
+    }
+
     pub(crate) fn idle_for(&self) -> Duration {
         self.used.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
     }
@@ -296,9 +303,11 @@ impl Session {
     /// Stores an upstream's request to the client and returns its number. `None` if there are too many.
     pub(crate) fn add_server_request(&self, make: impl FnOnce() -> ServerRequest) -> Option<u64> {
         let mut parts = self.lock();
-        parts.server_requests.retain(|_, server_request| {
-            server_request.stream.is_some() || server_request.at.elapsed() < SERVER_REQUEST_AGE_MAX
-        });
+        if parts.server_requests.len() >= SERVER_REQUESTS_MAX {
+            parts.server_requests.retain(|_, server_request| {
+                server_request.stream.is_some() || server_request.at.elapsed() < SERVER_REQUEST_AGE_MAX
+            });
+        }
         if parts.server_requests.len() >= SERVER_REQUESTS_MAX {
             return None;
         }
@@ -313,6 +322,11 @@ impl Session {
             .server_requests
             .range(stream..)
             .any(|(_, server_request)| server_request.concerns(connection, stream))
+    }
+
+    /// Returns the numbers of the unanswered requests to the client.
+    pub(crate) fn open_questions(&self) -> Vec<u64> {
+        self.lock().server_requests.keys().copied().collect()
     }
 
     /// Whether a request to the client is still unanswered.

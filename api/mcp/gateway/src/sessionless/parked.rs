@@ -13,6 +13,7 @@ use super::result::{Step, input_required};
 use super::round::OpenCall;
 use super::{Envelope, Steps};
 use crate::call::Target;
+use crate::config::{Config, ms};
 use crate::crypto::random;
 use crate::dispatch::Dispatcher;
 use crate::inspection::tool_refusal;
@@ -20,9 +21,13 @@ use crate::json::{Message, RawObject, RpcError, string};
 use crate::ports::CallerInfo;
 use crate::protocol::Method;
 use crate::protocol::modern::ALL_QUESTIONS;
+use crate::session::SERVER_REQUESTS_MAX;
 
 /// How long the answer of a call that has ended meanwhile is kept for its client.
 const ENDED_KEPT: Duration = Duration::from_secs(60);
+/// A client need not say that it has abandoned a question. Beyond this many, a session's oldest parked calls are canceled
+/// after [`Config::abandoned_after_ms`], so that they cannot block new questions.
+const PARKED_KEPT: usize = SERVER_REQUESTS_MAX / 2;
 /// The key of a question that came without one.
 const KEY: &str = "input";
 
@@ -32,6 +37,7 @@ type Ticket = ([u8; 16], u64);
 struct Parked {
     call: OpenCall,
     question: Message,
+    since: Instant,
     last_running: Instant,
 }
 
@@ -43,8 +49,14 @@ impl ParkedCalls {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn remove_abandoned(&self) {
+    pub(crate) fn remove_abandoned(&self, config: &Config) {
         self.lock().retain(|session, calls| {
+            let mut times: Vec<Instant> = calls.values().map(|parked| parked.since).collect();
+            times.sort_unstable();
+            if let Some(newest_surplus) = times.iter().rev().nth(PARKED_KEPT) {
+                let is_recent = |since: &Instant| since.elapsed() < ms(config.abandoned_after_ms);
+                calls.retain(|_, Parked { since, .. }| *since > *newest_surplus || is_recent(since));
+            }
             calls.retain(|_, Parked { call, last_running, .. }| {
                 if call.flights.holds(*session, &call.id) {
                     *last_running = Instant::now();
@@ -96,7 +108,10 @@ impl Dispatcher {
                 self.session_control.token_key()?.encrypt_value(&bound, &(self.cluster.node().0, ticket))?;
             let mut all = self.parked.lock();
             let calls = Some(all.entry(call.sender.id).or_default()).filter(|calls| calls.len() < max)?;
-            calls.insert(ticket.1, Parked { call, question, last_running: Instant::now() });
+            calls.insert(
+                ticket.1,
+                Parked { call, question, since: Instant::now(), last_running: Instant::now() },
+            );
             Some(state)
         };
         match park() {

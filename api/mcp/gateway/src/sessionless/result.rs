@@ -36,7 +36,8 @@ pub(crate) fn complete(method: &str, result: &mut RawObject) {
         result.set("resultType", string("complete"));
     }
     let is_list = ListKind::of_method(method).is_some();
-    if (is_list || matches!(method, "resources/read" | "server/discover"))
+    if (is_list
+        || matches!(method, "resources/read" | "resources/directory/read" | "skills/get" | "server/discover"))
         && result.sorted("resultType") == "complete"
     {
         let is_whole =

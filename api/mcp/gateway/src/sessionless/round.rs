@@ -92,6 +92,13 @@ impl Dispatcher {
     }
 }
 
+impl Envelope {
+    /// Whether the request asks for messages before its result.
+    pub(crate) fn wants_notifications(&self) -> bool {
+        self.progress.is_some() || self.log_level.is_some() || self.method == "subscriptions/listen"
+    }
+}
+
 /// Returns a notification if it belongs on the request's stream. Changes go to those who listen for them.
 fn for_request(envelope: &Envelope, sender: &Sender, message: &Message) -> Option<Line> {
     let (params, line) = (message.params()?, message.object.to_line());

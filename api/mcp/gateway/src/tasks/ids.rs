@@ -1,7 +1,7 @@
 //! The ids under which clients know tasks.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::CallInput;
@@ -220,7 +220,7 @@ impl Dispatcher {
             if bytes_max == 0 {
                 task.note = task.note.take().map(|_| ChangeNote::default());
             }
-            self.show_task(call, &task)
+            self.show_task(&call.caller, call.session.as_ref(), &task)
         });
         let shown = shown.ok_or(UpstreamError::Protocol { why: "the id of its task is too long" })?;
         connection.keep_session(true);
@@ -231,13 +231,18 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Returns the client's id of a task that the call has made, and lists it in the session.
-    pub(crate) fn show_task(&self, call: &GatewayCall, task: &Task) -> Option<String> {
-        let task = &Task { owner_since: self.owner_since(&call.caller), ..task.clone() };
-        let has_agents = call.caller.identity.agent.is_some() || self.cluster.state().records_agents();
-        let bound = if has_agents { owner(&call.caller) } else { owner_before_agents(&call.caller) };
+    /// Returns the client's id of a new task, and lists it in the client's session.
+    pub(crate) fn show_task(
+        &self,
+        caller: &CallerInfo,
+        session: Option<&Arc<Session>>,
+        task: &Task,
+    ) -> Option<String> {
+        let task = &Task { owner_since: self.owner_since(caller), ..task.clone() };
+        let has_agents = caller.identity.agent.is_some() || self.cluster.state().records_agents();
+        let bound = if has_agents { owner(caller) } else { owner_before_agents(caller) };
         let shown = self.session_control.token_key()?.encrypt_value(&bound, task)?;
-        if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
+        if let Some(session) = session.filter(|session| !session.is_implied()) {
             session.tasks.add(&shown, task);
             self.store.copy_session(session);
         }

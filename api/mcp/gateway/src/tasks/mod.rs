@@ -5,4 +5,4 @@ mod ids;
 mod requests;
 
 pub(crate) use ids::{SessionTasks, Task};
-pub(crate) use requests::TaskRequest;
+pub(crate) use requests::{TaskRequest, unknown_task};

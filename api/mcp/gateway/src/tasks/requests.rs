@@ -33,7 +33,7 @@ pub(crate) struct TaskRequest {
     pub(crate) sink: Arc<EventLog>,
 }
 
-fn unknown() -> RpcError {
+pub(crate) fn unknown_task() -> RpcError {
     RpcError::unknown("task_unknown", "you have no such task, or its upstream no longer has it")
 }
 
@@ -62,7 +62,7 @@ impl Dispatcher {
             answer = Box::pin(work) => answer,
             ended = flight.ended() => Err(ended.error()),
         };
-        sink.push_last(answer.unwrap_or_else(|error| error.to_response(Some(&id.raw)).into()));
+        flight.answer(sink, answer.unwrap_or_else(|error| error.to_response(Some(&id.raw)).into()));
         sender.session.iter().for_each(|session| session.remove_server_requests(sink.stream));
     }
 
@@ -86,10 +86,10 @@ impl Dispatcher {
         params: RawObject,
     ) -> Result<RawObject, RpcError> {
         let Sender { caller, session, is_sessionless, .. } = &request.sender;
-        let shown = params.text("taskId").ok_or_else(unknown)?;
-        let task = self.open_task(caller, &shown).ok_or_else(unknown)?;
+        let shown = params.text("taskId").ok_or_else(unknown_task)?;
+        let task = self.open_task(caller, &shown).ok_or_else(unknown_task)?;
         let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
-        let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown)?;
+        let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown_task)?;
         let check_right = || async {
             let permit = self.pipeline.check_right(caller, &task.origin()).await?;
             crate::mask::check_task(self, caller, &task.item, task.parked.as_ref()).map(|()| permit)
@@ -112,7 +112,7 @@ impl Dispatcher {
         // An error can have the upstream's text too.
         let clearance = self.release_for(request, task.origin()).await?;
         let answer = answer.unwrap_or(Err(UpstreamError::TimedOut)).map_err(|error| match error {
-            UpstreamError::SessionLost { .. } | UpstreamError::StateLost => unknown(),
+            UpstreamError::SessionLost { .. } | UpstreamError::StateLost => unknown_task(),
             error => upstream_failure(&error, upstream.id.as_str(), session.as_deref()),
         })?;
         let mut answer = match answer {

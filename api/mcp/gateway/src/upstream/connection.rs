@@ -273,6 +273,7 @@ impl Connection {
             ListKind::Tools => self.offers.tools,
             ListKind::Prompts => self.offers.prompts,
             ListKind::Resources | ListKind::Templates => self.offers.resources,
+            ListKind::Skills => self.offers.skills,
         }
     }
 
@@ -281,6 +282,8 @@ impl Connection {
             ListKind::Tools => self.offers.announces_tools,
             ListKind::Prompts => self.offers.announces_prompts,
             ListKind::Resources | ListKind::Templates => self.offers.announces_resources,
+            // Nothing announces that a file, and so its digest, has changed.
+            ListKind::Skills => false,
         };
         let ttl = ms(if announced { config.list_ttl_ms } else { config.list_ttl_unannounced_ms });
         self.lists().get(&kind).filter(|cached| cached.at.elapsed() < ttl).map(|cached| cached.list.clone())

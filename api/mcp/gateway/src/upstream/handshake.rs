@@ -6,6 +6,7 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use serde_json::value::RawValue;
 
 use crate::json::{Message, RawObject, raw, string};
+use crate::protocol::modern::SKILLS;
 use crate::protocol::{Method, Version};
 use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::{Replica, UpstreamError};
@@ -67,6 +68,8 @@ pub(crate) struct Offers {
     pub(crate) prompts: bool,
     pub(crate) resources: bool,
     pub(crate) logging: bool,
+    pub(crate) skills: bool,
+    directories: bool,
     completions: bool,
     subscriptions: bool,
     pub(crate) announces_tools: bool,
@@ -91,6 +94,7 @@ impl Offers {
         let announces = |name: &str| can.object(name).is_some_and(|one| one.is_true("listChanged"));
         // The oldest version supports completions, but has no capability of that name.
         let completions = version == VERSIONS[0] || can.get("completions").is_some();
+        let skills = can.object("extensions").and_then(|all| all.object(SKILLS));
         Some(Self {
             version,
             instructions: result.text("instructions").unwrap_or_default(),
@@ -98,6 +102,8 @@ impl Offers {
             prompts: can.get("prompts").is_some(),
             resources: can.get("resources").is_some(),
             logging: can.get("logging").is_some(),
+            skills: skills.is_some(),
+            directories: skills.is_some_and(|settings| settings.is_true("directoryRead")),
             completions,
             subscriptions: can.object("resources").is_some_and(|one| one.is_true("subscribe")),
             announces_tools: announces("tools"),
@@ -114,6 +120,8 @@ impl Offers {
             Method::ReadResource => self.resources,
             Method::Subscribe | Method::Unsubscribe => self.subscriptions,
             Method::Complete => self.completions,
+            Method::GetSkill => self.skills,
+            Method::ReadDirectory => self.directories,
         }
     }
 }

@@ -56,9 +56,14 @@ impl<I, A> HeldExchange<I, A> {
         Self(exchange, state, PhantomData)
     }
 
-    /// If the answer is a task, waits for its result.
-    pub(crate) fn through_task(self, connection: Arc<Connection>, tasks: TaskTracker) -> Self {
-        Self::new(self.0.through_task(connection, tasks, self.1.clone()), self.1)
+    /// If the answer is a task, runs `on_task` and waits for the task's result.
+    pub(crate) fn through_task(
+        self,
+        connection: Arc<Connection>,
+        tasks: TaskTracker,
+        on_task: impl Future<Output = ()> + Send + 'static,
+    ) -> Self {
+        Self::new(self.0.through_task(connection, tasks, self.1.clone(), on_task), self.1)
     }
 
     pub(crate) async fn next(&mut self) -> Received<I, A> {

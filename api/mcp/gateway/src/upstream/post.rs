@@ -58,6 +58,7 @@ pub(super) async fn post(
         let _ = wire.session.set(session.clone());
     }
     if is_event_stream(&response) {
+        state.streamed();
         return Box::pin(stream(wire, id, SseBody::new(response, wire.message_bytes_max), &state, to)).await;
     }
     if !is_json(&response) {

@@ -1,4 +1,4 @@
-//! Waits for a task of 2025-11-25 within its call, for a client that knows no such tasks.
+//! Waits for a task of 2025-11-25 within its call: for a client that knows no such tasks, or to check the result.
 
 use std::sync::Arc;
 
@@ -24,12 +24,13 @@ pub(super) fn unless_done(
 }
 
 impl Exchange {
-    /// If the answer is a task, waits for its result.
+    /// If the answer is a task, runs `on_task` and waits for the task's result.
     pub(crate) fn through_task(
         mut self,
         connection: Arc<Connection>,
         tasks: TaskTracker,
         state: SendState,
+        on_task: impl Future<Output = ()> + Send + 'static,
     ) -> Self {
         Self::of(|to| async move {
             let answer = self.relay_until_answer(&to).await?;
@@ -41,6 +42,7 @@ impl Exchange {
             let done = unless_done(&tasks, async move {
                 connection.request("tasks/cancel", &named, state).await.answer().await
             });
+            on_task.await;
             result.relay_until_answer(&to).await.inspect(|_| done.send(()).unwrap_or_default())
         })
     }

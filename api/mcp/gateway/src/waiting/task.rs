@@ -17,15 +17,15 @@ use super::messages::{ApprovalMessages as _, ended};
 use super::results::{KEPT, Stage};
 use super::wait::{LOOK_EVERY, WAITING_MAX};
 use super::{PendingApproval, Verdict};
-use crate::call::GatewayCall;
+use crate::call::{GatewayCall, Target};
 use crate::delivery::Origin;
-use crate::dispatch::Dispatcher;
+use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Message, RawObject, RpcError, code, number, raw, string, string_of};
 use crate::mask::has_masks;
 use crate::pool::server_request_number;
 use crate::protocol::forwarded::RELATED;
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::tasks::{Task, TaskRequest};
+use crate::tasks::{Task, TaskRequest, unknown_task};
 
 const POLL_MS: u64 = 1_000;
 /// The member of `_meta` that names the approval for which a task waits.
@@ -46,6 +46,9 @@ pub(crate) struct ParkedTask {
     pub(crate) is_masked: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) changes: Option<ArgumentChanges>,
+    /// Its call needed no approval, and runs from the start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_awaited: bool,
 }
 
 enum TaskStatus {
@@ -85,9 +88,10 @@ impl Dispatcher {
             ttl_ms: pending.ends_at.0.saturating_sub(created_at_ms) + KEPT.as_secs() * 1_000,
             is_masked: has_masks(self, &call.caller, &target.item),
             changes,
+            is_awaited: false,
         };
-        let shown =
-            self.show_task(call, &Task::parked(&target.item, &pending.id, &upstream, parked.clone()))?;
+        let task = Task::parked(&target.item, &pending.id, &upstream, parked.clone());
+        let shown = self.show_task(&call.caller, call.session.as_ref(), &task)?;
         let task =
             parked.describe(&shown, &target.item, &TaskStatus::Waiting(pending.clone()), call.is_sessionless);
         let mut result = if call.is_sessionless {
@@ -97,6 +101,30 @@ impl Dispatcher {
         };
         result.set_meta(APPROVAL, raw(&pending.data()));
         Some(result.to_raw())
+    }
+
+    /// The same for a call that awaits its upstream's task.
+    pub(super) fn hand_out_awaited(
+        &self,
+        sender: &Sender,
+        target: &Target,
+        id: &RecordId,
+    ) -> Option<Box<RawValue>> {
+        let upstream = self.directory.upstream(&sender.caller.tenant, target.upstream.as_ref()?)?;
+        let parked = ParkedTask {
+            name: String::new(),
+            tags: Tags::default(),
+            purpose: String::new(),
+            created_at_ms: self.cluster.now_ms(),
+            ttl_ms: upstream.call_timeout_ms + KEPT.as_secs() * 1_000,
+            is_masked: has_masks(self, &sender.caller, &target.item),
+            changes: None,
+            is_awaited: true,
+        };
+        let task = Task::parked(&target.item, id, &upstream, parked.clone());
+        let shown = self.show_task(&sender.caller, sender.session.as_ref(), &task)?;
+        let task = parked.describe(&shown, &target.item, &TaskStatus::Running, false);
+        Some(RawObject::default().with("task", task.to_raw()).to_raw())
     }
 
     /// Answers a request about such a task. The caller has caught up with the cluster.
@@ -160,6 +188,7 @@ impl Dispatcher {
                 release(passed).await?;
                 TaskStatus::Asking(question)
             }
+            (None, None) if about.task.is_awaited => return Err(unknown_task()),
             (None, None) => failed(ended(about.item, id)),
             (None, Some(pending)) if pending.verdict == Verdict::Refused => {
                 failed(pending.refusal(about.item, None))
@@ -274,6 +303,7 @@ impl ParkedTask {
                 task.set_meta(APPROVAL, raw(&pending.data()));
                 ("working", pending.describe(item))
             }
+            TaskStatus::Running if self.is_awaited => ("working", format!("{item} is running")),
             TaskStatus::Running => ("working", format!("{item} is approved and running")),
             TaskStatus::Asking(question) => {
                 if is_modern {

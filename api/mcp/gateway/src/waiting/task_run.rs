@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::ids::{RecordId, TenantId};
 use serde_json::value::RawValue;
 use tokio::time::{Duration, timeout};
 use tokio_util::sync::CancellationToken;
@@ -79,6 +79,7 @@ impl Dispatcher {
             is_leaving,
             is_sessionless: true,
             client,
+            task_created: None,
         };
         self.lifecycle.calls.spawn(self.clone().finish_parked(call, id.clone(), reader, cancelled));
         Ok(())
@@ -133,12 +134,16 @@ impl Dispatcher {
         if cancelled.is_cancelled() {
             return;
         }
-        // The others learn it first, so an end that a client has seen outlasts this node.
         let ended =
             Stage::Answered { at_ms: self.cluster.now_ms(), answer, passed, is_refusal: outcome.is_err() };
-        let mut shared = std::pin::pin!(self.exchange_stage(&tenant, &id, Some(ended.clone())));
+        self.share_result(&tenant, &id, ended).await;
+    }
+
+    /// Ends a task. The other nodes learn it first, so an end that a client has seen outlasts this node.
+    pub(super) async fn share_result(&self, tenant: &TenantId, id: &RecordId, ended: Stage) {
+        let mut shared = std::pin::pin!(self.exchange_stage(tenant, id, Some(ended.clone())));
         let is_late = timeout(SHARED_WITHIN, &mut shared).await.is_err();
-        self.results.set(&tenant, &id, ended);
+        self.results.set(tenant, id, ended);
         if is_late {
             shared.await;
         }

@@ -42,8 +42,7 @@ async fn cancelled_waiting_call_is_recorded_as_withdrawn() {
         let cancel =
             json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": id}});
         assert_eq!(client.post(&cancel).await.status, 202);
-        let answer = call.await.unwrap();
-        assert_eq!((&answer["id"], &answer["error"]["code"]), (&json!(id), &json!(-32800)), "{answer}");
+        assert_eq!(call.await.unwrap(), Value::Null);
         wait_for_waiting_calls(&world, 0).await;
         assert_eq!(refusals(&world).last(), Some(&(tool.to_owned(), Reason::Withdrawn)));
     }
@@ -74,8 +73,10 @@ async fn resumable_call_keeps_waiting_after_a_disconnect() {
     let world = World::with(1, vec![http("up", addr)], |config| config.stream_after_ms = 10).await;
     world.fake.queued.send_replace(true);
     let client = world.ann().await;
+    let mut streaming = client.clone();
+    streaming.set("accept", "text/event-stream");
     let mut answer =
-        client.post(&request(1, "tools/call", json!({"name": "up__echo", "arguments": {}}))).await;
+        streaming.post(&request(1, "tools/call", json!({"name": "up__echo", "arguments": {}}))).await;
     let primed = answer.event().await.unwrap().id.unwrap();
     drop(answer);
     until("nobody reads", || world.gateway.metrics().streams_open == 0).await;

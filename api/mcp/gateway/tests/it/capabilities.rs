@@ -21,6 +21,7 @@ async fn every_claimed_capability_is_served() {
     let claimed = client.initialize("2025-11-25").await["capabilities"].clone();
     let expected = json!({"completions": {}, "logging": {}, "prompts": {"listChanged": true},
         "resources": {"listChanged": true, "subscribe": true}, "tools": {"listChanged": true},
+        "extensions": {"io.modelcontextprotocol/skills": {"directoryRead": true}},
         "tasks": {"list": {}, "cancel": {}, "requests": {"tools": {"call": {}}}}});
     assert_eq!(claimed, expected);
     assert_eq!(client.ask(9, "tasks/list", json!({})).await["result"]["tasks"], json!([]));

@@ -117,16 +117,18 @@ impl Client {
     }
 
     /// Sends a request of 2026-07-28, which needs no session.
-    pub async fn ask_sessionless(&self, method: &str, mut params: Value, capabilities: &Value) -> Value {
+    pub async fn ask_sessionless(&self, method: &str, params: Value, capabilities: &Value) -> Value {
+        self.post_sessionless(method, params, capabilities).await.value().await
+    }
+
+    pub async fn post_sessionless(&self, method: &str, mut params: Value, capabilities: &Value) -> Answer {
         let mut client = Self { session: None, ..self.clone() };
         client.set("mcp-protocol-version", "2026-07-28");
         client.set("mcp-method", method);
-        client.set("mcp-name", params["name"].as_str().unwrap_or_default());
-        params["_meta"] = json!({
-            "io.modelcontextprotocol/protocolVersion": "2026-07-28",
-            "io.modelcontextprotocol/clientCapabilities": capabilities,
-        });
-        client.post(&request(1, method, params)).await.value().await
+        client.set("mcp-name", params["name"].as_str().or(params["uri"].as_str()).unwrap_or_default());
+        params["_meta"]["io.modelcontextprotocol/protocolVersion"] = json!("2026-07-28");
+        params["_meta"]["io.modelcontextprotocol/clientCapabilities"] = capabilities.clone();
+        client.post(&request(1, method, params)).await
     }
 
     pub async fn names(&self, method: &str, member: &str) -> Vec<String> {
@@ -138,6 +140,10 @@ impl Client {
 
 pub fn request(id: u64, method: &str, params: Value) -> Value {
     json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params})
+}
+
+pub fn cancellation(id: u64) -> Value {
+    json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": id}})
 }
 
 impl Answer {
@@ -181,6 +187,12 @@ impl Answer {
                 self.buffer.push_str(std::str::from_utf8(&data).unwrap());
             }
         }
+    }
+
+    /// Returns the next piece of the body as it arrives.
+    pub async fn piece(&mut self) -> Bytes {
+        let frame = timeout(PATIENCE, self.body.frame()).await.expect("nothing in time");
+        frame.unwrap().unwrap().into_data().unwrap()
     }
 
     /// Returns the next message, skipping priming events.

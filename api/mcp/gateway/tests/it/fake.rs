@@ -66,6 +66,8 @@ pub struct Fake {
     pub waiting_admissions: Arc<AtomicUsize>,
     /// The permits for sessions.
     pub permits: Arc<Semaphore>,
+    /// How many identity tokens were signed.
+    pub identity_tokens: AtomicUsize,
     pub now_ms: AtomicU64,
     pub is_cut_off: Mutex<bool>,
     pub state: Mutex<State>,
@@ -100,6 +102,7 @@ impl Fake {
             queued: watch::Sender::new(false),
             waiting_admissions: Arc::default(),
             permits: Arc::new(Semaphore::new(1_000)),
+            identity_tokens: AtomicUsize::new(0),
             is_cut_off: Mutex::default(),
             state: Mutex::new(formed()),
             now_ms: AtomicU64::new(1_700_000_000_000),
@@ -510,6 +513,7 @@ impl UpstreamAccess for Fake {
     }
 
     fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
+        self.identity_tokens.fetch_add(1, Ordering::SeqCst);
         Some(format!("token-of-{}", caller.identity.principal))
     }
 

@@ -58,7 +58,7 @@ async fn stateless_requests_run_without_the_home() {
     until("the admission", || other.fake.admitted.lock().unwrap().len() == 3).await;
     let cancel = json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 4}});
     assert_eq!(client.post(&cancel).await.status, 202);
-    assert_eq!(call.await.unwrap()["error"]["code"], -32800);
+    assert!(call.await.unwrap().is_null(), "a canceled call is not answered");
     assert_eq!(other.fake.completed().last().unwrap().outcome, CallOutcome::Cancelled);
     other.shutdown().await;
 }
@@ -129,7 +129,7 @@ async fn cancellation_reaches_the_call_on_any_node() {
         until("the admission", || admitted() == usize::try_from(round).unwrap()).await;
         let teller = if round == 2 { &at_home } else { &at_third };
         assert_eq!(teller.post(&cancel(round)).await.status, 202);
-        assert_eq!(call.await.unwrap()["error"]["code"], -32800);
+        assert!(call.await.unwrap().is_null(), "a canceled call is not answered");
         assert_eq!(runner.fake.completed().last().unwrap().outcome, CallOutcome::Cancelled);
     }
     // A cancellation of an unknown request is sent once to every node, and no node forwards it.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::client::{Client, request};
 use crate::fake::Seal;
 use crate::scripted::{Scripted, always, json_body, sse_body, text_result};
-use crate::world::{World, http, shared, until};
+use crate::world::{World, http, impatient, shared, until};
 
 const CUSTOM: &str = "notifications/x-team/note";
 
@@ -147,7 +147,7 @@ async fn unknown_notifications_and_fields_reach_the_client() {
 async fn progress_on_the_listening_stream_reaches_its_call() {
     let upstream = Scripted::new(|_| Box::pin(std::future::pending())).await;
     upstream.listens.store(true, Ordering::SeqCst);
-    let world = World::with(1, vec![http("up", upstream.addr)], |config| config.stream_after_ms = 50).await;
+    let world = World::with(1, vec![http("up", upstream.addr)], impatient).await;
     let client = world.ann().await;
     world.fake.seal.send_replace(Seal::Shut);
     let params = json!({"name": "up__t", "_meta": {"progressToken": "mine"}});

@@ -150,6 +150,26 @@ pub async fn always(result: Value) -> Scripted {
     .await
 }
 
+/// Starts an upstream that answers each call with JSON once the channel holds true.
+pub async fn gated() -> (Scripted, watch::Sender<bool>) {
+    let (gate, watched) = watch::channel(false);
+    let server = Scripted::new(move |message| {
+        let mut watched = watched.clone();
+        Box::pin(async move {
+            if message["method"] == "tools/list" {
+                return answer(&message, &json!({"tools": []}));
+            }
+            watched.wait_for(|is_open| *is_open).await.unwrap();
+            answer(&message, &text_result("done"))
+        })
+    });
+    (server.await, gate)
+}
+
+pub fn answer(request: &Value, result: &Value) -> Response {
+    json_body(json!({"jsonrpc": "2.0", "id": request["id"], "result": result}).to_string())
+}
+
 pub fn text_result(text: &str) -> Value {
     json!({"content": [{"type": "text", "text": text}]})
 }

@@ -11,13 +11,13 @@ use crate::client::request;
 use crate::fake::Seal;
 use crate::real::serve;
 use crate::scripted::{Scripted, always, sse_body, text_result};
-use crate::world::{World, http, stdio, until};
+use crate::world::{World, http, impatient, stdio, until};
 
 #[tokio::test]
 async fn neither_progress_nor_result_leaves_before_the_seal() {
     let (addr, _) = serve().await;
     for upstream in [http("up", addr), stdio("up")] {
-        let world = World::with(1, vec![upstream], |config| config.stream_after_ms = 50).await;
+        let world = World::with(1, vec![upstream], impatient).await;
         let client = world.ann().await;
         client.call(1, "up__echo", json!({})).await;
         world.fake.seal.send_replace(Seal::Shut);
@@ -111,8 +111,9 @@ async fn seal_modes_decide_when_calls_and_answers_leave() {
 async fn server_requests_wait_for_the_seal() {
     let (addr, _) = serve().await;
     for upstream in [http("up", addr), stdio("up")] {
-        let world = World::with(1, vec![upstream], |config| config.stream_after_ms = 50).await;
-        let client = world.ann().await;
+        let world = World::with(1, vec![upstream], impatient).await;
+        let mut client = world.ann().await;
+        client.set("accept", "text/event-stream");
         client.call(1, "up__echo", json!({})).await;
         let mut outside = client.get().await;
         world.fake.seal.send_replace(Seal::Shut);

@@ -68,7 +68,7 @@ async fn cancellation_reaches_the_right_upstream_request() {
         tokio::time::sleep(std::time::Duration::from_millis(300)).await;
         let cancel = json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": id, "reason": "enough"}});
         assert_eq!(client.post(&cancel).await.status, 202);
-        assert_eq!(call.await.unwrap()["error"]["code"], -32800);
+        assert!(call.await.unwrap().is_null(), "a canceled call is not answered");
         assert_eq!(world.fake.completed()[before].outcome, CallOutcome::Cancelled);
     }
     until("the server to see it", || seen.cancelled.load(Ordering::SeqCst) == 1).await;

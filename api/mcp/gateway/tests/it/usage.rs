@@ -283,7 +283,7 @@ async fn call_cancelled_while_it_waits_for_bandwidth_has_no_usage() {
         world.fake.completed_once().await
     };
     let (completed, answer) = tokio::join!(cancelled, client.call(1, "up__t", json!({})));
-    assert_eq!(answer["error"]["message"], "cancelled by the client");
+    assert!(answer.is_null(), "{answer}");
     assert_eq!(completed.outcome, CallOutcome::Cancelled);
     assert_eq!(completed.used.amounts.get(Meter::Output), Some(0));
     let sent = ["tools/call", "notifications/cancelled"].map(|method| upstream.texts(method).len());

@@ -56,6 +56,11 @@ impl World {
     }
 }
 
+/// Has slow responses begin at once.
+pub fn impatient(config: &mut Config) {
+    (config.stream_after_ms, config.keep_alive_ms) = (20, 20);
+}
+
 /// Holds a port on which nobody listens: only a listener that names it can use it.
 pub fn hold_port() -> (tokio::net::TcpSocket, SocketAddr) {
     let socket = tokio::net::TcpSocket::new_v4().unwrap();

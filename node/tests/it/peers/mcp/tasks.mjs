@@ -31,10 +31,11 @@ await apply({ denies: [{ id: 'jobs', subject: 'everyone', tools: 'jobs__*' }] })
 await assert.rejects(get(1), coded('no_permission'));
 await ctl('delete deny jobs --tenant acme --wait');
 
-// A metered tool's usage is in its result, so its call waits for that, or is refused.
+// A metered tool's usage is in its result, so its call waits for that.
 const usage = [{ meter: 'call', counted: true }];
-await apply({ meterings: ['jobs__slow_compute', 'piped__echo'].map((tools) => ({ id: tools, tools, provider: 'p', model: 'm', usage })) });
+await apply({ meterings: ['jobs__slow_compute', `metered__${research.name}`].map((tools) => ({ id: tools, tools, provider: 'p', model: 'm', usage })) });
 assert.equal(said(await ask(at(1, '/mcp'), 'tools/call', { name: 'jobs__slow_compute', arguments: { seconds: 0 } }, modern)), 'done');
+await offer('metered', at(5, '/mcp'));
 await ctl('upstream add piped --tenant acme --wait --no-try --arg stdio --command', `${kit}/bin/mcp-server-everything`);
 
 const hello = { protocolVersion: OLD, capabilities: {}, clientInfo: { name: 'test', version: '1' } };
@@ -44,13 +45,15 @@ for (let turn = 0; turn < 30; turn++) {
   await fetch(at(1, '/mcp'), { method: 'DELETE', headers: { authorization: `Bearer ${keys.developer}`, 'mcp-session-id': session } });
   assert.equal((await post(url, 'tools/list', {}, { session })).status, 404);
 }
+const metered = { session: (await post(at(1, '/s/metered/mcp'), 'initialize', hello)).headers.get('mcp-session-id') };
+const awaited = (await ask(at(2, '/s/metered/mcp'), 'tools/call', { ...research, task: {} }, metered)).task;
+assert.match(said(await ask(at(3, '/s/metered/mcp'), 'tasks/result', { taskId: awaited.taskId }, metered)), /owls/);
 const session = (await post(at(2, '/s/reference/mcp'), 'initialize', hello)).headers.get('mcp-session-id');
 const inSession = (node, method, params) => ask(at(node, '/s/reference/mcp'), method, params, { session });
 const { taskId } = (await inSession(1, 'tools/call', { ...research, task: { ttl: 60000 } })).task;
 assert.equal((await inSession(3, 'tasks/get', { taskId })).taskId, taskId);
 
 const piped = (method, params) => ask(at(1, '/mcp'), method, params, { session });
-await assert.rejects(piped('tools/call', { name: 'piped__echo', task: {} }), /metered/);
 const ofProcess = (await piped('tools/call', { ...research, name: `piped__${research.name}`, task: {} })).task;
 
 process.kill(dev.nodes[1].pid, 'SIGTERM');

@@ -149,8 +149,8 @@ impl ModernLink {
             if must_list {
                 self.learn_headers().await?;
             }
-            let mut sent =
-                self.send_with(method, params.clone(), to.headers.clone(), to.send_state.clone()).await;
+            let headers = to.send_state.renew(to.headers.clone());
+            let mut sent = self.send_with(method, params.clone(), headers, to.send_state.clone()).await;
             let answer = sent.exchange.relay_until_answer(to.inbox).await?;
             sent.unanswered = None;
             if must_list

@@ -1,0 +1,64 @@
+//! The Skills extension under the permissions for resources. A skill's files are resources of its upstream, and its entry
+//! must name them all, so a caller sees a skill only if it may read each file. Source: SEP-2640.
+
+use only1mcp_domain::decide::{Hints, Reason};
+use only1mcp_domain::ids::UpstreamId;
+use only1mcp_pipeline::Pipeline;
+use serde_json::value::RawValue;
+
+use crate::json::{RawObject, RpcError, raw, string};
+use crate::mask::hides_data;
+use crate::ports::CallerInfo;
+use crate::protocol::{Method, expose_name, expose_uri};
+
+/// What a caller sees of one upstream's skills.
+pub(crate) struct SkillView<'a> {
+    pub(crate) pipeline: &'a Pipeline,
+    pub(crate) caller: &'a CallerInfo,
+    pub(crate) upstream: &'a UpstreamId,
+}
+
+impl SkillView<'_> {
+    /// Returns a skill's entry with the URIs that the caller can read; `None` if one of its files is hidden.
+    pub(super) fn skill(&self, entry: &RawValue) -> Option<Box<RawValue>> {
+        let skill = self.resource(entry)?;
+        if skill.text("resources").is_some_and(|text| text == "dynamic") {
+            return Some(skill.to_raw());
+        }
+        let files = skill.array("resources")?;
+        let files: Vec<_> = files.iter().map(|file| self.resource(file)).collect::<Option<_>>()?;
+        Some(skill.with("resources", raw(&files)).to_raw())
+    }
+
+    /// Changes the result of `skills/get` or `resources/directory/read`, and leaves others as they are.
+    /// Errors: the skill is hidden.
+    pub(crate) fn show_result(&self, method: Method, result: &mut RawObject) -> Result<(), RpcError> {
+        if method == Method::GetSkill {
+            let skill = result.get("skill").and_then(|entry| self.skill(entry)).ok_or_else(hidden)?;
+            result.set("skill", skill);
+        } else if method == Method::ReadDirectory {
+            let children = result.array("resources").unwrap_or_default();
+            let children: Vec<_> = children.iter().filter_map(|child| self.resource(child)).collect();
+            result.set("resources", raw(&children));
+        }
+        Ok(())
+    }
+
+    /// Returns an object with the `uri` that the caller can read. A file that a mask changes would not match its digest, so
+    /// it is hidden like one without permission.
+    fn resource(&self, object: &RawValue) -> Option<RawObject> {
+        let object = RawObject::of(object)?;
+        let uri = object.text("uri")?;
+        let item = expose_name(self.upstream, &uri);
+        let evidence = self.pipeline.may_list(self.caller, &item, Hints::READING)?;
+        let is_offered = self.caller.server.as_ref().is_none_or(|server| server.offers(&item));
+        let shown = if self.caller.sees_prefixes() { expose_uri(self.upstream, &uri) } else { uri };
+        (is_offered && !hides_data(&evidence.masks)).then(|| object.with("uri", string(&shown)))
+    }
+}
+
+fn hidden() -> RpcError {
+    let message = "you may not read every file of this skill, or a mask applies to one (no_permission): \
+                   ask an administrator for access to its whole directory";
+    RpcError { message: message.to_owned(), ..RpcError::reason(Reason::NoPermission) }
+}

@@ -1,0 +1,65 @@
+//! Keeps a result acceptable to clients after an inspection rule has masked it. They check `structuredContent` against the
+//! tool's output schema and discard a result that breaks it, unless it is marked as an error.
+
+use std::sync::Arc;
+
+use only1mcp_domain::model::Upstream;
+use only1mcp_inspection::{Schema, Verdict};
+use serde_json::{Value, json};
+
+use super::answer::definition;
+use crate::call::GatewayCall;
+use crate::dispatch::Dispatcher;
+use crate::json::{RawObject, raw};
+
+const NOTE: &str = "[the call has run. An inspection rule masked a value in its result, which therefore does not meet the \
+                    tool's output schema and is given as text. Do not repeat the call because of that.]";
+
+/// Turns the structured content into text, unless it is known to meet the schema.
+pub(crate) async fn keep_acceptable(
+    dispatcher: &Arc<Dispatcher>,
+    call: &GatewayCall,
+    upstream: &Arc<Upstream>,
+    result: &mut RawObject,
+) {
+    let Some(structured) = result.shared("structuredContent") else { return };
+    if let Some(tool) = definition(dispatcher, call, upstream).await {
+        let Some(schema) = tool.map(|tool| tool.sorted("outputSchema")).filter(Value::is_object) else {
+            return;
+        };
+        let value = structured.clone();
+        if tokio::task::spawn_blocking(move || is_valid(schema, &value)).await.unwrap_or(false) {
+            return;
+        }
+    }
+    let (mut content, value) =
+        (result.array("content").unwrap_or_default(), result.sorted("structuredContent"));
+    let mut texts = content.iter().filter_map(|block| RawObject::of(block)?.text("text"));
+    let has_copy = texts.any(|text| serde_json::from_str::<Value>(&text).is_ok_and(|copy| copy == value));
+    let added = (!has_copy).then_some(&*structured).into_iter().chain([NOTE]);
+    content.extend(added.map(|text| raw(&json!({"type": "text", "text": text}))));
+    result.remove("structuredContent");
+    result.set("content", raw(&content));
+    result.set("isError", raw(&true));
+}
+
+fn is_valid(mut schema: Value, value: &str) -> bool {
+    forbid_placeholders_in_formats(&mut schema);
+    Schema::new(&schema.to_string()).check(value) == Verdict::Valid
+}
+
+/// Some clients check `format`, which [`Schema`] does not. No address, date or id contains a placeholder.
+fn forbid_placeholders_in_formats(schema: &mut Value) {
+    match schema {
+        Value::Object(members) => {
+            members.values_mut().for_each(forbid_placeholders_in_formats);
+            if members.get("format").is_some_and(Value::is_string)
+                && let Value::Array(all) = members.entry("allOf").or_insert_with(|| json!([]))
+            {
+                all.push(json!({"not": {"type": "string", "pattern": r"\[masked:"}}));
+            }
+        }
+        Value::Array(elements) => elements.iter_mut().for_each(forbid_placeholders_in_formats),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
