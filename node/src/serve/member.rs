@@ -353,7 +353,6 @@ impl Joined {
             .with_console(super::ports::console::site(config));
         let (login, console_logins) = (logins.router(), logins.console());
         let processes = super::ports::processes::start(config)?;
-        let sandbox = processes.layout.clone();
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
@@ -375,10 +374,11 @@ impl Joined {
         };
         let homes = Arc::new(PeerHomes::new(self.handle.clone()));
         let gateway = Gateway::new(gateway_port.clone(), homes, limits);
-        let home_users = (self.handle.clone(), gateway.clone(), sandbox);
-        self.tasks.restarting("sandbox_homes", home_users, |(handle, gateway, layout)| {
-            super::watch::sandbox_homes::run(handle, gateway, layout)
-        });
+        self.tasks.restarting(
+            "sandbox_homes",
+            (gateway.clone(), processes.clone()),
+            |(gateway, processes)| super::watch::sandbox_homes::run(gateway, processes),
+        );
         let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port);
         let _ = self.forwarded.models.set(models.clone());
         let _ = self.forwarded.gateway.set(gateway.clone());

@@ -1,5 +1,6 @@
 //! Stdio upstreams run in a Landlock sandbox. These tests need a kernel with Landlock.
 
+mod homes;
 mod npx;
 mod ordinary;
 mod proxy;

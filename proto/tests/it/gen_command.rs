@@ -114,6 +114,7 @@ impl Gen {
         entries.extend(self.clock_entries());
         entries.extend(self.correction_entries());
         entries.push(self.archive_key_entry());
+        entries.extend(self.home_entries());
         entries
     }
 

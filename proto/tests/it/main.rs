@@ -26,6 +26,7 @@ mod gen_corrections;
 mod gen_cost;
 mod gen_epoch;
 mod gen_handling;
+mod gen_homes;
 mod gen_interop;
 mod gen_ledger;
 mod gen_model;

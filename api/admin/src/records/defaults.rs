@@ -129,7 +129,7 @@ impl Complete for Upstream {
             self.handling.sandbox.get_or_insert_default();
         }
         self.keep_reset_of(stored);
-        complete_home(self, stored, context.view.state.feature_level());
+        complete_home(self, stored, context.view.state.feature_level())?;
         super::upstream_tls::complete(self)?;
         // Checked here, because `apply` cannot read encrypted headers.
         header_values(self).map_err(AdminError::Rejected)
@@ -137,18 +137,22 @@ impl Complete for Upstream {
 }
 
 /// Another kind of home directory would look like lost data, so only an explicit setting changes it.
-fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32) {
-    let Some(sandbox) = upstream.handling.sandbox.as_deref_mut().filter(|sandbox| sandbox.home.is_none())
-    else {
-        return;
-    };
-    sandbox.home = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
+fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32) -> Result<(), AdminError> {
+    let is_one_process = upstream.session_mode == SessionMode::SharedStateless;
+    let Some(sandbox) = upstream.handling.sandbox.as_deref_mut() else { return Ok(()) };
+    let implied = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
         Some(old) => old.home,
         None => (level >= FEATURE_LEVEL_TRANSPARENCY).then_some(HomeMode::Private),
     };
-    if upstream.session_mode == SessionMode::SharedStateless && sandbox.home == Some(HomeMode::Private) {
-        sandbox.home = Some(HomeMode::PerNode);
+    let implied = implied
+        .map(|home| if is_one_process && home == HomeMode::Private { HomeMode::PerNode } else { home });
+    sandbox.home = sandbox.home.or(implied);
+    // INVARIANT: P7 (such a process serves all tenants, so its node could be outside a tenant's region)
+    if is_one_process && upstream.tenant.is_system() && sandbox.home == Some(HomeMode::Shared) {
+        let why = "cannot be shared if one process serves all tenants: give each session its own process";
+        return Err(AdminError::invalid("upstream.sandbox.home", why));
     }
+    Ok(())
 }
 
 impl Complete for Role {

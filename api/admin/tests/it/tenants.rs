@@ -1,6 +1,7 @@
-//! Searching tenants, their default for token counting, and the bound on reading metrics.
+//! Searching tenants, their defaults for the tier and for token counting, and the bound on reading metrics.
 
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
 
 use crate::world::{World, code};
 
@@ -54,4 +55,16 @@ async fn at_most_100_metrics_are_read_at_once() {
     let mut cluster = world.cluster(&world.root_key);
     assert_eq!(cluster.read_metrics(request(100)).await.unwrap().into_inner().members.len(), 1);
     assert_eq!(code(&cluster.read_metrics(request(101)).await.unwrap_err()), "INVALID");
+}
+
+#[tokio::test]
+async fn upgraded_cluster_keeps_starter_as_its_default_tier() {
+    let world = World::new().await;
+    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY);
+    let mut tenants = world.tenants(&world.root_key);
+    let tenant = Some(m::Tenant { id: "later".into(), name: "Later".into(), ..Default::default() });
+    tenants.create_tenant(pb::CreateTenantRequest { tenant, options: None }).await.unwrap();
+    let request = pb::GetTenantRequest { tenant: "later".into(), ..Default::default() };
+    let tenant = tenants.get_tenant(request).await.unwrap().into_inner().record.unwrap().tenant.unwrap();
+    assert_eq!((tenant.tier(), tenant.quotas.unwrap().max_users), (m::TenantTier::Starter, Some(10)));
 }

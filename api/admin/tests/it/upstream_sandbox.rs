@@ -1,7 +1,7 @@
 //! Which stdio upstreams get a sandbox without asking for one.
 
 use only1mcp_domain::limits::{
-    FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_INFRASTRUCTURE, FEATURE_LEVEL_PROTECTION,
+    FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_INFRASTRUCTURE, FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY,
 };
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -80,4 +80,31 @@ async fn only_new_upstreams_are_sandboxed_by_default() {
     assert!(apply(&world, "old", ", sandbox: {mode: disabled}").await.unwrap());
     assert!(apply(&world, "old", "").await.unwrap());
     assert_eq!(get(&world, "old").await.0, Some(m::SandboxMode::Required));
+}
+
+#[tokio::test]
+async fn only_new_upstreams_get_private_homes_by_default() {
+    let world = World::new().await;
+    let home = async |id: &str| {
+        let request =
+            pb::GetUpstreamRequest { tenant: "acme".into(), upstream: id.into(), ..Default::default() };
+        let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
+        answer.record.unwrap().upstream.unwrap().sandbox.unwrap().home()
+    };
+    set_level(&world, FEATURE_LEVEL_TRANSPARENCY - 1);
+    apply(&world, "old", "").await.unwrap();
+    assert!(apply(&world, "early", ", sandbox: {home: private}").await.is_err());
+
+    set_level(&world, FEATURE_LEVEL_TRANSPARENCY);
+    assert!(!apply(&world, "old", "").await.unwrap());
+    for (id, more, expected) in [
+        ("old", ", sandbox: {write: [/srv]}", m::HomeMode::Unspecified),
+        ("new", "", m::HomeMode::Private),
+        ("new", ", sandbox: {home: shared}", m::HomeMode::Shared),
+        ("new", ", sandbox: {write: [/srv]}", m::HomeMode::Shared),
+        ("one", ", session_mode: shared_stateless", m::HomeMode::PerNode),
+    ] {
+        assert!(apply(&world, id, more).await.unwrap());
+        assert_eq!(home(id).await, expected, "{id}{more}");
+    }
 }

@@ -47,6 +47,8 @@ pub struct Config {
     pub health_check_idle_ms: u64,
     /// After this time without use a session gives back its connections and processes. Its next request adopts it.
     pub session_idle_ms: u64,
+    /// A client that has closed its stream, and sent nothing for this long, no longer needs its processes.
+    pub client_gone_ms: u64,
     /// The memory for the copies from which sessions are adopted. Beyond it the largest are dropped.
     pub session_copies_bytes_max: usize,
     pub session_ms_max: u64,
@@ -136,6 +138,7 @@ impl Default for Config {
             health_check_ms_max: 2_000,
             health_check_idle_ms: 10 * 60_000,
             session_idle_ms: 30 * 60_000,
+            client_gone_ms: 60_000,
             session_copies_bytes_max: 64 << 20,
             session_ms_max: limits::MCP_SESSION_MS_MAX,
             sessions_max: DEFAULT_SESSIONS_MAX,

@@ -145,6 +145,11 @@ impl Reconciler {
             self.store.close_session(session.id, &EndReason::SessionClosed);
         } else if is_idle && !session.has_reader() {
             self.store.sessions.retire(session.id);
+        } else if !session.has_reader() && session.was_left(ms(self.config.client_gone_ms)) {
+            // Many clients exit without ending their session. Their process may hold a lock that the next one needs.
+            for slot in session.slots() {
+                slot.disconnect_if(|connection| connection.upstream.has_process_per_client());
+            }
         }
     }
 

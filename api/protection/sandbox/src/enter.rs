@@ -16,9 +16,25 @@ use crate::uv::UvProject;
 #[derive(Debug, Default)]
 pub struct Launch {
     pub command: Vec<OsString>,
-    pub variables: Vec<(&'static str, PathBuf)>,
+    pub variables: Vec<(OsString, PathBuf)>,
     /// Restrictions that may explain a failure of the command.
     pub notes: Vec<String>,
+}
+
+impl Launch {
+    /// Replaces `~/` at the start of a variable, of an argument, or of an option's value.
+    fn expand_tilde(&mut self, home: &Path) {
+        for word in &mut self.command {
+            let Some((option, rest)) = word.to_str().and_then(|word| word.split_once("~/")) else { continue };
+            if option.is_empty() || (option.starts_with('-') && option.ends_with('=')) {
+                *word = format!("{option}{}/{rest}", home.display()).into();
+            }
+        }
+        let expanded = |(name, value): (OsString, OsString)| {
+            Some((name, home.join(value.to_str()?.strip_prefix("~/")?)))
+        };
+        self.variables.extend(std::env::vars_os().filter_map(expanded));
+    }
 }
 
 /// Why a process cannot enter its sandbox. It must not run then.
@@ -72,14 +88,14 @@ impl Policy {
             return Err(SandboxError::Unavailable);
         }
         let unusable = |path: &Path, error| SandboxError::Home { path: path.to_owned(), error };
-        if let Some(home) = &self.home {
-            create_private(home).map_err(|error| unusable(home, error))?;
-            if let Some((link, name)) = self.temporary_link().zip(home.file_name())
-                && let Err(error) = std::os::unix::fs::symlink(Path::new(name).join("tmp"), &link)
-                && error.kind() != io::ErrorKind::AlreadyExists
-            {
-                return Err(unusable(&link, error));
-            }
+        for directory in self.home.iter().chain(&self.template) {
+            create_private(directory).map_err(|error| unusable(directory, error))?;
+        }
+        if let Some((link, name)) = self.temporary_link().zip(self.home.as_deref().and_then(Path::file_name))
+            && let Err(error) = std::os::unix::fs::symlink(Path::new(name).join("tmp"), &link)
+            && error.kind() != io::ErrorKind::AlreadyExists
+        {
+            return Err(unusable(&link, error));
         }
         // Launchers read settings from the working directory, and fail if they find some that they cannot open.
         let working_directory = self.home.as_deref().filter(|_| !has_relative_path(command));
@@ -100,6 +116,15 @@ impl Policy {
         }
         // Only now, because an earlier process may have left a link there. Nor may that keep this one from starting.
         let _ = self.temporary_directory().map(fs::create_dir_all);
+        if let Some((template, home)) = self.template.as_ref().zip(self.home.as_ref())
+            && let Err(error) = crate::packages::share(template, home)
+        {
+            launch.notes.push(format!("cannot share the upstream's installation: {error}"));
+        }
+        // Only now, so that a link in the home directory cannot make its target readable.
+        if let Some(home) = self.home.as_deref().filter(|_| self.expands_tilde) {
+            launch.expand_tilde(home);
+        }
         if let Some(home) = working_directory {
             std::env::set_current_dir(home).map_err(|error| unusable(home, error))?;
         }
@@ -125,7 +150,7 @@ impl Policy {
             protected: &self.protected,
             home: self.home.as_deref(),
             trust_directory: self.trust_directory.as_deref(),
-            template: None,
+            template: self.template.as_deref(),
             can_isolate_shared_memory,
             connect_ports: &self.connect_ports,
             listen_ports: &self.listen_ports,
@@ -146,6 +171,14 @@ mod tests {
         let required = Policy { is_required: true, ..Policy::default() };
         assert!(matches!(required.enter_on(LandlockAbi(0), &[], false), Err(SandboxError::Unavailable)));
         assert!(Policy::default().enter_on(LandlockAbi(0), &[], false).is_ok());
+    }
+
+    #[test]
+    fn tilde_stands_for_the_home_directory_only_where_a_path_begins() {
+        let command = ["~/a", "--db=~/a", "a~/b", "~a"].map(OsString::from).into();
+        let mut launch = Launch { command, ..Launch::default() };
+        launch.expand_tilde(Path::new("/h"));
+        assert_eq!(launch.command, ["/h/a", "--db=/h/a", "a~/b", "~a"]);
     }
 
     #[test]

@@ -50,6 +50,7 @@ pub struct Turn {
     command: String,
     is_resumed: bool,
     is_installed: bool,
+    has_packages: bool,
 }
 
 impl Installations {
@@ -73,6 +74,7 @@ impl Installations {
             command: short_digest(&format!("{command}\0{}", args.join("\0"))),
             is_resumed: before == Outcome::Resumable,
             is_installed,
+            has_packages: false,
         };
         let prepare = move || {
             if let Err(error) = turn.prepare(&home, is_first) {
@@ -109,6 +111,7 @@ impl Turn {
         }
         let marked = fs::read_to_string(marker).unwrap_or_default();
         self.is_installed = marked == self.command;
+        self.has_packages = crate::packages::are_installed(home);
         // An earlier release, which updates no marker, may have used the directory since.
         self.is_resumed |= is_first;
         if marked == UNFINISHED && !self.is_resumed && !self.starts.has_answered {
@@ -120,6 +123,11 @@ impl Turn {
     /// Whether this command line is known to have answered in this home directory.
     pub fn is_installed(&self) -> bool {
         self.is_installed
+    }
+
+    /// Whether a start could install or update something that the users' home directories share.
+    pub fn may_install(&self) -> bool {
+        !self.is_installed || self.has_packages
     }
 
     /// Records that the process has answered. From now on the directory may hold data, and only a reset empties it.

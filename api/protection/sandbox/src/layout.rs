@@ -3,16 +3,21 @@
 use std::collections::BTreeSet;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fs, io};
 
+use only1mcp_domain::State;
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::{SandboxMode, Upstream};
 
-use crate::Policy;
+use crate::{Home, Policy};
 
 /// A home directory is named `home.UPSTREAM.DIGEST`. The digest is short, because a socket's path has 107 bytes at most.
 const HOME_PREFIX: &str = "home.";
 const DIGEST_CHARS: usize = 12;
+/// The largest number that fits in place of the digest.
+pub(crate) const DIRECTORY_NUMBER_MAX: u64 = (1 << (4 * DIGEST_CHARS)) - 1;
 
 /// The paths of one node. They may be relative to its working directory, except for `homes`.
 #[derive(Clone, Debug)]
@@ -26,8 +31,9 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Returns the sandbox of an upstream's processes; `None` if they run without one.
-    pub fn upstream_policy(&self, upstream: &Upstream) -> Option<Policy> {
+    /// Returns the sandbox of an upstream's process; `None` if it runs without one. Without `home`, it runs in the
+    /// upstream's own directory, which has the installation.
+    pub fn upstream_policy(&self, upstream: &Upstream, home: Option<&Home>) -> Option<Policy> {
         let sandbox = upstream.handling.sandbox.as_deref()?;
         let is_required = match sandbox.mode {
             SandboxMode::Required => true,
@@ -40,7 +46,9 @@ impl Layout {
             write: sandbox.write.iter().map(PathBuf::from).collect(),
             connect_ports: sandbox.outbound_ports(),
             listen_ports: sandbox.listen_ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect(),
-            home: Some(self.home_of(upstream)),
+            home: Some(home.map_or_else(|| self.home_of(upstream), |home| home.path().to_owned())),
+            template: home.map(|_| self.home_of(upstream)),
+            expands_tilde: sandbox.home.is_some(),
             ..self.base_policy()
         })
     }
@@ -79,6 +87,10 @@ impl Layout {
         self.homes.join(format!("{HOME_PREFIX}{id}.{digest}"))
     }
 
+    pub(crate) fn numbered_home(&self, upstream: &UpstreamId, number: u64) -> PathBuf {
+        self.homes.join(format!("{HOME_PREFIX}{upstream}.{number:0DIGEST_CHARS$x}"))
+    }
+
     /// Lists the home directories that exist. Anything else in their directory is left out.
     pub fn existing_homes(&self) -> BTreeSet<PathBuf> {
         let entries = fs::read_dir(&self.homes).into_iter().flatten().flatten();
@@ -88,16 +100,26 @@ impl Layout {
             .collect()
     }
 
-    /// Deletes those of `homes` that belong to none of `upstreams`.
-    /// Errors: the last failure, after all were tried.
-    pub fn remove_unused_homes<'u>(
+    /// Returns those of `homes` that are not claimed in `state`, and belong neither to its upstreams nor to `unsaved`.
+    pub fn unused_homes(
         &self,
         mut homes: BTreeSet<PathBuf>,
-        upstreams: impl Iterator<Item = &'u Upstream>,
-    ) -> io::Result<()> {
+        state: &State,
+        unsaved: &[Arc<Upstream>],
+    ) -> BTreeSet<PathBuf> {
+        let upstreams =
+            state.upstreams.values().map(|record| &record.value).chain(unsaved.iter().map(Arc::as_ref));
         for upstream in upstreams.filter(|upstream| upstream.handling.sandbox.is_some()) {
             homes.remove(&self.home_of(upstream));
         }
+        for (home, location) in &state.homes {
+            homes.remove(&self.numbered_home(&home.upstream, location.directory));
+        }
+        homes
+    }
+
+    /// Errors: the last failure, after all were tried.
+    pub fn remove_homes(homes: BTreeSet<PathBuf>) -> io::Result<()> {
         let mut result = Ok(());
         for home in homes {
             let _ = fs::remove_file(marker_of(&home));
@@ -175,7 +197,7 @@ pub(crate) fn remove_tree(root: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use only1mcp_domain::ids::{TenantId, UpstreamId};
+    use only1mcp_domain::ids::TenantId;
     use only1mcp_domain::model::{Handling, SessionMode, Transport};
     use only1mcp_domain::time::TimestampMs;
 
@@ -216,7 +238,9 @@ pub(crate) mod tests {
         fs::set_permissions(old.join("cache"), fs::Permissions::from_mode(0o500)).unwrap();
         for (reset_at_ms, entries) in [(0, 3), (5, 0)] {
             upstream.handling.sandbox.as_mut().unwrap().reset_at_ms = reset_at_ms;
-            layout.remove_unused_homes(layout.existing_homes(), [&upstream].into_iter()).unwrap();
+            let unused =
+                layout.unused_homes(layout.existing_homes(), &State::default(), &[upstream.clone().into()]);
+            Layout::remove_homes(unused).unwrap();
             assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), entries);
         }
     }
@@ -225,14 +249,14 @@ pub(crate) mod tests {
     fn long_id_leaves_room_for_sockets() {
         let (_directory, layout, mut upstream) = sample();
         upstream.id = UpstreamId::new("company-data-analysis-server").unwrap();
-        let policy = layout.upstream_policy(&upstream).unwrap();
+        let policy = layout.upstream_policy(&upstream, None).unwrap();
         let restricted = std::thread::spawn(move || {
             policy.enter(&["./Cargo.toml".into()], false).unwrap();
             let (_, temporary) = policy.variables().pop().unwrap();
             std::os::unix::net::UnixListener::bind(temporary.join("s".repeat(40))).unwrap();
         });
         restricted.join().unwrap();
-        layout.remove_unused_homes(layout.existing_homes(), std::iter::empty()).unwrap();
+        Layout::remove_homes(layout.existing_homes()).unwrap();
         assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), 0);
     }
 
@@ -245,7 +269,7 @@ pub(crate) mod tests {
         }
         std::os::unix::fs::symlink(homes.join("other"), homes.join("home.files.0123456789ab/link")).unwrap();
         let layout = Layout { protected: Vec::new(), homes, user_home: None };
-        layout.remove_unused_homes(layout.existing_homes(), std::iter::empty()).unwrap();
+        Layout::remove_homes(layout.existing_homes()).unwrap();
         assert!(layout.existing_homes().is_empty() && layout.homes.join("other/tmp").exists());
         assert_eq!(fs::read_dir(&layout.homes).unwrap().count(), 3);
     }

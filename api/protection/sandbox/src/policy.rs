@@ -24,6 +24,10 @@ pub struct Policy {
     pub(crate) user_home: Option<PathBuf>,
     /// An upstream's own directory. Only a process that has one may also read what its command line names.
     pub(crate) home: Option<PathBuf>,
+    /// The directory with the installation, if `home` is a user's.
+    pub(crate) template: Option<PathBuf>,
+    /// Whether `~/` in arguments and variables stands for `home`.
+    pub(crate) expands_tilde: bool,
     /// The directory with the CAs that the node trusts.
     pub(crate) trust_directory: Option<PathBuf>,
 }

@@ -48,7 +48,7 @@ impl UvProject {
         // The lock file of a workspace is in its root.
         if let Some(root) = self.directory.ancestors().find(|directory| directory.join("uv.lock").exists()) {
             if !root.join(".venv").exists() {
-                launch.variables.push(("UV_PROJECT_ENVIRONMENT", home.join("uv-environment")));
+                launch.variables.push(("UV_PROJECT_ENVIRONMENT".into(), home.join("uv-environment")));
             }
             return Ok(());
         }
@@ -68,7 +68,7 @@ impl UvProject {
         if let Some((words, _)) = option(&launch.command, "--project") {
             launch.command.splice(words, ["--project".into(), mirror.clone().into()]);
         }
-        launch.variables.push(("UV_PROJECT", mirror));
+        launch.variables.push(("UV_PROJECT".into(), mirror));
         Ok(())
     }
 }
@@ -104,11 +104,11 @@ mod tests {
         for command in
             ["uv run app/a.py --project x", "/bin/uv --directory app run a.py", "uv run --project=app a"]
         {
-            assert_eq!(variable(command), Some("UV_PROJECT"), "{command}");
+            assert_eq!(variable(command), Some("UV_PROJECT".into()), "{command}");
         }
         assert_eq!(variable("uv run --no-project app/a.py").or(variable("python run app/a.py")), None);
         add("uv.lock");
-        assert_eq!(variable("uv run app/a.py"), Some("UV_PROJECT_ENVIRONMENT"));
+        assert_eq!(variable("uv run app/a.py"), Some("UV_PROJECT_ENVIRONMENT".into()));
         add(".venv");
         assert_eq!(variable("uv run app/a.py"), None);
     }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use only1mcp_domain::model::{SandboxMode, Upstream};
 use only1mcp_gateway::ports::Confinement;
 use only1mcp_outbound::{Settings, TRUST_VARIABLES, read_certificates};
-use only1mcp_sandbox::{Children, Installations, Layout};
+use only1mcp_sandbox::{Children, Home, Installations, Layout, OpenHomes};
 use tokio::time::{Duration, Instant};
 
 /// How long the file of trusted CAs is used before its sources are read again.
@@ -18,6 +18,7 @@ const TRUST_REFRESH: Duration = Duration::from_secs(10);
 pub struct Processes {
     pub layout: Arc<Layout>,
     pub children: Arc<Children>,
+    pub homes: OpenHomes,
     pub(super) installations: Installations,
     /// The arguments that make this binary confine a process, before those of the limits and the sandbox.
     confine_args: Vec<String>,
@@ -32,6 +33,7 @@ impl Processes {
         Self {
             layout: Arc::new(layout),
             children,
+            homes: OpenHomes::default(),
             installations,
             confine_args,
             proxy_credentials,
@@ -42,6 +44,7 @@ impl Processes {
     pub(super) fn confinement(
         &self,
         upstream: &Upstream,
+        home: Option<&Home>,
         limit_flags: Vec<String>,
     ) -> Result<Confinement, String> {
         let settings = Settings::current();
@@ -63,7 +66,7 @@ impl Processes {
         if let Some(bundle) = &bundle {
             variables.extend(TRUST_VARIABLES.iter().map(|name| ((*name).to_owned(), bundle.into())));
         }
-        let mut policy = self.layout.upstream_policy(upstream);
+        let mut policy = self.layout.upstream_policy(upstream, home);
         if let Some(policy) = &mut policy {
             policy.allow_outbound(&proxy_ports, bundle.as_deref());
             let text = serde_json::to_string(&*policy);

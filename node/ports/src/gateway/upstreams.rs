@@ -7,11 +7,11 @@ use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::model::{Quota, ToolObservation, Upstream};
+use only1mcp_domain::model::{ClaimHome, HomeId, Quota, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
 use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
-use only1mcp_sandbox::Turn;
+use only1mcp_sandbox::{Home, HomeError, Turn};
 use tokio::time::{Instant, timeout};
 
 use super::{GatewayPort, PROPOSAL_DEADLINE};
@@ -33,6 +33,14 @@ impl GatewayPort {
     pub(super) fn with_references(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
         let view = self.enforcer.view();
         self.decrypted(&view.state, view.policy.upstream(tenant, id).filter(|upstream| upstream.enabled)?)
+    }
+
+    /// Returns whether the command was accepted, and decisions reflect it.
+    async fn commit(&self, command: Command) -> bool {
+        let entry = Entry::of_node(self.node(), self.enforcer.now(), command);
+        let outcome = self.cluster.propose(entry, Instant::now() + PROPOSAL_DEADLINE).await;
+        let Ok(Ok(Outcome::Done { log_index })) = outcome else { return false };
+        timeout(PROPOSAL_DEADLINE, self.enforcer.wait_view(log_index)).await.is_ok()
     }
 
     /// Returns the flags of `only1mcp confine` for the tenant's process quotas. Shared upstreams have none.
@@ -94,12 +102,7 @@ impl UpstreamDirectory for GatewayPort {
     }
 
     fn record_tools(&self, sighting: ToolObservation) -> BoxFuture<'_, bool> {
-        Box::pin(async move {
-            let entry = Entry::of_node(self.node(), self.enforcer.now(), Command::RecordTools(sighting));
-            let outcome = self.cluster.propose(entry, Instant::now() + PROPOSAL_DEADLINE).await;
-            let Ok(Ok(Outcome::Done { log_index })) = outcome else { return false };
-            timeout(PROPOSAL_DEADLINE, self.enforcer.wait_view(log_index)).await.is_ok()
-        })
+        Box::pin(self.commit(Command::RecordTools(sighting)))
     }
 }
 
@@ -117,8 +120,16 @@ impl UpstreamAccess for GatewayPort {
         self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
     }
 
-    fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String> {
-        self.processes.confinement(upstream, self.limit_flags(&upstream.tenant)).map(Some)
+    fn confinement(&self, upstream: &Upstream, home: Option<&Home>) -> Result<Option<Confinement>, String> {
+        self.processes.confinement(upstream, home, self.limit_flags(&upstream.tenant)).map(Some)
+    }
+
+    fn open_home(&self, home: &HomeId, random: u64) -> Result<Arc<Home>, HomeError> {
+        self.processes.homes.open(&self.processes.layout, home, || self.state(), random)
+    }
+
+    fn claim_home(&self, claim: ClaimHome) -> BoxFuture<'_, bool> {
+        Box::pin(self.commit(Command::ClaimHome(Box::new(claim))))
     }
 
     fn start_turn<'a>(&'a self, upstream: &'a Upstream) -> BoxFuture<'a, Option<Turn>> {

@@ -1,35 +1,38 @@
-//! Deletes the home directories of sandboxed upstreams that were removed or reset.
+//! Deletes the home directories that are no longer needed: those of removed or reset upstreams and of people who have
+//! left, and those in which nothing was stored.
 
 use std::sync::Arc;
 
-use only1mcp_consensus::Handle;
 use only1mcp_gateway::Gateway;
+use only1mcp_ports::Processes;
 use only1mcp_sandbox::Layout;
 use tokio::task::spawn_blocking;
 use tokio::time::{Duration, sleep};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-pub async fn run(handle: Handle, gateway: Gateway, layout: Arc<Layout>) {
-    let mut has_failed = false;
+pub async fn run(gateway: Gateway, processes: Arc<Processes>) {
+    let (handle, mut has_failed) = (gateway.handle(), false);
     loop {
         sleep(CHECK_INTERVAL).await;
-        let (handle, gateway, layout) = (handle.clone(), gateway.clone(), layout.clone());
-        let removed = spawn_blocking(move || {
-            // Listed before the state is read, so that the state has the upstream of every new directory.
-            let homes = layout.existing_homes();
-            if homes.is_empty() {
-                return Ok(());
-            }
-            let (state, unsaved) = (handle.state(), gateway.unsaved_upstreams());
-            let stored = state.upstreams.values().map(|record| &record.value);
-            layout.remove_unused_homes(homes, stored.chain(unsaved.iter().map(|upstream| &**upstream)))
-        });
-        let Ok(removed) = removed.await else { return };
+        let layout = processes.layout.clone();
+        let Ok(homes) = spawn_blocking(move || layout.existing_homes()).await else { return };
+        // In this order, every directory that is needed is either still open or already in the state.
+        let homes = &homes - &processes.homes.paths();
+        let unused = |homes| {
+            processes.layout.unused_homes(homes, &handle.cluster().state(), &gateway.unsaved_upstreams())
+        };
+        let homes = unused(homes);
+        // A node that is catching up does not know all directories yet.
+        if homes.is_empty() || !handle.cluster().catch_up().await {
+            continue;
+        }
+        let homes = unused(homes);
+        let Ok(removed) = spawn_blocking(move || Layout::remove_homes(homes)).await else { return };
         if let Err(error) = &removed
             && !has_failed
         {
-            tracing::warn!(%error, "cannot delete the home directory of a removed upstream in sandbox_dir");
+            tracing::warn!(%error, "cannot delete an unused home directory in sandbox_dir");
         }
         has_failed = removed.is_err();
     }

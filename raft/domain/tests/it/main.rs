@@ -57,6 +57,7 @@ mod grant_usage;
 mod group_roles;
 mod hash;
 mod held_calls;
+mod homes;
 mod imports_and_diffs;
 mod incidents;
 mod inspection_exemptions;

@@ -356,6 +356,8 @@ pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: O
         }
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
+        UpstreamError::HomeUnavailable { .. } => (code::UPSTREAM, "upstream_home_unavailable"),
+        UpstreamError::HomeLost { .. } => (code::UPSTREAM, "upstream_home_lost"),
         _ => (code::UPSTREAM, "upstream_failed"),
     };
     let data = if matches!(error, UpstreamError::Unavailable { .. }) {

@@ -51,7 +51,9 @@ impl Catalogue {
         };
         tools.items.iter().find(|tool| self.pipeline.may_list(caller, &tool.item, tool.hints()).is_some())?;
         let own = || Some(self.pool.slot(upstream, session)?.open_connection()?.known.clone());
-        let known = if upstream.is_personal() { own()? } else { known };
+        let has_data = || session.is_some_and(|session| self.pool.has_data(upstream, session));
+        let is_own = upstream.is_personal() || (known.instructions().is_none() && has_data());
+        let known = if is_own { own()? } else { known };
         let text = self.pinned_instructions(upstream, &known.instructions()?)?;
         if !caller.sees_prefixes() {
             return Some(text);

@@ -28,6 +28,7 @@ use crate::metrics::Metrics;
 use crate::pool::HEALTH;
 use crate::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
 use crate::shared::Shared;
+use crate::upstream::HostedProcesses;
 use crate::waiting::RESULTS;
 
 /// Headers that apply to a single connection and are not forwarded.
@@ -177,6 +178,13 @@ fn ending_with_answer(body: Events, is_stream: bool, id: RequestId, left: Cancel
 }
 
 pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {
+    if HostedProcesses::answers(&request.method) {
+        let pool = &frontend.dispatcher.pool;
+        return Box::pin(
+            pool.hosted.answer(request, &pool.connector, |upstream| pool.upstream_state(upstream)),
+        )
+        .await;
+    }
     let peer_answer = match request.method.as_str() {
         FETCH_BODY => return frontend.forwarder.bodies.answer(&request.body).into(),
         RESULTS => frontend.dispatcher.results.answer(&request.body),
@@ -239,7 +247,7 @@ impl From<Answer> for ForwardedAnswer {
 }
 
 /// Splits a chunk into parts that fit a message between nodes.
-fn split(chunk: Result<Bytes, axum::Error>) -> Vec<Result<Bytes, std::io::Error>> {
+pub(crate) fn split(chunk: Result<Bytes, axum::Error>) -> Vec<Result<Bytes, std::io::Error>> {
     const PART_BYTES_MAX: usize = only1mcp_domain::limits::PEER_MESSAGE_BYTES_MAX / 2;
     match chunk {
         Ok(chunk) => chunk.chunks(PART_BYTES_MAX).map(|part| Ok(chunk.slice_ref(part))).collect(),

@@ -40,9 +40,9 @@ impl Frontend {
         };
         (is_named_in(incoming) || is_stated())
             && self.cluster.supports_sessionless()
-            // Clients that can should not share what a stateful upstream holds.
+            // Only a session tells two clients with one key apart, so those that can have one should.
             && !(message.method() == "server/discover"
-                && self.directory.offered_to(caller).iter().any(|upstream| upstream.handling.stateful))
+                && self.directory.offered_to(caller).iter().any(|upstream| upstream.handling.stateful || upstream.has_process_per_client()))
             && !self
                 .cluster
                 .state()

@@ -19,7 +19,9 @@ use crate::pool::unsolicited::{handle_unsolicited, send_log_level};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
 use crate::session::{Session, SessionStore};
 use crate::shared::Shared;
-use crate::upstream::{Connection, Connector, InitializeParams, UpstreamError, UpstreamState};
+use crate::upstream::{
+    Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, UpstreamError, UpstreamState,
+};
 
 pub(super) type UpstreamKey = (TenantId, UpstreamId);
 
@@ -45,6 +47,7 @@ pub(crate) struct UpstreamPool {
     table: Mutex<PoolTable>,
     pub(super) shared_listings: SharedListings,
     pub(crate) connector: Connector,
+    pub(crate) hosted: HostedProcesses,
     pub(super) config: Arc<Config>,
     pub(super) lifecycle: Arc<Lifecycle>,
     pub(super) deliveries: Deliveries,
@@ -67,9 +70,14 @@ impl UpstreamPool {
                 config: shared.config.clone(),
                 access: shared.upstream_access.clone(),
                 directory: shared.directory.clone(),
+                cluster: shared.cluster.clone(),
+                nodes: shared.homes.clone(),
+                placement: placement.clone(),
+                lifecycle: shared.lifecycle.clone(),
                 tasks: shared.lifecycle.tasks.clone(),
                 stop: shared.lifecycle.stop.clone(),
             },
+            hosted: HostedProcesses::default(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),
             policy: shared.policy.clone(),
@@ -173,10 +181,16 @@ impl UpstreamPool {
         let mut initialize = InitializeParams {
             known,
             replica: slot.replica.clone(),
+            home: self.home_for(slot, own),
             ..InitializeParams::plain(owner.and_then(|owner| self.token_holder(&owner.caller)))
         };
         if let Some(session) = own {
             (initialize.version, initialize.capabilities) = (session.version, session.capabilities.clone());
+        }
+        if !slot.state.upstream.gets_roots() {
+            let mut capabilities = RawObject::of(&initialize.capabilities).unwrap_or_default();
+            capabilities.remove("roots");
+            initialize.capabilities = capabilities.to_raw();
         }
         let (pool, of) = (self.clone(), Arc::downgrade(slot));
         let opened = move |connection: Arc<Connection>, unsolicited| {
@@ -191,6 +205,26 @@ impl UpstreamPool {
             owner.leases.release(&slot.state.upstream.id);
         }
         Ok(connection)
+    }
+
+    /// Returns the home directory of the slot's process. Tests of an upstream, and lists for people without data, use the
+    /// upstream's own.
+    fn home_for(&self, slot: &Slot, session: Option<&Arc<Session>>) -> Option<HomeRequest> {
+        let upstream = &slot.state.upstream;
+        match session {
+            Some(session) if slot.is_listing => HomeRequest::shared(upstream, &session.caller.tenant),
+            Some(session) => HomeRequest::of(upstream, &session.caller, &self.cluster.state()),
+            None if upstream.session_mode == SessionMode::PerSession || slot.state.is_unsaved => None,
+            None => HomeRequest::shared(upstream, &upstream.tenant),
+        }
+    }
+
+    /// Whether the upstream's lists may show what the session's user has stored there.
+    pub(crate) fn has_data(&self, upstream: &Upstream, session: &Session) -> bool {
+        HomeRequest::is_needed_by(upstream) && {
+            let state = self.cluster.state();
+            HomeRequest::of(upstream, &session.caller, &state).is_some_and(|home| home.has_data(&state))
+        }
     }
 
     /// Opens a connection for which no request is waiting. The future is boxed because the task that serves a

@@ -132,6 +132,12 @@ impl UpstreamPool {
         let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
             Some((running, None)) => return running.clone(),
             Some((_, Some(last))) => last.clone().ok(),
+            // Resources are where a server lists its user's data, which no known list has.
+            None if kind == ListKind::Resources
+                && session.is_some_and(|session| self.has_data(&slot.state.upstream, session)) =>
+            {
+                None
+            }
             None => known_list(&slot.state, session, kind),
         };
         // Only a session's home node can notify it of the new list.

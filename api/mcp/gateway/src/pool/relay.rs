@@ -128,7 +128,7 @@ pub(crate) async fn request_out(
         reply_to_upstream(connection, &pong).await;
         return None;
     }
-    let Some(session) = session else {
+    let Some(session) = session.filter(|_| method != "roots/list" || connection.upstream.gets_roots()) else {
         // A shared upstream has many clients, so none of them can be asked.
         return decline(connection, id, &RpcError::no_such_method(method)).await;
     };

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::{Digest, TenantId};
-use only1mcp_domain::model::{SessionMode, Upstream};
+use only1mcp_domain::model::{HomeMode, SessionMode, Upstream};
 use tokio::time::Instant;
 
 use crate::config::ms;
@@ -97,6 +97,7 @@ impl UpstreamPool {
         if upstream.session_mode != SessionMode::PerSession
             || upstream.is_personal()
             || upstream.handling.stateful
+            || (upstream.home_mode() == Some(HomeMode::Private) && self.has_data(upstream, session))
             || session.has_connected(&upstream_key(upstream), fits)
         {
             return None;

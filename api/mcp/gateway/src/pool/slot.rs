@@ -209,13 +209,11 @@ impl Slot {
                 // The slot was closed during the handshake, which is not the upstream's failure.
                 Err(UpstreamError::Closed) if closed.is_cancelled() => {}
                 // That concerns one person, who may be back in a moment.
-                Err(UpstreamError::LoginRequired { .. }) => {}
+                Err(error) if error.concerns_one_caller() => {}
                 Err(error) => state.handshake_failed(error),
             }
             let slot = slot.upgrade().ok_or(UpstreamError::Closed)?;
-            lock(&slot.backoff).record(
-                made.as_ref().err().filter(|error| !matches!(error, UpstreamError::LoginRequired { .. })),
-            );
+            lock(&slot.backoff).record(made.as_ref().err().filter(|error| !error.concerns_one_caller()));
             match made {
                 Ok((connection, unsolicited)) => {
                     *lock(&slot.connection_state) = ConnectionState::Open(connection.clone());

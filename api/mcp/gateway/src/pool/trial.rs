@@ -10,7 +10,7 @@ use crate::json::RawObject;
 use crate::pool::connections::upstream_key;
 use crate::pool::{Slot, UpstreamPool};
 use crate::session::Session;
-use crate::upstream::UpstreamState;
+use crate::upstream::{HomeRequest, UpstreamState};
 
 /// How long a connection is kept for a client after its trial.
 const KEEP_DURATION: Duration = Duration::from_secs(60);
@@ -92,5 +92,5 @@ impl UpstreamPool {
 /// shared upstreams.
 fn suits_trial(upstream: &Upstream, session: &Session) -> bool {
     let has_none = RawObject::of(&session.capabilities).is_some_and(|all| all.names().next().is_none());
-    has_none && !upstream.is_personal() && !session.is_implied()
+    has_none && !upstream.is_personal() && !HomeRequest::is_needed_by(upstream) && !session.is_implied()
 }

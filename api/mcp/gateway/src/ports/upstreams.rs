@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::model::{ToolObservation, Upstream};
-use only1mcp_sandbox::{Children, Policy, Turn};
+use only1mcp_domain::model::{ClaimHome, HomeId, ToolObservation, Upstream};
+use only1mcp_sandbox::{Children, Home, HomeError, Policy, Turn};
 
 use super::{CallerInfo, NoToken, TokenRequest};
 
@@ -77,7 +77,13 @@ pub trait UpstreamAccess: Send + Sync + 'static {
 
     /// Returns how the upstream's processes are confined; `None` if they start directly.
     /// Errors: why no process may start.
-    fn confinement(&self, upstream: &Upstream) -> Result<Option<Confinement>, String>;
+    fn confinement(&self, upstream: &Upstream, home: Option<&Home>) -> Result<Option<Confinement>, String>;
+
+    /// Returns a home directory on this node. `random` names it if it is new.
+    fn open_home(&self, home: &HomeId, random: u64) -> Result<Arc<Home>, HomeError>;
+
+    /// Records that this node has the data of a home directory. Returns whether [`super::ClusterView::state`] says so.
+    fn claim_home(&self, claim: ClaimHome) -> BoxFuture<'_, bool>;
 
     /// Waits until a process of the upstream may start. Returns a turn if it has to start alone.
     fn start_turn<'a>(&'a self, upstream: &'a Upstream) -> BoxFuture<'a, Option<Turn>>;

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::config::Config;
 use crate::delivery::{Origin, Origins};
@@ -74,6 +75,8 @@ struct LogState {
     reader: u64,
     /// How many readers are not dropped yet, including those that were replaced.
     readers: usize,
+    /// When a reader was last dropped.
+    left_at: Option<Instant>,
     finished: bool,
     /// The client has canceled the request, which therefore has no answer.
     is_canceled: bool,
@@ -192,6 +195,10 @@ impl EventLog {
         self.lock().readers > 0
     }
 
+    pub(crate) fn left_at(&self) -> Option<Instant> {
+        self.lock().left_at
+    }
+
     /// Creates a reader that continues after event `seen`, or else where the last reader stopped. The previous reader
     /// ends.
     pub(crate) fn reader(self: &Arc<Self>, seen: Option<u64>) -> EventReader {
@@ -261,7 +268,9 @@ pub(crate) struct EventReader {
 
 impl Drop for EventReader {
     fn drop(&mut self) {
-        self.log.lock().readers -= 1;
+        let mut state = self.log.lock();
+        (state.readers, state.left_at) = (state.readers - 1, Some(Instant::now()));
+        drop(state);
         self.log.reader_dropped.notify_waiters();
     }
 }

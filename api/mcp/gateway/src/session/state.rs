@@ -184,6 +184,12 @@ impl Session {
         self.used.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
     }
 
+    /// Whether its stream was closed at least `period` ago, and no request has come since.
+    pub(crate) fn was_left(&self, period: Duration) -> bool {
+        let used = *self.used.lock().unwrap_or_else(PoisonError::into_inner);
+        self.stream.left_at().is_some_and(|at| at >= used && at.elapsed() >= period)
+    }
+
     pub(crate) fn policy_version(&self) -> u64 {
         self.policy_version.load(Ordering::Acquire)
     }

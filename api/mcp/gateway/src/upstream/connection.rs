@@ -15,12 +15,15 @@ use tokio_util::task::TaskTracker;
 use crate::config::{Config, ms};
 use crate::crypto::random;
 use crate::json::{Line, Message, RawObject, SendState, number, request};
-use crate::ports::{UpstreamAccess, UpstreamDirectory};
+use crate::lifecycle::Lifecycle;
+use crate::placement::Placement;
+use crate::ports::{ClusterView, HomeNodes, UpstreamAccess, UpstreamDirectory};
 use crate::protocol::{ListKind, Listed, headers};
 use crate::upstream::connection_health::ConnectionHealth;
 use crate::upstream::handshake::{Offers, result_of};
 use crate::upstream::link::{Link, ReadyLink};
 use crate::upstream::metadata_cache::MetadataCache;
+use crate::upstream::stdio::StdioLink;
 use crate::upstream::wire::Wire;
 use crate::upstream::{
     Exchange, HttpClient, InitializeParams, Replica, UpstreamError, UpstreamSession, UpstreamState,
@@ -36,6 +39,10 @@ pub(crate) struct Connector {
     pub(crate) config: Arc<Config>,
     pub(crate) access: Arc<dyn UpstreamAccess>,
     pub(crate) directory: Arc<dyn UpstreamDirectory>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    pub(crate) nodes: Arc<dyn HomeNodes>,
+    pub(crate) placement: Arc<Placement>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
 }
@@ -80,8 +87,7 @@ pub(crate) struct Connection {
     pub(super) health: ConnectionHealth,
     /// `None` for a process.
     pub(super) wire: Option<Arc<Wire>>,
-    /// Cancelled once its process can no longer open a file that its sandbox allows.
-    outdated: Option<CancellationToken>,
+    process: Option<StdioLink>,
     link: Link,
     next: AtomicU64,
     lists: Mutex<HashMap<ListKind, Cached>>,
@@ -134,12 +140,15 @@ impl Connection {
         closed: CancellationToken,
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
         let counted = Counted::new(&replica);
-        let ReadyLink { link, wire, outdated, mut offers, received, closed } =
+        let ReadyLink { link, wire, process, mut offers, received, closed } =
             Box::pin(super::launch::launch(&state, &replica, connector, initialize, closed)).await?;
         if initialize.resumed.is_none() && !matches!(link, Link::Api(_)) {
             replica.answered();
         }
-        let (known, changes) = (initialize.known.clone(), AtomicU64::new(0));
+        // INVARIANT: P7 (what a process says about its user's data is kept for nobody else)
+        let has_data = process.as_ref().is_some_and(StdioLink::has_data);
+        let known = if has_data { Arc::default() } else { initialize.known.clone() };
+        let changes = AtomicU64::new(0);
         known.set_instructions(std::mem::take(&mut offers.instructions).trim());
         // Other connections may be in a session that is resumed.
         let first = initialize
@@ -161,7 +170,7 @@ impl Connection {
             _counted: counted,
             health: ConnectionHealth::default(),
             wire,
-            outdated,
+            process,
             link,
             next,
             lists,
@@ -261,7 +270,7 @@ impl Connection {
             && !self.is_retired()
             && !self.wire.iter().flat_map(|wire| &wire.bearer).any(|bearer| bearer.has_key_changed())
             && !matches!(&self.link, Link::Http(http) if http.is_lost())
-            && !self.outdated.as_ref().is_some_and(CancellationToken::is_cancelled)
+            && !self.process.as_ref().is_some_and(StdioLink::is_outdated)
     }
 
     pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {
@@ -293,7 +302,7 @@ impl Connection {
         let list = self.state.lists.intern(Listed { pin_kind: kind.pin_kind(), ..list });
         self.lists().insert(kind, Cached { at: Instant::now(), list: list.clone() });
         self.state.record_list(kind, &list);
-        if !self.is_used.load(Ordering::Relaxed) {
+        if !self.is_used.load(Ordering::Relaxed) && !self.process.as_ref().is_some_and(StdioLink::has_data) {
             self.known.set_list(kind, list.clone());
         }
         list

@@ -42,6 +42,12 @@ pub(crate) enum UpstreamError {
     SessionLost { status: u16 },
     #[error("has lost the state of this session; reconnect to start a new one")]
     StateLost,
+    #[error("keeps your data on node {node}, which is not available; try again later, or ask an operator")]
+    HomeUnavailable { node: String },
+    #[error(
+        "has lost your data on node {node}; an operator can let you start again with `ctl upstream reset --node`"
+    )]
+    HomeLost { node: String },
     #[error("needs your login")]
     LoginRequired { url: String },
     #[error("cannot be used: {why}")]
@@ -83,6 +89,8 @@ impl UpstreamError {
             | Self::TooLarge { .. }
             | Self::SessionLost { .. }
             | Self::StateLost
+            | Self::HomeUnavailable { .. }
+            | Self::HomeLost { .. }
             | Self::LoginRequired { .. }
             | Self::NoSecret { .. }
             | Self::NoToken { .. }
@@ -98,7 +106,12 @@ impl UpstreamError {
 
     /// Whether a handshake that failed with this error might succeed at another replica.
     pub(crate) fn depends_on_replica(&self) -> bool {
-        !matches!(self, Self::LoginRequired { .. } | Self::NoToken { .. })
+        !self.concerns_one_caller() && !matches!(self, Self::NoToken { .. })
+    }
+
+    /// Whether other callers would not get this error, so that it says nothing about the upstream's health.
+    pub(crate) fn concerns_one_caller(&self) -> bool {
+        matches!(self, Self::LoginRequired { .. } | Self::HomeUnavailable { .. } | Self::HomeLost { .. })
     }
 
     /// Returns the text with the details that only operators may see.

@@ -9,7 +9,7 @@ use crate::json::{Message, RawObject, raw, string};
 use crate::protocol::modern::SKILLS;
 use crate::protocol::{Method, Version};
 use crate::upstream::metadata_cache::MetadataCache;
-use crate::upstream::{Replica, UpstreamError};
+use crate::upstream::{HomeRequest, Replica, UpstreamError};
 
 /// Supported protocol versions of upstreams. Their messages are alike in everything that the gateway reads.
 const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
@@ -27,6 +27,8 @@ pub(crate) struct InitializeParams {
     pub(crate) resumed: Option<UpstreamSession>,
     /// `None` for the least loaded one that works.
     pub(crate) replica: Option<Arc<Replica>>,
+    /// The home directory of a process; `None` for the upstream's own on this node.
+    pub(crate) home: Option<HomeRequest>,
 }
 
 /// The id and the protocol version of a session over HTTP.
@@ -42,6 +44,7 @@ impl InitializeParams {
             caller,
             resumed: None,
             replica: None,
+            home: None,
         }
     }
 

@@ -26,23 +26,64 @@ pub(super) async fn launch(
     let is_process = matches!(state.upstream.transport, Transport::Stdio { .. });
     let within =
         ms(if is_process { connector.config.process_start_ms_max } else { connector.config.connect_ms_max });
+    if let Some(home) = &initialize.home {
+        let process = closed.run_until_cancelled(Box::pin(home.start(state, connector))).await;
+        let started = StartedLink::of_process(process.ok_or(UpstreamError::Closed)??, connector, closed);
+        return Box::pin(started.handshake(connector, initialize, within)).await;
+    }
     if let Some(spare) = state.take_spare(connector) {
         return Box::pin(spare.ending_with(closed).handshake(connector, initialize, within)).await;
     }
-    let start = |closed| StartedLink::new(state, replica, connector, initialize.caller.clone(), closed);
-    let still_starting = |stderr| UpstreamError::Program { why: STILL_STARTING.to_owned(), stderr };
     let turn = if is_process {
-        let waited =
-            closed.run_until_cancelled(timeout(within, connector.access.start_turn(&state.upstream))).await;
-        waited.ok_or(UpstreamError::Closed)?.map_err(|_| still_starting(None))?
+        closed.run_until_cancelled(wait_for_turn(state, connector)).await.ok_or(UpstreamError::Closed)??
     } else {
         None
     };
     let Some(turn) = turn else {
-        return Box::pin(start(closed)?.handshake(connector, initialize, within)).await;
+        let started = StartedLink::new(state, replica, connector, initialize.caller.clone(), closed)?;
+        return Box::pin(started.handshake(connector, initialize, within)).await;
     };
+    start_alone(state, connector, initialize, turn, closed).await
+}
+
+/// Installs or updates the server in the upstream's own directory, if that is due. Its users' directories link to it.
+pub(super) async fn install(state: &Arc<UpstreamState>, connector: &Connector) -> Result<(), UpstreamError> {
+    let Some(turn) = wait_for_turn(state, connector).await? else { return Ok(()) };
+    if !turn.may_install() {
+        turn.answered().await;
+        return Ok(());
+    }
+    let closed = connector.stop.child_token();
+    let ends_process = closed.clone().drop_guard();
+    let ready = start_alone(state, connector, &InitializeParams::plain(None), turn, closed).await?;
+    drop(ends_process);
+    // Some servers cannot run twice.
+    if let Some(process) = ready.process {
+        process.ended_by_itself().await;
+    }
+    Ok(())
+}
+
+async fn wait_for_turn(state: &UpstreamState, connector: &Connector) -> Result<Option<Turn>, UpstreamError> {
+    let turn =
+        timeout(ms(connector.config.process_start_ms_max), connector.access.start_turn(&state.upstream));
+    turn.await.map_err(|_| still_starting(None))
+}
+
+fn still_starting(stderr: Option<String>) -> UpstreamError {
+    UpstreamError::Program { why: STILL_STARTING.to_owned(), stderr }
+}
+
+async fn start_alone(
+    state: &Arc<UpstreamState>,
+    connector: &Connector,
+    initialize: &InitializeParams,
+    turn: Turn,
+    closed: CancellationToken,
+) -> Result<ReadyLink, UpstreamError> {
+    let within = ms(connector.config.process_start_ms_max);
     let own = connector.stop.child_token();
-    let started = start(own.clone())?;
+    let started = StartedLink::new(state, state.replicas.first(), connector, None, own.clone())?;
     let (process, is_installed, (answer, answered)) =
         (started.process(), turn.is_installed(), oneshot::channel());
     let alone = SoleStart {
@@ -57,7 +98,7 @@ pub(super) async fn launch(
     tokio::select! {
         ready = answered => ready.unwrap_or(Err(UpstreamError::Closed)),
         () = closed.cancelled() => Err(UpstreamError::Closed),
-        () = sleep(within), if !is_installed => Err(still_starting(process.map(|process| process.printed()))),
+        () = sleep(within), if !is_installed => Err(still_starting(process.and_then(|process| process.printed()))),
     }
 }
 

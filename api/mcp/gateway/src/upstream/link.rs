@@ -18,12 +18,13 @@ use crate::json::{Line, Message, RawObject, notification, number, request};
 use crate::ports::TokenRequest;
 use crate::protocol::Version;
 use crate::upstream::bearer::Bearer;
+use crate::upstream::child::Process;
 use crate::upstream::handshake::Offers;
 use crate::upstream::http::HttpLink;
 use crate::upstream::modern::ModernLink;
 use crate::upstream::openapi::ApiLink;
 use crate::upstream::sse_link::SseLink;
-use crate::upstream::stdio::{StdioLink, StdioOptions};
+use crate::upstream::stdio::StdioLink;
 use crate::upstream::wire::Wire;
 use crate::upstream::{Connector, Exchange, InitializeParams, Replica, UpstreamError, UpstreamState};
 
@@ -72,7 +73,7 @@ pub(super) struct StartedLink {
 
 pub(super) struct ReadyLink {
     pub(super) link: Link,
-    pub(super) outdated: Option<CancellationToken>,
+    pub(super) process: Option<StdioLink>,
     pub(super) wire: Option<Arc<Wire>>,
     pub(super) offers: Offers,
     pub(super) received: mpsc::Receiver<Message>,
@@ -88,41 +89,44 @@ impl StartedLink {
         closed: CancellationToken,
     ) -> Result<Self, UpstreamError> {
         state.upstream.ensure_resolved().map_err(|why| UpstreamError::NoSecret { why })?;
+        let upstream = &state.upstream;
+        if matches!(upstream.transport, Transport::Stdio { .. }) {
+            return Ok(Self::of_process(Process::start(upstream, connector, None)?, connector, closed));
+        }
+        let mut wire = Wire::new(
+            connector.client.for_upstream(state),
+            &replica.url,
+            &upstream.headers,
+            state.clone(),
+            connector.config.upstream_message_bytes_max,
+        )?;
+        let request = TokenRequest { upstream: upstream.clone(), caller, challenge: None };
+        wire.bearer =
+            upstream.handling.oauth.is_some().then(|| Bearer::new(connector.access.clone(), request));
+        Ok(Self::over(connector, closed, |context| {
+            Channel::Http(HttpLink::new(wire, context.tasks.clone(), context.closed.clone()))
+        }))
+    }
+
+    pub(super) fn of_process(process: Process, connector: &Connector, closed: CancellationToken) -> Self {
+        let bytes_max = connector.config.upstream_message_bytes_max;
+        Self::over(connector, closed, |context| Channel::Stdio(StdioLink::new(process, context, bytes_max)))
+    }
+
+    fn over(
+        connector: &Connector,
+        closed: CancellationToken,
+        carrier: impl FnOnce(&LinkContext) -> Channel,
+    ) -> Self {
         let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
         let guard = closed.clone().drop_guard();
         let link_context = LinkContext { tasks: connector.tasks.clone(), closed, unsolicited };
-        let LinkContext { tasks, closed, unsolicited } = link_context.clone();
-        let (upstream, message_bytes_max) = (&state.upstream, connector.config.upstream_message_bytes_max);
-        let carrier = match &upstream.transport {
-            Transport::Http { .. } => {
-                let mut wire = Wire::new(
-                    connector.client.for_upstream(state),
-                    &replica.url,
-                    &upstream.headers,
-                    state.clone(),
-                    message_bytes_max,
-                )?;
-                let request = TokenRequest { upstream: upstream.clone(), caller, challenge: None };
-                wire.bearer =
-                    upstream.handling.oauth.is_some().then(|| Bearer::new(connector.access.clone(), request));
-                Channel::Http(HttpLink::new(wire, tasks, closed))
-            }
-            Transport::Stdio { .. } => {
-                let exit = ms(connector.config.child_exit_ms);
-                let confined = connector
-                    .access
-                    .confinement(upstream)
-                    .map_err(|why| UpstreamError::Program { why, stderr: None })?;
-                let options = StdioOptions { message_bytes_max, exit, tasks, closed, unsolicited, confined };
-                Channel::Stdio(StdioLink::start(upstream, options)?)
-            }
-        };
-        Ok(Self { carrier, link_context, received, guard })
+        Self { carrier: carrier(&link_context), link_context, received, guard }
     }
 
     pub(super) fn is_alive(&self) -> bool {
         !self.link_context.closed.is_cancelled()
-            && !self.process().is_some_and(|process| process.outdated.is_cancelled())
+            && !self.process().is_some_and(|process| process.is_outdated())
     }
 
     pub(super) fn process(&self) -> Option<StdioLink> {
@@ -148,7 +152,7 @@ impl StartedLink {
         initialize: &InitializeParams,
         within: Duration,
     ) -> Result<ReadyLink, UpstreamError> {
-        let outdated = self.process().map(|process| process.outdated);
+        let process = self.process();
         let found = self
             .link_context
             .closed
@@ -177,7 +181,7 @@ impl StartedLink {
         {
             wire.cookies.share(wire.session.get().is_some() || matches!(link, Link::Sse(_)));
         }
-        Ok(ReadyLink { link, wire, outdated, offers, received: self.received, closed: self.guard.disarm() })
+        Ok(ReadyLink { link, wire, process, offers, received: self.received, closed: self.guard.disarm() })
     }
 
     async fn detect_protocol(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {

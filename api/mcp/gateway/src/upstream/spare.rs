@@ -6,7 +6,7 @@ use only1mcp_domain::model::{SessionMode, Transport};
 use tokio::time::{Duration, Instant};
 
 use crate::upstream::link::StartedLink;
-use crate::upstream::{Connector, UpstreamState};
+use crate::upstream::{Connector, HomeRequest, UpstreamState};
 
 /// The time between two looks at a warm upstream, and so between the starts of one that keeps failing.
 const WARM_INTERVAL: Duration = Duration::from_secs(30);
@@ -54,6 +54,7 @@ impl UpstreamState {
         let mut kept = self.kept();
         if self.upstream.session_mode == SessionMode::PerSession
             && matches!(self.upstream.transport, Transport::Stdio { .. })
+            && !HomeRequest::is_needed_by(&self.upstream)
             && !kept.process.as_ref().is_some_and(StartedLink::is_alive)
         {
             kept.process =

@@ -525,7 +525,23 @@ impl UpstreamAccess for Fake {
         self.upstreams.lock().unwrap().iter().any(|known| **known == *upstream)
     }
 
-    fn confinement(&self, _: &Upstream) -> Result<Option<Confinement>, String> {
+    fn open_home(
+        &self,
+        _: &only1mcp_domain::model::HomeId,
+        _: u64,
+    ) -> Result<Arc<only1mcp_sandbox::Home>, only1mcp_sandbox::HomeError> {
+        Err(only1mcp_sandbox::HomeError::Unknown)
+    }
+
+    fn claim_home(&self, _: only1mcp_domain::model::ClaimHome) -> BoxFuture<'_, bool> {
+        Box::pin(std::future::ready(false))
+    }
+
+    fn confinement(
+        &self,
+        _: &Upstream,
+        _: Option<&only1mcp_sandbox::Home>,
+    ) -> Result<Option<Confinement>, String> {
         Ok(None)
     }
 }

@@ -1,0 +1,176 @@
+//! Runs the process of a stdio upstream on this node, and ends and reaps it.
+
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::time::Duration;
+
+use only1mcp_domain::model::Upstream;
+use only1mcp_sandbox::Policy;
+use tokio::io::{AsyncRead, AsyncWriteExt as _};
+use tokio::process::{Child, ChildStdin};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::config::ms;
+use crate::json;
+use crate::upstream::homes::HomeGuard;
+use crate::upstream::lines::{Lines, OutputLine};
+use crate::upstream::stderr::StderrLog;
+use crate::upstream::{Connector, UpstreamError, process};
+
+/// The most messages that wait for the process to read them.
+pub(super) const INPUT_MAX: usize = 64;
+pub(super) const EVICTED: &str =
+    "NODE_MEMORY_LOW: the node ran low on memory and ended its process, which used the most";
+
+/// A running process, on this node or on another.
+pub(super) struct Process {
+    pub(super) input: mpsc::Sender<json::Line>,
+    /// Closes once the process has ended.
+    pub(super) output: mpsc::Receiver<Output>,
+    /// `None` on another node.
+    pub(super) stderr_log: Option<Arc<StderrLog>>,
+    /// Ends the process.
+    pub(super) stop: CancellationToken,
+}
+
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum Output {
+    Line(OutputLine),
+    /// From now on, its output may depend on what its user has stored.
+    HasData,
+    /// It can no longer open a file that its sandbox allows.
+    Outdated,
+    /// It takes no further requests. `Ended` follows.
+    Closing,
+    /// It has ended, although nobody stopped it.
+    Ended {
+        how: String,
+    },
+}
+
+impl Process {
+    /// Starts the process and the one task that owns it. Without `home`, it runs in the upstream's own directory.
+    pub(super) fn start(
+        upstream: &Upstream,
+        connector: &Connector,
+        home: Option<HomeGuard>,
+    ) -> Result<Self, UpstreamError> {
+        let confined = connector.access.confinement(upstream, home.as_ref().map(HomeGuard::home));
+        let confined = confined.map_err(|why| UpstreamError::Program { why, stderr: None })?;
+        let (mut child, watched) = process::start(upstream, confined.as_ref())?;
+        let (Some(stdin), Some(stdout), Some(mut stderr)) =
+            (child.stdin.take(), child.stdout.take(), child.stderr.take())
+        else {
+            return Err(UpstreamError::Connect { why: "its process has no standard streams" });
+        };
+        let ((input, waiting), (sender, output)) = (mpsc::channel(INPUT_MAX), mpsc::channel(1));
+        let stderr_log = Arc::new(StderrLog::new(&process::with_node_secrets(upstream, confined.as_ref())));
+        let stop = connector.stop.child_token();
+        let started = Self { input, output, stderr_log: Some(stderr_log.clone()), stop: stop.clone() };
+        let (name, exit) = (upstream.id.to_string(), ms(connector.config.child_exit_ms));
+        let lines = Lines::new(stdout, connector.config.upstream_message_bytes_max);
+        // A new process would cost a stateful session its state.
+        let policy = confined.and_then(|confined| confined.policy).filter(|_| !upstream.handling.stateful);
+        connector.tasks.spawn(async move {
+            let cause = tokio::select! {
+                cause = read(lines, &sender, home.as_ref()) => cause,
+                // Output that it wrote before it closed its input is still read.
+                () = async { write(stdin, waiting).await; sleep(exit).await } => None,
+                // A child may close its standard error and continue.
+                () = async { stderr_log.collect(&mut stderr, &name).await; std::future::pending().await } => None,
+                () = watch_files(policy, &sender) => None,
+                () = sender.closed() => None,
+                () = stop.cancelled() => None,
+            };
+            // `write` owned the child's input, which is closed by now.
+            let is_wanted = stop.run_until_cancelled(sender.send(Output::Closing)).await.is_some_and(|sent| sent.is_ok());
+            let rest_of_stderr = timeout(exit.saturating_mul(2), stderr_log.collect(&mut stderr, &name));
+            let (status, _) = tokio::join!(end(child, exit), rest_of_stderr);
+            if is_wanted {
+                let how = match (cause, status) {
+                    (Some(cause), _) => cause.to_owned(),
+                    _ if watched.is_some_and(|watched| watched.is_evicted()) => EVICTED.to_owned(),
+                    (None, Some(status)) => format!("its process ended with {status}"),
+                    (None, None) => "its process closed its standard streams".to_owned(),
+                };
+                tracing::warn!(upstream = name, how, "an upstream's process ended");
+                // It can quote the arguments of calls, which nothing could erase from a log.
+                tracing::debug!(upstream = name, said = stderr_log.for_log(), "its last output");
+                let _ = sender.send(Output::Ended { how }).await;
+            }
+            // Some servers write their data only when they exit.
+            if let Some(home) = &home {
+                let _ = home.claim_data().await;
+            }
+        });
+        Ok(started)
+    }
+}
+
+/// Passes lines on until the stream ends. Returns a cause if the process must not continue.
+async fn read(
+    mut lines: Lines<impl AsyncRead + Unpin>,
+    output: &mpsc::Sender<Output>,
+    home: Option<&HomeGuard>,
+) -> Option<&'static str> {
+    let Some(home) = home else {
+        while let Some(line) = lines.next().await {
+            output.send(Output::Line(line)).await.ok()?;
+        }
+        return None;
+    };
+    let mut has_data = false;
+    loop {
+        let line = tokio::select! {
+            line = lines.next() => line?,
+            cause = home.ended() => return Some(cause),
+        };
+        match home.check_before(&line).await {
+            Ok(true) if !std::mem::replace(&mut has_data, true) => output.send(Output::HasData).await.ok()?,
+            Ok(_) => {}
+            Err(cause) => return Some(cause),
+        }
+        output.send(Output::Line(line)).await.ok()?;
+    }
+}
+
+/// Never returns.
+async fn watch_files(policy: Option<Policy>, output: &mpsc::Sender<Output>) {
+    if let Some(policy) = policy.filter(|_| only1mcp_sandbox::kernel_abi().is_available()) {
+        policy.file_replaced().await;
+        let _ = output.send(Output::Outdated).await;
+    }
+    std::future::pending().await
+}
+
+/// Ends a process whose input is closed. It may end by itself for a moment, then it is killed with all processes that
+/// it started, and reaped. Returns `None` if it had to be killed.
+async fn end(mut child: Child, exit: Duration) -> Option<ExitStatus> {
+    let group = child.id().and_then(|id| rustix::process::Pid::from_raw(i32::try_from(id).ok()?));
+    let ended = timeout(exit, child.wait()).await.ok().and_then(Result::ok);
+    if let Some(group) = group {
+        // The process group remains after its leader's end as long as it has other processes.
+        let _ = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
+    }
+    if ended.is_none() {
+        let _ = child.kill().await;
+    }
+    ended
+}
+
+async fn write(mut stdin: ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
+    while let Some(line) = waiting.recv().await {
+        let wrote = async {
+            for piece in line.pieces() {
+                stdin.write_all(&piece).await?;
+            }
+            stdin.write_all(b"\n").await?;
+            stdin.flush().await
+        };
+        if wrote.await.is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! The end of the relay at the node with the home directory: the processes that it runs for sessions of other nodes.
+//! Those nodes admit and record the calls.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use bytes::{Bytes, BytesMut};
+use futures_util::stream::{self, StreamExt as _};
+use http::StatusCode;
+use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
+use only1mcp_domain::model::{HomeId, Upstream};
+use tokio::sync::{Notify, mpsc};
+use tokio::time::timeout;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+use super::frames::{INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, encode};
+use super::place::{HomeRequest, NotStarted};
+use crate::http::split;
+use crate::json::{CANCELLED, Line};
+use crate::ports::{Forwarded, ForwardedAnswer};
+use crate::upstream::child::{Output, Process};
+use crate::upstream::id_scanner::IdScanner;
+use crate::upstream::lines::OutputLine;
+use crate::upstream::wire::parse_messages;
+use crate::upstream::{Connector, UpstreamState, number_of};
+
+/// The most requests of one process that a shutdown waits for.
+const OPEN_REQUESTS_MAX: usize = 1_024;
+
+#[derive(Default)]
+pub(crate) struct HostedProcesses(Mutex<BTreeMap<ProcessToken, Weak<Hosted>>>);
+
+struct Hosted {
+    input: mpsc::Sender<Line>,
+    renewed: Notify,
+    /// The start of a message that takes several requests.
+    partial: Mutex<BytesMut>,
+    /// The requests that the process has not answered, so that a shutdown waits for them as for local calls.
+    open: Mutex<BTreeMap<u64, TaskTrackerToken>>,
+}
+
+impl HostedProcesses {
+    pub(crate) fn answers(method: &str) -> bool {
+        [START, INPUT].contains(&method)
+    }
+
+    pub(crate) async fn answer(
+        &self,
+        request: Forwarded,
+        connector: &Connector,
+        state_of: impl FnOnce(&Arc<Upstream>) -> Arc<UpstreamState>,
+    ) -> ForwardedAnswer {
+        let plain = |status: StatusCode, body: Vec<u8>| ForwardedAnswer {
+            status: status.as_u16(),
+            headers: Vec::new(),
+            body: stream::iter([Ok(body.into())]).boxed(),
+        };
+        if request.method == START {
+            return self.start(&request.body, connector, state_of).await.unwrap_or_else(|why| {
+                plain(StatusCode::CONFLICT, serde_json::to_vec(&why).unwrap_or_default())
+            });
+        }
+        let token = request.headers.iter().find(|(name, _)| name == PROCESS);
+        let hosted = token.and_then(|(_, token)| lock(&self.0).get(&token[..])?.upgrade());
+        let Some(hosted) = hosted else { return plain(StatusCode::NOT_FOUND, Vec::new()) };
+        hosted.receive(&request.body, connector).await;
+        plain(StatusCode::NO_CONTENT, Vec::new())
+    }
+
+    async fn start(
+        &self,
+        body: &[u8],
+        connector: &Connector,
+        state_of: impl FnOnce(&Arc<Upstream>) -> Arc<UpstreamState>,
+    ) -> Result<ForwardedAnswer, NotStarted> {
+        let start: StartRequest = serde_json::from_slice(body).map_err(|_| NotStarted::Unavailable)?;
+        let request = read_request(&start).ok_or(NotStarted::Unavailable)?;
+        let HomeRequest { home, tenant } = &request;
+        let find = || {
+            let is_same = |upstream: &Arc<Upstream>| {
+                upstream.tenant == home.tenant && upstream.updated_at.0 == start.updated_at_ms
+            };
+            // INVARIANT: P7
+            connector
+                .directory
+                .upstream(tenant, &home.upstream)
+                .filter(is_same)
+                .filter(|_| connector.cluster.serves(tenant))
+        };
+        if find().is_none() {
+            connector.cluster.catch_up().await;
+        }
+        let state = state_of(&find().ok_or(NotStarted::Unavailable)?);
+        let Process { input, output, stop, .. } = request.start_here(&state, connector).await?;
+        let hosted = Arc::new(Hosted {
+            input,
+            renewed: Notify::new(),
+            partial: Mutex::default(),
+            open: Mutex::default(),
+        });
+        let mut all = lock(&self.0);
+        all.retain(|_, hosted| hosted.strong_count() > 0);
+        all.insert(start.token, Arc::downgrade(&hosted));
+        let lease = hosted.clone();
+        connector.tasks.spawn(stop.clone().run_until_cancelled_owned({
+            let stop = stop.clone();
+            async move {
+                while timeout(LEASE, lease.renewed.notified()).await.is_ok() {}
+                stop.cancel();
+            }
+        }));
+        let next = |(mut output, hosted, ends_process): (mpsc::Receiver<Output>, Arc<Hosted>, _)| async move {
+            let next = output.recv().await?;
+            hosted.record_answer(&next);
+            Some((encode(next), (output, hosted, ends_process)))
+        };
+        let body = stream::unfold((output, hosted, stop.drop_guard()), next)
+            .flat_map(|frame| stream::iter(split(Ok(frame))));
+        Ok(ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body: body.boxed() })
+    }
+}
+
+impl Hosted {
+    async fn receive(&self, part: &[u8], connector: &Connector) {
+        self.renewed.notify_one();
+        let Some(end) = part.strip_suffix(b"\n") else { return lock(&self.partial).extend_from_slice(part) };
+        let mut line = std::mem::take(&mut *lock(&self.partial));
+        line.extend_from_slice(end);
+        let line = line.freeze();
+        self.record_request(line.clone(), connector);
+        // If the process has ended, its output says so.
+        let _ = self.input.send(line.into()).await;
+    }
+
+    fn record_request(&self, line: Bytes, connector: &Connector) {
+        let messages = bytestring::ByteString::try_from(line).ok().and_then(|text| parse_messages(text).ok());
+        let mut open = lock(&self.open);
+        for message in messages.into_iter().flatten() {
+            if message.method() == CANCELLED {
+                message.params().and_then(|params| open.remove(&number_of(params.get("requestId")?)?));
+            } else if let Some(id) = message.request_id().and_then(|id| number_of(&id.raw))
+                && open.len() < OPEN_REQUESTS_MAX
+            {
+                open.insert(id, connector.lifecycle.calls.token());
+            }
+        }
+    }
+
+    fn record_answer(&self, output: &Output) {
+        let answered_id = match output {
+            Output::Line(OutputLine::Text(line)) => IdScanner::scan(line),
+            Output::Line(OutputLine::TooLong { answered_id }) => *answered_id,
+            Output::HasData | Output::Outdated | Output::Closing | Output::Ended { .. } => None,
+        };
+        answered_id.and_then(|id| lock(&self.open).remove(&id));
+    }
+}
+
+fn read_request(start: &StartRequest) -> Option<HomeRequest> {
+    let owner = match &start.owner {
+        Some((tenant, id)) => Some((TenantId::new(tenant).ok()?, PrincipalId::new(id).ok()?)),
+        None => None,
+    };
+    let (tenant, upstream) =
+        (TenantId::new(&start.upstream.0).ok()?, UpstreamId::new(&start.upstream.1).ok()?);
+    Some(HomeRequest { home: HomeId { owner, tenant, upstream }, tenant: TenantId::new(&start.tenant).ok()? })
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

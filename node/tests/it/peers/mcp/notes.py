@@ -1,0 +1,46 @@
+"""A stdio MCP server that keeps a note in its home directory, as memory servers and browsers keep their data."""
+
+import json
+import os
+import sys
+from pathlib import Path
+from typing import Any
+
+Json = dict[str, Any]
+NOTE = Path.home() / "note"
+capabilities: Json = {}
+
+
+def call(name: str, text: str) -> str:
+    if name == "store":
+        NOTE.write_text(text)
+    if name == "read":
+        try:
+            return Path(text).read_text()
+        except OSError as error:
+            return type(error).__name__
+    answers = {"home": str(Path.home()), "pid": str(os.getpid()), "capabilities": " ".join(capabilities)}
+    return answers.get(name) or (NOTE.read_text() if NOTE.exists() else "nothing")
+
+
+def result(method: str, params: Json) -> Json:
+    if method == "initialize":
+        capabilities.update(params["capabilities"])
+        offers: Json = {"tools": {}, "resources": {}}
+        return {"protocolVersion": "2025-06-18", "capabilities": offers, "serverInfo": {"name": "notes"}}
+    if method == "tools/list":
+        names = ["store", "recall", "read", "home", "pid", "capabilities"]
+        return {"tools": [{"name": name, "inputSchema": {"type": "object"}} for name in names]}
+    if method == "resources/list":
+        return {"resources": [{"uri": "note://1", "name": NOTE.read_text()}] if NOTE.exists() else []}
+    if method == "tools/call":
+        text = call(params["name"], params["arguments"].get("text", ""))
+        return {"content": [{"type": "text", "text": text}]}
+    return {}
+
+
+for line in sys.stdin:
+    message = json.loads(line)
+    if "id" in message and "method" in message:
+        answer = result(message["method"], message.get("params", {}))
+        print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": answer}), flush=True)
