@@ -86,6 +86,7 @@ fn data_ends_with_its_person_and_no_late_claim_passes_it_on() {
 fn data_ends_with_a_reset_and_with_its_upstream() {
     let mut world = with_homes();
     let late = claim(&world, "bot", "a");
+    world.now_ms += 1_000;
     world.must(Command::ResetUpstream { tenant: tenant_id("acme"), upstream: upstream_id("a") });
     assert!(world.submit(&node(1), late).outcome.is_err());
     assert_eq!(homes(&world), ["ann at b", "dev at b"]);

@@ -43,9 +43,9 @@ impl UpstreamPool {
         slots.iter().filter_map(|slot| Some(slot.upgrade()?.state.upstream.clone())).collect()
     }
 
-    /// Ends a trial. A failed connection is closed immediately, a working one if no client takes it over in time.
+    /// Ends a trial. A connection that no client can use is closed immediately, others if none takes them over in time.
     pub(crate) fn finish_trial(self: &Arc<Self>, slot: &Arc<Slot>, works: bool) {
-        if !works {
+        if !works || HomeRequest::is_needed_by(&slot.state.upstream) {
             return self.close_trial_slot(slot);
         }
         let (pool, slot) = (self.clone(), slot.clone());
