@@ -100,7 +100,7 @@ async fn each_client_has_its_own_process(cluster: &Cluster, ann: &str) {
         ("mcp-method", "server/discover"),
     ];
     let answer =
-        crate::http::send(http::Method::POST, &first.url, &headers, discover.to_string()).await.unwrap();
+        crate::http::send(hyper::Method::POST, &first.url, &headers, discover.to_string()).await.unwrap();
     assert_eq!(answer.status, 400, "a client that can have a session must fall back to one");
 }
 
