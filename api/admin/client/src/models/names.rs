@@ -38,10 +38,10 @@ impl<'a> Chosen<'a> {
     /// Returns Claude Code's model for background tasks: the newest Haiku of the same provider, so that prompts go nowhere
     /// else. `None` leaves the choice to Claude Code.
     pub(super) fn background(self) -> Option<&'a str> {
-        if self.known.is_empty() {
+        let provider = self.target().map(|(provider, _)| provider);
+        if !self.known_names().filter_map(split_item).any(|(at, _)| Some(at) == provider) {
             return (!self.name.contains("claude")).then_some(self.name);
         }
-        let provider = self.target().map(|(provider, _)| provider);
         let is_small = |item: &&str| {
             split_item(item).is_some_and(|(at, name)| Some(at) == provider && name.contains("haiku"))
         };
@@ -104,6 +104,7 @@ mod tests {
         }
         assert_eq!(Chosen { name: "local__qwen", known: &known() }.background(), Some("local__qwen"));
         assert_eq!(Chosen { name: "local__qwen", known: &[] }.background(), Some("local__qwen"));
+        assert_eq!(Chosen { name: "b__claude-opus-5", known: &known() }.background(), None);
         assert_eq!(Chosen { name: "a__claude-opus-5", known: &[] }.background(), None);
     }
 }
