@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::{HomeMode, Sandbox, Transport, Upstream};
 use only1mcp_gateway::Health;
 use serde_json::{Value, json};
 
@@ -198,4 +198,18 @@ async fn closed_session_ends_its_starting_program() {
     until("its end", || !process.exists()).await;
     tokio::time::timeout(Duration::from_secs(10), world.shutdown()).await.unwrap();
     std::fs::remove_dir_all(&directory).unwrap();
+}
+
+#[tokio::test]
+async fn process_ends_once_its_client_has_closed_the_stream_and_is_silent() {
+    let mut up = program("", "answer $$");
+    up.handling.sandbox = Some(Box::new(Sandbox { home: Some(HomeMode::PerNode), ..Sandbox::default() }));
+    let world = World::with(1, vec![up], |config| config.client_gone_ms = 100).await;
+    let client = world.ann().await;
+    let pid = async || text(&client.call(1, "up__t", json!({})).await).to_owned();
+    let (first, stream) = (pid().await, client.get().await);
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    assert_eq!(pid().await, first);
+    drop(stream);
+    until("the process to end", || !std::path::Path::new("/proc").join(&first).exists()).await;
 }
