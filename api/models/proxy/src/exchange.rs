@@ -12,7 +12,7 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::MODEL_ALIAS_TARGETS_MAX;
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_inspection::Schema;
-use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, Recovery, RequestError};
+use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, RequestError};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
 use only1mcp_pipeline::{Accepted, ArgumentChanges, Call, FindProtected, NotAdmitted, Pipeline, Protocol};
 use tokio::sync::oneshot;
@@ -125,8 +125,7 @@ impl Exchange {
         if let Some(id) = &request.previous_response_id {
             targets.retain(|target| self.response_ids(target).is_some_and(|ids| ids.verify(id).is_some()));
             if targets.is_empty() {
-                let refusal = service.refuse(caller, name, Reason::ResponseUnknown).await;
-                return Err(refusal.with_recovery(Some(Recovery::DropPreviousResponse)));
+                return Err(service.refuse(caller, name, Reason::ResponseUnknown).await);
             }
         }
         if request.has_references() {

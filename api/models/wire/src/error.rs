@@ -60,8 +60,6 @@ impl ErrorKind {
 pub enum Recovery {
     /// It compacts or trims the conversation.
     ShortenPrompt,
-    /// It sends the whole conversation, without `previous_response_id`.
-    DropPreviousResponse,
     /// It sends the whole conversation, without `thread`.
     DropThread,
 }
@@ -104,30 +102,23 @@ impl ApiError<'_> {
 
     fn details(&self, dialect: Dialect) -> serde_json::Value {
         let (_, openai, anthropic) = self.kind.forms();
-        match dialect {
-            Dialect::OpenAi => {
-                let (code, param) = match self.recovery {
-                    Some(Recovery::ShortenPrompt) => ("context_length_exceeded", None),
-                    Some(Recovery::DropPreviousResponse) => {
-                        ("previous_response_not_found", Some("previous_response_id"))
-                    }
-                    Some(Recovery::DropThread) | None => (self.code, None),
-                };
-                json!({"message": self.message, "type": openai, "param": param, "code": code})
+        // Clients look for the vendor's words in the message. The code stays the gateway's.
+        let message = match (self.recovery, dialect) {
+            (Some(Recovery::ShortenPrompt), Dialect::OpenAi) => {
+                format!("context_length_exceeded: {}", self.message)
             }
-            Dialect::Anthropic => match self.recovery {
-                Some(Recovery::ShortenPrompt) => {
-                    let message = format!("prompt is too long: {}", self.message);
-                    json!({"type": anthropic, "message": message, "code": self.code})
-                }
-                Some(Recovery::DropThread) => {
-                    let details = json!({"error_code": "thread_unsupported_request"});
-                    json!({"type": anthropic, "message": self.message, "code": self.code, "details": details})
-                }
-                Some(Recovery::DropPreviousResponse) | None => {
-                    json!({"type": anthropic, "message": self.message, "code": self.code})
-                }
-            },
+            (Some(Recovery::ShortenPrompt), Dialect::Anthropic) => {
+                format!("prompt is too long: {}", self.message)
+            }
+            (Some(Recovery::DropThread) | None, _) => self.message.to_owned(),
+        };
+        match dialect {
+            Dialect::OpenAi => json!({"message": message, "type": openai, "param": null, "code": self.code}),
+            Dialect::Anthropic if self.recovery == Some(Recovery::DropThread) => {
+                let details = json!({"error_code": "thread_unsupported_request"});
+                json!({"type": anthropic, "message": message, "code": self.code, "details": details})
+            }
+            Dialect::Anthropic => json!({"type": anthropic, "message": message, "code": self.code}),
         }
     }
 }

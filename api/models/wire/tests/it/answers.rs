@@ -44,8 +44,8 @@ fn recoverable_errors_have_the_vendors_forms() {
     for (recovery, dialect, pointer, expected) in [
         (thread.recovery(), Dialect::Anthropic, "/error/details/error_code", "thread_unsupported_request"),
         (Some(Recovery::ShortenPrompt), Dialect::Anthropic, "/error/message", "prompt is too long: m"),
-        (Some(Recovery::ShortenPrompt), Dialect::OpenAi, "/error/code", "context_length_exceeded"),
-        (Some(Recovery::DropPreviousResponse), Dialect::OpenAi, "/error/code", "previous_response_not_found"),
+        (Some(Recovery::ShortenPrompt), Dialect::OpenAi, "/error/message", "context_length_exceeded: m"),
+        (Some(Recovery::ShortenPrompt), Dialect::OpenAi, "/error/code", EXHAUSTED.code),
     ] {
         let body: serde_json::Value =
             serde_json::from_slice(&ApiError { recovery, ..EXHAUSTED }.body(dialect)).unwrap();

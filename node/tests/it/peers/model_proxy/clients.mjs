@@ -37,13 +37,11 @@ assert.equal(seen.at(-1).body.max_tokens, 5);
 
 const threaded = await refused(send('/v1/messages', { ...prompt(), max_tokens: 5, thread: { type: 'create' } }), 400, 'model_mode_unsupported');
 assert.deepEqual(threaded.error.details, { error_code: 'thread_unsupported_request' });
-const lost = await refused(send('/v1/responses', { model: 'a/m', previous_response_id: 'resp_1' }), 400, 'response_unknown');
-assert.deepEqual([lost.error.code, lost.error.param], ['previous_response_not_found', 'previous_response_id']);
 const upgrade = { 'x-api-key': ann, originator: 'codex_exec', connection: 'upgrade', upgrade: 'websocket' };
 assert.equal((await once(get(at(1, '/v1/responses'), { headers: upgrade }), 'response'))[0].statusCode, 426);
 
 await ctl(`tenant update ${tenant} --quota=max_context_size=100 --wait`);
 const long = { ...prompt('x'.repeat(1_000)), max_tokens: 5 };
-assert.equal((await refused(chat(long), 400, 'context_exceeded')).error.code, 'context_length_exceeded');
+assert.match((await refused(chat(long), 400, 'context_exceeded')).error.message, /^context_length_exceeded/);
 assert.match((await refused(send('/v1/messages', long), 400, 'context_exceeded')).error.message, /^prompt is too long/);
 process.exit();

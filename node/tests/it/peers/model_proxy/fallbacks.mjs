@@ -66,7 +66,7 @@ const next = await ok(respond({ previous_response_id: id, stream: true }, { node
 assert.match(next.text, new RegExp(`"resp_2_[0-9a-f]+-t-[0-9a-f]{32}_[0-9a-f]{32}".*"${id}"`));
 assert.deepEqual([seen[0].body.previous_response_id, asked()], ['resp_1', 'b']);
 for (const [more, options] of [[{}, { key: bob }], [{ model: 'a/m' }], [{ previous_response_id: 'resp_1' }], [{ previous_response_id: id.replace('1', '2') }]]) {
-  await refused(respond({ previous_response_id: id, ...more }, options), 400, 'response_unknown');
+  await refused(respond({ previous_response_id: id, ...more }, options), 404, 'response_unknown');
 }
 assert.equal(asked(), '');
 process.exit();

@@ -37,5 +37,5 @@ let last = small[1];
 for (let turn = 0; turn < 9; turn++) last = await streamed(10, { previous_response_id: last, max_output_tokens: 4_000, node: 1 + turn % 3 });
 await whole(10, { previous_response_id: last, model: 'a/other' });
 await refused(respond({ previous_response_id: await whole(10, { previous_response_id: image }), model: 'a/other' }), 429, 'budget_exceeded');
-await refused(respond({ previous_response_id: large[0].replace('9010-', '10-') }), 400, 'response_unknown');
+await refused(respond({ previous_response_id: large[0].replace('9010-', '10-') }), 404, 'response_unknown');
 process.exit();
