@@ -1,54 +1,145 @@
-//! Applies random entries that released versions have applied, and expects the same chain and the same state. Whatever
-//! `apply` computes is hashed into the chain, so any difference would part nodes of two versions.
+//! Applies entries that released versions have applied, and expects the same chain and the same state. Whatever `apply`
+//! computes is hashed into the chain, so any difference would part nodes of two versions.
 //!
 //! `released/level-N.entries` holds runs of encoded entries, each with its length before it; an empty one ends a run.
 //! `level-N.hashes` holds the hash of the chain and the digest of the state after each run, as the release computed them:
-//! level 7 and below by commit 85187b8, level 8 by commit 0908907.
+//! level 7 and below by commit 85187b8, level 8 by commit 0908907, level 35 by commit 26115ba4. From level 35, a third
+//! hash covers the outcome and the rows of every entry, and so cost records and intermediate states.
+//!
+//! The runs of levels 7 and 8 are random. Those of level 35 are scenarios and mutations of them, selected for the branches
+//! of `apply` that they reach. Most begin at a lower level, and a few stay there.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 
-use only1mcp_domain::State;
-use only1mcp_proto::codec::{decode_entry, encode_row};
+use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::model::AnyRecord;
+use only1mcp_domain::{Applied, Outcome, State};
+use only1mcp_proto::codec::{decode_entry, encode_outcome, encode_row};
 
-/// Returns the hashes after each run, and the number of entries that were accepted.
-fn replay(entries: &Path) -> (Vec<String>, usize) {
-    let bytes = std::fs::read(entries).unwrap();
-    let (mut state, mut rest, mut runs, mut accepted) = (State::default(), bytes.as_slice(), Vec::new(), 0);
+fn read(file: &str) -> Vec<u8> {
+    // `RELEASED` names another directory with such files, for a longer comparison.
+    let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/released");
+    std::fs::read(std::env::var_os("RELEASED").map_or(here, PathBuf::from).join(file)).unwrap()
+}
+
+fn runs(level: u32) -> Vec<Vec<Entry>> {
+    let bytes = read(&format!("level-{level}.entries"));
+    let (mut rest, mut runs, mut run) = (bytes.as_slice(), Vec::new(), Vec::new());
     while let Some((length, more)) = rest.split_first_chunk::<4>() {
         let (entry, more) = more.split_at(u32::from_be_bytes(*length) as usize);
         rest = more;
         if entry.is_empty() {
-            runs.push(format!("{} {}", state.chain.hash, state.digest(encode_row)));
-            state = State::default();
-            continue;
+            runs.push(std::mem::take(&mut run));
+        } else {
+            run.push(decode_entry(entry).unwrap());
         }
-        let index = state.last_applied + 1;
-        accepted += usize::from(state.apply(index, &decode_entry(entry).unwrap()).outcome.is_ok());
     }
-    (runs, accepted)
+    runs
+}
+
+/// Returns the hashes after a run. `accepted` gets each accepted entry, between the states before and after it.
+fn replay(run: &[Entry], accepted: &mut impl FnMut(&State, &Entry, &Applied, &State)) -> [String; 3] {
+    let (mut state, mut results) = (State::default(), Sha3::default());
+    for entry in run {
+        let before = state.clone();
+        let applied = state.apply(before.last_applied + 1, entry);
+        results.update(encode_outcome(&applied.outcome));
+        for row in &applied.rows {
+            results.update(&row.key.0);
+            results.update(row.value.as_ref().map(encode_row).unwrap_or_default());
+        }
+        if applied.outcome.is_ok() {
+            accepted(&before, entry, &applied, &state);
+        }
+    }
+    [state.chain.hash, state.digest(encode_row), results.finish()].map(|hash| hash.to_string())
 }
 
 #[track_caller]
-fn assert_as_released(level: u32) {
-    // `RELEASED` names another directory with such files, for a longer comparison.
-    let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/released");
-    let directory = std::env::var_os("RELEASED").map_or(here, PathBuf::from);
-    let (runs, accepted) = replay(&directory.join(format!("level-{level}.entries")));
-    let expected = std::fs::read_to_string(directory.join(format!("level-{level}.hashes"))).unwrap();
-    let expected: Vec<&str> = expected.lines().collect();
-    assert_eq!(runs.len(), expected.len());
-    assert!(accepted > 50 * runs.len(), "most entries do something: {accepted}");
-    for (run, (found, expected)) in runs.iter().zip(expected).enumerate() {
-        assert_eq!(found, expected, "run {run} of level {level}");
+fn assert_as_released(level: u32, mut accepted: impl FnMut(&State, &Entry, &Applied, &State)) {
+    let (runs, hashes) = (runs(level), String::from_utf8(read(&format!("level-{level}.hashes"))).unwrap());
+    assert_eq!(runs.len(), hashes.lines().count());
+    for (number, (run, line)) in runs.iter().zip(hashes.lines()).enumerate() {
+        let expected: Vec<&str> = line.split(' ').collect();
+        let found = replay(run, &mut accepted);
+        assert_eq!(found[..expected.len().max(2)], expected, "run {number} of level {level}");
+    }
+}
+
+#[track_caller]
+fn assert_random_runs_as_released(level: u32) {
+    let mut accepted = 0;
+    assert_as_released(level, |_, _, _, _| accepted += 1);
+    assert!(accepted > 50 * runs(level).len(), "most entries do something: {accepted}");
+}
+
+/// What the accepted entries of one level have done.
+#[derive(Default)]
+struct Coverage {
+    commands: BTreeSet<String>,
+    activity_records: BTreeSet<String>,
+    /// Each kind with `create`, `change` or `delete`.
+    writes: BTreeSet<(String, &'static str)>,
+}
+
+fn variant(value: &impl std::fmt::Debug) -> String {
+    format!("{value:?}").chars().take_while(char::is_ascii_alphanumeric).collect()
+}
+
+impl Coverage {
+    fn add(&mut self, before: &State, entry: &Entry, applied: &Applied, after: &State) {
+        // A repeated command is accepted without being run.
+        if entry.command_id.is_none_or(|id| !before.commands_seen.contains_key(&id)) {
+            self.commands.insert(match &entry.command {
+                Command::Record(command) => variant(command),
+                command => variant(command),
+            });
+        }
+        if let (Command::Activity(batch), Ok(Outcome::BatchApplied { .. })) =
+            (&entry.command, &applied.outcome)
+        {
+            self.activity_records.extend(batch.records.iter().map(variant));
+        }
+        for (name, record) in after.records_changed_since(before) {
+            let write = match (before.record(&name), record) {
+                (None, _) => "create",
+                (Some(_), Some(_)) => "change",
+                (Some(_), None) => "delete",
+            };
+            self.writes.insert((name.kind, write));
+        }
+    }
+
+    fn missing_writes(&self, level: u32) -> Vec<(&'static str, &'static str)> {
+        let kinds =
+            AnyRecord::kinds().into_iter().filter(|kind| AnyRecord::first_level_of(kind) <= Some(level));
+        let all = kinds.flat_map(|kind| ["create", "change", "delete"].map(|write| (kind, write)));
+        all.filter(|(kind, write)| !self.writes.contains(&((*kind).to_owned(), *write))).collect()
     }
 }
 
 #[test]
 fn level_7_computes_what_its_release_computed() {
-    assert_as_released(7);
+    assert_random_runs_as_released(7);
 }
 
 #[test]
 fn level_8_computes_what_its_release_computed() {
-    assert_as_released(8);
+    assert_random_runs_as_released(8);
+}
+
+#[test]
+fn level_35_computes_what_its_release_computed_for_every_command_and_record() {
+    let mut coverage = Coverage::default();
+    assert_as_released(35, |before, entry, applied, after| {
+        if after.feature_level() == 35 {
+            coverage.add(before, entry, applied, after);
+        }
+    });
+    // That release has this many variants of `Command` and `RecordCommand`, and of `activity::Record`.
+    assert_eq!(coverage.commands.len(), 91, "{:?}", coverage.commands);
+    assert_eq!(coverage.activity_records.len(), 15, "{:?}", coverage.activity_records);
+    assert_eq!(coverage.missing_writes(35), [("tenant", "delete")], "a tenant is closed, never deleted");
 }
