@@ -20,6 +20,12 @@ use crate::error::find;
 
 /// A resolver waits five seconds before it asks its second server.
 const RESOLVE_TIMEOUT_MIN: Duration = Duration::from_secs(7);
+/// NAT gateways and load balancers forget a connection that is silent for about four minutes, as while a model thinks.
+/// TCP keepalive probes it after this time, and again whenever it has been silent for as long.
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
+/// Unanswered probes are repeated, so that a peer that has vanished is noticed after three minutes.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
+const KEEPALIVE_PROBES_MAX: u32 = 8;
 
 /// Returns at least one address.
 pub(crate) async fn resolve(to: &Destination, within: Duration) -> Result<Vec<SocketAddr>, Cause> {
@@ -45,6 +51,9 @@ pub(crate) async fn connect(addresses: Vec<SocketAddr>, within: Duration) -> Res
     let uri = Uri::try_from(format!("http://resolved:{port}")).map_err(|_| Cause::InvalidUrl)?;
     let mut connector = HttpConnector::new_with_resolver(Resolved(addresses));
     connector.set_nodelay(true);
+    connector.set_keepalive(Some(KEEPALIVE_IDLE));
+    connector.set_keepalive_interval(Some(KEEPALIVE_INTERVAL));
+    connector.set_keepalive_retries(Some(KEEPALIVE_PROBES_MAX));
     connector.set_connect_timeout(Some(within));
     let stream = connector.call(uri).await.map_err(|error| match find::<io::Error>(&error) {
         Some(error) if error.kind() == io::ErrorKind::ConnectionRefused => Cause::Refused,

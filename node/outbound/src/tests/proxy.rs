@@ -43,6 +43,15 @@ async fn a_tunnel_keeps_the_greeting_of_the_server() {
 }
 
 #[tokio::test]
+async fn direct_and_tunneled_connections_have_tcp_keepalive() {
+    let (port, _) = answering("127.0.0.1", "HTTP/1.1 200 OK\r\n\r\n").await;
+    for (connector, host) in [(through(port).without_proxy(), "127.0.0.1"), (through(port), "mail.test")] {
+        let stream = connector.tcp(host, port).await.unwrap().into_std().unwrap();
+        assert!(tokio::net::TcpSocket::from_std_stream(stream).keepalive().unwrap(), "{host}");
+    }
+}
+
+#[tokio::test]
 async fn refusals_name_the_proxy_and_only_those_of_tunnels_are_unsent() {
     for (scheme, head, cause) in [
         ("https", "403 No", Some(Cause::ProxyDenied(403))),
