@@ -6,10 +6,11 @@ use http::HeaderValue;
 use serde_json::{Value, json};
 
 use crate::argument::Argument;
+use crate::binary::{is_encoded, is_file, is_string};
 use crate::document::{at, follow, members, text};
 use crate::errors::Reason;
 use crate::field_names::FieldNames;
-use crate::file::{self, File, is_file};
+use crate::file::{self, File};
 use crate::media::{FORM, MULTIPART, OCTET_STREAM, essence, is_binary, is_json, is_text};
 use crate::multipart::Multipart;
 use crate::reserved::{OVERRIDES_METHOD, overrides_method};
@@ -24,8 +25,10 @@ pub(crate) struct Body {
     styles: BTreeMap<String, Style>,
     form_fields: FieldNames,
     multipart: Multipart,
-    /// The fields of a JSON or form body that has a multipart alternative for files.
+    /// The fields of a JSON or form body that has an alternative for files.
     own_fields: Multipart,
+    /// The media type under which such a body can be replaced by one file.
+    raw_alternative: Option<HeaderValue>,
 }
 
 /// In order of preference.
@@ -54,19 +57,17 @@ impl Body {
         members(content).try_for_each(|(media, _)| schemas.spend(media.len()))?;
         let resolved = |value| follow(root, value).unwrap_or(value);
         let alternative = members(content).find(|(media, _)| essence(media) == MULTIPART);
-        let (kind, media, content) = members(content)
-            .map(|(media, content)| (media, resolved(content)))
-            .filter_map(|(media, content)| {
-                Some((kind(&essence(media), resolved(at(content, "schema")))?, media, content))
-            })
-            .min_by_key(|(kind, media, _)| (*kind, essence(media) != "application/json"))
+        let mut offered = Vec::new();
+        for (media, content) in members(content).map(|(media, content)| (media, resolved(content))) {
+            // A broken schema matters only if its media type is chosen.
+            let variants = schemas.variants(at(content, "schema"), false).unwrap_or_default();
+            let has_file = variants.iter().any(|schema| is_file(schema));
+            offered.extend(kind(&essence(media), &variants).map(|kind| (kind, media, content, has_file)));
+        }
+        let &(kind, media, content, _) = offered
+            .iter()
+            .min_by_key(|(kind, media, ..)| (*kind, essence(media) != "application/json"))
             .ok_or("its body is multipart, but not multipart/form-data")?;
-        let media = match (media.contains('*'), kind) {
-            (false, _) => media,
-            (true, Kind::Text | Kind::OtherText) => "text/plain",
-            (true, Kind::Binary) => OCTET_STREAM,
-            (true, _) => "application/json",
-        };
         let mut styles = BTreeMap::new();
         for (name, encoding) in members(at(content, "encoding")).filter(|_| kind == Kind::Form) {
             schemas.spend(name.len())?;
@@ -75,12 +76,12 @@ impl Body {
         let mut multipart = Multipart::default();
         if kind == Kind::Multipart {
             multipart = Multipart::read(content, schemas)?;
-            schemas.accept_files();
+            Multipart::offer_files(content, schemas)?;
         }
         let mut schema = match at(content, "schema") {
             schema if kind == Kind::Binary => file::schema(resolved(schema)),
             schema if kind == Kind::Text && text(schema, "type") != "string" => {
-                json!({"type": "string", "contentMediaType": media})
+                json!({"type": "string", "contentMediaType": concrete(media, kind)})
             }
             schema => schemas.convert(schema, 0)?,
         };
@@ -90,24 +91,50 @@ impl Body {
                 Multipart::read(resolved(alternative), schemas).ok().filter(Multipart::has_files)
         {
             (multipart, own_fields) = (with_files, Multipart::read(content, schemas)?);
-            schemas.accept_files();
+            Multipart::offer_files(resolved(alternative), schemas)?;
             let upload = schemas.convert(at(resolved(alternative), "schema"), 0)?;
             if upload != schema {
                 schema = json!({"anyOf": [schema, upload]});
             }
+        }
+        let raw = offered.iter().find(|(other, media, _, has_file)| {
+            *other == Kind::Binary && (*has_file || is_binary(&essence(media)))
+        });
+        let raw_alternative = raw
+            .filter(|_| matches!(kind, Kind::Json | Kind::Form))
+            .and_then(|(_, media, ..)| concrete(media, Kind::Binary).parse().ok());
+        if raw_alternative.is_some() {
+            own_fields = Multipart::read(content, schemas)?;
+            schema = json!({"anyOf": [schema, file::object_schema()]});
         }
         let form_fields = if kind == Kind::Form {
             Multipart::read(content, schemas)?.names()
         } else {
             FieldNames::default()
         };
-        let content_type = media.parse().map_err(|_| "its body's media type is not valid")?;
+        let content_type = concrete(media, kind).parse().map_err(|_| "its body's media type is not valid")?;
         let required = at(declared, "required") == true;
-        Ok(Some((Self { content_type, required, kind, styles, form_fields, multipart, own_fields }, schema)))
+        let body = Self {
+            content_type,
+            required,
+            kind,
+            styles,
+            form_fields,
+            multipart,
+            own_fields,
+            raw_alternative,
+        };
+        Ok(Some((body, schema)))
     }
 
     /// The `Content-Type` and the body.
     pub fn write(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
+        if let Some(raw) = &self.raw_alternative
+            && file::is_object(value)
+            && !["base64", "filename"].iter().any(|name| self.own_fields.has(name))
+        {
+            return binary(value, raw).and_then(check_raw_alternative);
+        }
         let bytes = match self.kind {
             _ if self.multipart.is_needed_for(value, &self.own_fields) => return self.multipart.write(value),
             Kind::Json if value.get("_method").is_some() => return Err(OVERRIDES_METHOD),
@@ -115,7 +142,7 @@ impl Body {
             Kind::Text | Kind::OtherText => value.as_str().ok_or("give a string")?.into(),
             Kind::Form => self.form(value)?.into(),
             Kind::Multipart => return self.multipart.write(value),
-            Kind::Binary => return self.binary(value),
+            Kind::Binary => return binary(value, &self.content_type),
         };
         Ok((self.content_type.clone(), bytes))
     }
@@ -133,36 +160,55 @@ impl Body {
         }
         Ok(pairs.iter().map(field).collect::<Vec<_>>().join("&"))
     }
+}
 
-    fn binary(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
-        let file = File::read(value)?;
-        let content_type = file.content_type.unwrap_or_else(|| self.content_type.clone());
-        // A server would parse such a body into fields, and one of them could override the method.
-        let media = String::from_utf8_lossy(content_type.as_bytes()).to_ascii_lowercase();
-        if media.contains(FORM) || media.contains("multipart/") {
-            return Err("give a `content_type` that is not a form");
-        }
-        let parsed = media.contains("json").then(|| Argument::parse(str::from_utf8(&file.bytes).ok()?));
-        if parsed.flatten().is_some_and(|json| json.get("_method").is_some()) {
-            return Err(OVERRIDES_METHOD);
-        }
-        Ok((content_type, file.bytes))
+fn binary(value: &Argument, declared: &HeaderValue) -> Result<(HeaderValue, Vec<u8>), Reason> {
+    let file = File::read(value)?;
+    let content_type = file.content_type.unwrap_or_else(|| declared.clone());
+    // A server would parse such a body into fields, and one of them could override the method.
+    let media = String::from_utf8_lossy(content_type.as_bytes()).to_ascii_lowercase();
+    if media.contains(FORM) || media.contains("multipart/") {
+        return Err("give a `content_type` that is not a form");
+    }
+    let parsed = media.contains("json").then(|| Argument::parse(str::from_utf8(&file.bytes).ok()?));
+    if parsed.flatten().is_some_and(|json| json.get("_method").is_some()) {
+        return Err(OVERRIDES_METHOD);
+    }
+    Ok((content_type, file.bytes))
+}
+
+/// A file must not pass for the operation's other bodies, whose fields conditions could not see in it.
+fn check_raw_alternative(sent: (HeaderValue, Vec<u8>)) -> Result<(HeaderValue, Vec<u8>), Reason> {
+    let media = String::from_utf8_lossy(sent.0.as_bytes()).to_ascii_lowercase();
+    let start = sent.1.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&sent.1).trim_ascii_start();
+    if media.contains("json") || is_text(&essence(&media)) || matches!(start.first(), Some(b'{' | b'[')) {
+        return Err("give JSON or text as the body itself, not as a file");
+    }
+    Ok(sent)
+}
+
+/// The media type that is sent for a declared one, which may be a range.
+fn concrete(media: &str, kind: Kind) -> &str {
+    match (media.contains('*'), kind) {
+        (false, _) => media,
+        (true, Kind::Text | Kind::OtherText) => "text/plain",
+        (true, Kind::Binary) => OCTET_STREAM,
+        (true, _) => "application/json",
     }
 }
 
-fn kind(media: &str, schema: &Value) -> Option<Kind> {
-    // With `format: byte` the server expects the base64 text itself.
-    let is_encoded =
-        matches!(text(schema, "format"), "byte" | "base64") || schema.get("contentEncoding").is_some();
-    let is_string = text(schema, "type") == "string" && !is_file(schema);
+/// `variants`: the body's schema with all that it refers to or combines.
+fn kind(media: &str, variants: &[&Value]) -> Option<Kind> {
+    let any = |test: fn(&Value) -> bool| variants.iter().any(|schema| test(schema));
+    let is_plain_string = any(is_string) && !any(is_file);
     Some(match media {
         FORM => Kind::Form,
         MULTIPART => Kind::Multipart,
-        "*/*" if is_file(schema) => Kind::Binary,
+        "*/*" if any(is_file) => Kind::Binary,
         _ if media.starts_with("multipart/") => return None,
         _ if is_json(media) || media == "*/*" => Kind::Json,
         _ if is_text(media) => Kind::Text,
-        _ if is_string && (is_encoded || !is_binary(media)) => Kind::OtherText,
+        _ if is_plain_string && (any(is_encoded) || !is_binary(media)) => Kind::OtherText,
         _ => Kind::Binary,
     })
 }

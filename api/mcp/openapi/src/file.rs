@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 use crate::argument::Argument;
 use crate::document::{DESCRIPTION_BYTES_MAX, cut, text};
 use crate::errors::Reason;
-use crate::media::{essence, is_json, is_text};
 
 const MEMBERS: [&str; 4] = ["base64", "text", "filename", "content_type"];
 const ADVICE: Reason = "give a file as base64, or as an object with `base64` or `text`, and optionally `filename` and `content_type`";
@@ -49,28 +48,32 @@ fn decode(encoded: &str) -> Result<Vec<u8>, Reason> {
     GeneralPurpose::new(alphabet, config).decode(compact).map_err(|_| ADVICE)
 }
 
-/// Whether a schema describes raw bytes, in the spelling of Swagger 2.0, OpenAPI 3.0 or 3.1.
-pub(crate) fn is_file(schema: &Value) -> bool {
-    let media = essence(text(schema, "contentMediaType"));
-    let is_raw = !media.is_empty() && schema.get("contentEncoding").is_none();
-    text(schema, "type") == "file"
-        || (matches!(text(schema, "type"), "" | "string")
-            && (text(schema, "format") == "binary" || (is_raw && !is_json(&media) && !is_text(&media))))
+/// Whether a value is a file in the form of an object, and cannot be meant as other data.
+pub(crate) fn is_object(value: &Argument) -> bool {
+    let has = |member| value.get(member).is_some();
+    (has("base64") || (has("text") && has("filename")))
+        && value.members().unwrap_or_default().iter().all(|(name, _)| MEMBERS.contains(&name.as_str()))
 }
 
 /// The input schema that replaces a file's declared one.
 pub(crate) fn schema(declared: &Value) -> Value {
-    let encoded =
-        json!({"type": "string", "contentEncoding": "base64", "description": "The content in base64."});
+    let forms = [encoded_schema(), object_schema()];
+    match cut(text(declared, "description"), DESCRIPTION_BYTES_MAX) {
+        "" => json!({"anyOf": forms}),
+        description => json!({"description": description, "anyOf": forms}),
+    }
+}
+
+pub(crate) fn object_schema() -> Value {
     let properties = json!({
-        "base64": encoded,
+        "base64": encoded_schema(),
         "text": {"type": "string", "description": "The content as text, instead of base64."},
         "filename": {"type": "string"},
         "content_type": {"type": "string"},
     });
-    let object = json!({"type": "object", "properties": properties, "additionalProperties": false});
-    match cut(text(declared, "description"), DESCRIPTION_BYTES_MAX) {
-        "" => json!({"anyOf": [encoded, object]}),
-        description => json!({"description": description, "anyOf": [encoded, object]}),
-    }
+    json!({"type": "object", "properties": properties, "additionalProperties": false})
+}
+
+fn encoded_schema() -> Value {
+    json!({"type": "string", "contentEncoding": "base64", "description": "The content in base64."})
 }

@@ -4,6 +4,7 @@
 
 mod api;
 mod argument;
+mod binary;
 mod body;
 mod content;
 mod document;

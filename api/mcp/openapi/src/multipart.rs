@@ -1,16 +1,17 @@
 //! Writes `multipart/form-data` bodies. Source: RFC 7578.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use http::HeaderValue;
 use serde_json::Value;
 
 use crate::argument::Argument;
-use crate::document::{at, cut, items, members, text};
+use crate::binary::{Upload, is_file};
+use crate::document::{at, cut, members, text};
 use crate::errors::Reason;
 use crate::field_names::FieldNames;
-use crate::file::{File, is_file};
+use crate::file::{self, File};
 use crate::media::{MULTIPART, OCTET_STREAM, essence, is_binary, is_json};
 use crate::reserved::{OVERRIDES_METHOD, overrides_method};
 use crate::schema::Schemas;
@@ -22,7 +23,7 @@ pub(crate) struct Multipart(BTreeMap<String, Field>);
 
 #[derive(Debug, Default)]
 struct Field {
-    is_file: bool,
+    upload: Upload,
     content_type: Option<HeaderValue>,
     style: Option<Style>,
 }
@@ -35,25 +36,45 @@ struct Part {
 
 impl Multipart {
     pub fn read<'a>(content: &'a Value, schemas: &mut Schemas<'a>) -> Result<Self, Reason> {
-        let mut fields = BTreeMap::<String, Field>::new();
-        for object in variants(at(content, "schema"), schemas)? {
+        let (mut fields, encodings) = (BTreeMap::<String, Field>::new(), at(content, "encoding"));
+        for object in schemas.variants(at(content, "schema"), true)? {
             for (name, property) in members(at(object, "properties")) {
                 schemas.spend(name.len())?;
-                let field = fields.entry(name.clone()).or_default();
-                if let Some(file) = variants(property, schemas)?.into_iter().find(|schema| is_file(schema)) {
-                    (field.is_file, field.content_type) = (true, concrete(text(file, "contentMediaType")));
+                let (field, variants) =
+                    (fields.entry(name.clone()).or_default(), schemas.variants(property, true)?);
+                let upload = upload_of(&variants, at(encodings, name), schemas);
+                if upload != Upload::Never && field.upload != Upload::Always {
+                    let media = variants.iter().find_map(|schema| concrete(text(schema, "contentMediaType")));
+                    (field.upload, field.content_type) = (upload, media);
                 }
             }
         }
-        for (name, encoding) in members(at(content, "encoding")) {
+        for (name, encoding) in members(encodings) {
             schemas.spend(name.len())?;
             let field = fields.entry(name.clone()).or_default();
             field.content_type = concrete(text(encoding, "contentType")).or(field.content_type.take());
-            if !field.is_file && ["style", "explode"].iter().any(|key| encoding.get(key).is_some()) {
+            if !field.is_file() && ["style", "explode"].iter().any(|key| encoding.get(key).is_some()) {
                 field.style = Some(Style::read(encoding, true)?);
             }
         }
         Ok(Self(fields))
+    }
+
+    /// Makes `schemas` offer a file wherever this body takes one.
+    pub fn offer_files<'a>(content: &'a Value, schemas: &mut Schemas<'a>) -> Result<(), Reason> {
+        schemas.accept_files();
+        for object in schemas.variants(at(content, "schema"), true)? {
+            for (name, property) in members(at(object, "properties")) {
+                let variants = schemas.variants(property, true)?;
+                let upload = upload_of(&variants, at(at(content, "encoding"), name), schemas);
+                if upload != Upload::Never && !variants.iter().any(|schema| is_file(schema)) {
+                    let is_list =
+                        |schema: &&Value| schema.get("items").is_some() || at(schema, "type") == "array";
+                    schemas.offer_upload(property, upload, variants.iter().any(is_list));
+                }
+            }
+        }
+        Ok(())
     }
 
     pub fn names(&self) -> FieldNames {
@@ -61,19 +82,27 @@ impl Multipart {
     }
 
     pub fn has_files(&self) -> bool {
-        self.0.values().any(|field| field.is_file)
+        self.0.values().any(Field::is_file)
     }
 
     /// Whether the value holds a file that a body with the fields of `other` cannot carry.
     pub fn is_needed_for(&self, value: &Argument, other: &Multipart) -> bool {
-        let holds_file = |name: &str, value: &Argument| match value {
-            Argument::String(_) => !other.0.contains_key(name),
-            _ => value.get("base64").or(value.get("text")).is_some(),
-        };
-        self.0.iter().filter(|(_, field)| field.is_file).any(|(name, _)| match value.get(name) {
-            Some(Argument::Array(items)) => items.iter().any(|item| holds_file(name, item)),
-            one => one.is_some_and(|one| holds_file(name, one)),
+        self.0.iter().any(|(name, field)| {
+            let holds_file = |value: &Argument| match (field.upload, value) {
+                (Upload::Never, _) => false,
+                (Upload::Optional, _) => file::is_object(value),
+                (Upload::Always, Argument::String(_)) => !other.has(name),
+                (Upload::Always, _) => value.get("base64").or(value.get("text")).is_some(),
+            };
+            match value.get(name) {
+                Some(Argument::Array(items)) => items.iter().any(holds_file),
+                one => one.is_some_and(holds_file),
+            }
         })
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.0.contains_key(name)
     }
 
     /// The `Content-Type` and the body.
@@ -99,6 +128,10 @@ impl Multipart {
 }
 
 impl Field {
+    fn is_file(&self) -> bool {
+        self.upload == Upload::Always
+    }
+
     fn write(
         &self,
         name: &str,
@@ -111,10 +144,11 @@ impl Field {
         let has = |member| value.get(member).is_some();
         let is_upload = match value {
             // A field may take either a file or a JSON object.
-            Argument::Object(_) if self.is_file => has("base64") || has("text") || has("filename"),
+            Argument::Object(_) if self.is_file() => has("base64") || has("text") || has("filename"),
+            Argument::Object(_) if self.upload == Upload::Optional && file::is_object(value) => true,
             Argument::Object(_) => has("base64") && (has("filename") || is_binary(&media)),
             Argument::Null | Argument::Array(_) => false,
-            Argument::String(_) | Argument::Literal(_) => self.is_file,
+            Argument::String(_) | Argument::Literal(_) => self.is_file(),
         };
         if is_upload {
             let (file, default) = (File::read(value)?, HeaderValue::from_static(OCTET_STREAM));
@@ -130,7 +164,7 @@ impl Field {
                 pairs.iter().try_for_each(|(key, _)| names.check(name, key))?;
                 pairs.iter().try_for_each(|(key, text)| push(parts, key, None, None, decode(text).as_bytes()))
             }
-            _ if is_json(&media) && !self.is_file => {
+            _ if is_json(&media) && !self.is_file() => {
                 push(parts, name, None, declared, value.to_string().as_bytes())
             }
             (Argument::Array(items), _) => {
@@ -140,6 +174,10 @@ impl Field {
             _ => push(parts, name, None, declared, value.to_text().as_bytes()),
         }
     }
+}
+
+fn upload_of(variants: &[&Value], encoding: &Value, schemas: &Schemas<'_>) -> Upload {
+    Upload::of(variants, cut(text(encoding, "contentType"), 255), schemas.is_untyped_binary())
 }
 
 fn push(
@@ -190,19 +228,4 @@ fn boundary(parts: &[Part]) -> String {
 /// The media type, unless the document gives a list or a range.
 fn concrete(media: &str) -> Option<HeaderValue> {
     cut(media, 255).parse().ok().filter(|_| !media.is_empty() && !media.contains(['*', ',']))
-}
-
-/// The schema with all that it refers to, combines or has as items.
-fn variants<'a>(schema: &'a Value, schemas: &mut Schemas<'a>) -> Result<Vec<&'a Value>, Reason> {
-    let (mut found, mut seen, mut pending) = (Vec::new(), BTreeSet::new(), vec![schema]);
-    while let Some(schema) = pending.pop() {
-        schemas.spend(0)?;
-        found.push(schema);
-        pending.extend(["allOf", "anyOf", "oneOf"].iter().flat_map(|key| items(at(schema, key))));
-        pending.extend(schema.get("items"));
-        if let Some(reference) = at(schema, "$ref").as_str().filter(|reference| seen.insert(*reference)) {
-            pending.push(schemas.target(reference)?);
-        }
-    }
-    Ok(found)
 }

@@ -58,15 +58,33 @@ impl Operation {
         let (item, operation) =
             converted.as_ref().map_or((source.item, source.operation), |converted| (&Value::Null, converted));
         let source = Source { method: source.method.clone(), path: source.path, item, operation };
-        let mut schemas = Schemas::new(root);
-        let operation = Self::plan(root, &source, name, response_headers, reserved, &mut schemas);
-        *spent_bytes += schemas.spent_bytes();
-        operation
+        let mut plan = |body| {
+            let mut schemas = Schemas::new(root);
+            let operation = Self::plan(
+                root,
+                &source,
+                body,
+                name.clone(),
+                response_headers.clone(),
+                reserved,
+                &mut schemas,
+            );
+            *spent_bytes += schemas.spent_bytes();
+            operation
+        };
+        match at(source.operation, "requestBody") {
+            // Such a body is often declared by mistake, so it must not cost the operation its tool.
+            body if !body.is_null() && has_unusual_body(&source.method) => {
+                plan(body).or_else(|_| plan(&Value::Null))
+            }
+            body => plan(body),
+        }
     }
 
     fn plan<'a>(
         root: &'a Value,
         source: &Source<'a>,
+        declared_body: &'a Value,
         name: String,
         response_headers: BTreeSet<String>,
         reserved: &Reserved,
@@ -75,13 +93,17 @@ impl Operation {
         let mut path = Template::read(source.path)?;
         path.apply_flags(root, source.item);
         path.apply_flags(root, source.operation);
-        let declared_body = match source.method {
-            Method::GET | Method::HEAD => &Value::Null,
-            _ => follow(root, at(source.operation, "requestBody"))?,
-        };
-        let (body, body_schema) = Body::read(root, declared_body, schemas)?.unzip();
+        let declared_body = follow(root, declared_body)?;
+        let (mut body, body_schema) = Body::read(root, declared_body, schemas)?.unzip();
+        let is_unusual = has_unusual_body(&source.method);
         let (parameters, mut properties) =
-            parameter::read(root, source, &path, body.is_some(), reserved, schemas)?;
+            parameter::read(root, source, &path, body.is_some() && !is_unusual, reserved, schemas)?;
+        if let Some(body) = body.as_mut().filter(|_| is_unusual) {
+            if properties.contains_key("body") {
+                return Err("a parameter is named `body`");
+            }
+            body.required = false;
+        }
         if let Some(schema) = body_schema {
             properties.insert("body".into(), described(schema, declared_body, schemas)?.into());
         }
@@ -107,6 +129,11 @@ impl Operation {
             servers: servers::of_operation(source),
         })
     }
+}
+
+/// HTTP gives the body of these methods no meaning, but some APIs read it, such as those for searches.
+fn has_unusual_body(method: &Method) -> bool {
+    matches!(*method, Method::GET | Method::HEAD)
 }
 
 fn tool(source: &Source<'_>, name: &str, input: &Map<String, Value>) -> Value {

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
+use crate::binary::{Upload, is_file};
 use crate::document::{at, follow, items, members, target};
 use crate::errors::Reason;
-use crate::file::{self, is_file};
+use crate::file;
 use crate::names::plain;
 
 const SCHEMA_BYTES_MAX: usize = 1 << 20;
@@ -20,11 +21,14 @@ pub(crate) struct Schemas<'a> {
     waiting: Vec<(String, &'a Value)>,
     spent_bytes: usize,
     accepts_files: bool,
+    /// Fields that take files although no schema of theirs says so, by their schema's address, and whether each is a list.
+    uploads: BTreeMap<*const Value, (Upload, bool)>,
 }
 
 impl<'a> Schemas<'a> {
     pub fn new(root: &'a Value) -> Self {
-        Self { root, names: BTreeMap::new(), waiting: Vec::new(), spent_bytes: 0, accepts_files: false }
+        let (names, waiting, uploads) = Default::default();
+        Self { root, names, waiting, spent_bytes: 0, accepts_files: false, uploads }
     }
 
     /// From now on, a schema of raw bytes becomes that of a file argument.
@@ -32,8 +36,31 @@ impl<'a> Schemas<'a> {
         self.accepts_files = true;
     }
 
-    pub fn target(&self, reference: &str) -> Result<&'a Value, Reason> {
-        target(self.root, reference)
+    /// Makes the schema of this field offer a file, or a list of files.
+    pub fn offer_upload(&mut self, field: &'a Value, upload: Upload, is_list: bool) {
+        self.uploads.insert(field, (upload, is_list));
+    }
+
+    /// Whether the document follows OpenAPI 3.1 or later, where bytes have no type.
+    pub fn is_untyped_binary(&self) -> bool {
+        let version = at(self.root, "openapi");
+        let is_later = |text: &str| !text.starts_with("3.0");
+        version.as_str().map_or_else(|| version.as_f64().is_some_and(|number| number > 3.0), is_later)
+    }
+
+    /// The schema with all that it refers to or combines, and with `through_items` also what it has as items.
+    pub fn variants(&mut self, schema: &'a Value, through_items: bool) -> Result<Vec<&'a Value>, Reason> {
+        let (mut found, mut seen, mut pending) = (Vec::new(), BTreeSet::new(), vec![schema]);
+        while let Some(schema) = pending.pop() {
+            self.spend(0)?;
+            found.push(schema);
+            pending.extend(["allOf", "anyOf", "oneOf"].iter().flat_map(|key| items(at(schema, key))));
+            pending.extend(schema.get("items").filter(|_| through_items));
+            if let Some(reference) = at(schema, "$ref").as_str().filter(|reference| seen.insert(*reference)) {
+                pending.push(target(self.root, reference)?);
+            }
+        }
+        Ok(found)
     }
 
     pub fn spent_bytes(&self) -> usize {
@@ -60,6 +87,21 @@ impl<'a> Schemas<'a> {
     }
 
     pub fn convert(&mut self, schema: &'a Value, depth: usize) -> Result<Value, Reason> {
+        let Some((upload, is_list)) = self.uploads.get(&std::ptr::from_ref(schema)).copied() else {
+            return self.convert_declared(schema, depth);
+        };
+        let file = if upload == Upload::Always { file::schema(schema) } else { file::object_schema() };
+        let files = if is_list { json!({"type": "array", "items": file}) } else { file };
+        self.spend(files.to_string().len())?;
+        Ok(match upload {
+            Upload::Always => files,
+            Upload::Optional | Upload::Never => {
+                json!({"anyOf": [self.convert_declared(schema, depth)?, files]})
+            }
+        })
+    }
+
+    fn convert_declared(&mut self, schema: &'a Value, depth: usize) -> Result<Value, Reason> {
         if depth > DEPTH_MAX {
             return Err("a schema is nested deeper than 32");
         }

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::binary::is_file;
 use crate::document::{at, items, members, text};
 use crate::errors::Reason;
 use crate::media::{FORM, MULTIPART, essence};
@@ -84,17 +85,19 @@ fn body(declared: &Value, consumes: &[&str], budget: &mut Schemas<'_>) -> Result
 fn form(fields: &[&Value], consumes: &[&str]) -> Value {
     let accepts = |wanted| consumes.iter().any(|media| essence(media) == wanted);
     let mut is_multipart = accepts(MULTIPART) && !accepts(FORM);
+    let may_be_multipart = accepts(MULTIPART) || !accepts(FORM);
+    let is_upload = |schema: &Value| text(schema, "type") == "file" || (may_be_multipart && is_file(schema));
     let (mut properties, mut encoding, mut required) = (Map::new(), Map::new(), Vec::new());
     for field in fields {
         let (name, description) = (text(field, "name"), text(field, "description"));
         // Some documents declare a string, and only its description says that it is an upload.
-        let is_file = text(field, "type") == "file"
-            || (description.starts_with("File contents") && description.contains(MULTIPART));
+        let is_file =
+            is_upload(field) || (description.starts_with("File contents") && description.contains(MULTIPART));
         is_multipart |= is_file;
         let schema =
             if is_file { json!({"type": "file", "description": description}) } else { (*field).clone() };
         properties.insert(name.into(), schema);
-        if text(field, "type") == "array" && text(at(field, "items"), "type") == "file" {
+        if text(field, "type") == "array" && is_upload(at(field, "items")) {
             is_multipart = true;
         } else if text(field, "type") == "array" {
             encoding.insert(name.into(), style(field).into());

@@ -1,6 +1,7 @@
 //! Tests of documents, calls and results through the public interface. Nothing is sent.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
+mod binary;
 mod bodies;
 mod bounds;
 mod calls;
