@@ -8,6 +8,7 @@ use only1mcp_domain::model::{CallPart, Upstream};
 use tokio::time::{Duration, Instant};
 
 use crate::inspection::inspect_arguments;
+use crate::newest_turns::newest_turns;
 use crate::ports::{Admission, CallRequest, HeldLimits, Refused, Route};
 use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol, estimate_tokens};
 
@@ -114,7 +115,13 @@ impl Pipeline {
         };
         match admitted {
             Ok(port) => {
-                port.record_content(CallPart::Arguments, arguments, false);
+                let bytes_max = port.recorded_bytes_max(CallPart::Arguments).filter(|_| is_model);
+                match bytes_max.and_then(|bytes_max| newest_turns(arguments, bytes_max)) {
+                    Some(turns) => {
+                        port.record_excerpt(CallPart::Arguments, &turns, arguments.len() as u64, false)
+                    }
+                    None => port.record_content(CallPart::Arguments, arguments, false),
+                }
                 // Time in the queue must not cut a paid answer short.
                 let (limits, until) = if is_model {
                     (port.held_limits(), Instant::now() + timeout)

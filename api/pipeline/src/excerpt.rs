@@ -60,8 +60,8 @@ pub(crate) fn excerpt(request: &str, findings: &Findings) -> Option<String> {
     }
     let findings = findings.member();
     let (mut room, mut hidden) = (SHOWN_BYTES - findings.len() / 2, 0);
-    let shown = match serde_json::Deserializer::from_str(request).deserialize_map(Fields) {
-        Ok(mut fields) => {
+    let shown = match fields(request) {
+        Some(mut fields) => {
             fields.sort_by_key(|(_, value)| value.len());
             let mut members = Vec::new();
             for (name, value) in &fields {
@@ -71,7 +71,7 @@ pub(crate) fn excerpt(request: &str, findings: &Findings) -> Option<String> {
             }
             format!("{{{}}}", members.join(","))
         }
-        Err(_) => shorten(request, room, &mut hidden),
+        None => shorten(request, room, &mut hidden),
     };
     let note = format!(
         "{hidden} of the request's {} bytes are NOT SHOWN. An approval covers them too. Each gap is marked with bytes_not_shown.",
@@ -81,7 +81,7 @@ pub(crate) fn excerpt(request: &str, findings: &Findings) -> Option<String> {
 }
 
 /// Keeps more of the end, where the latest messages are.
-fn shorten(json: &str, bytes_max: usize, hidden: &mut usize) -> String {
+pub(crate) fn shorten(json: &str, bytes_max: usize, hidden: &mut usize) -> String {
     if json.len() <= bytes_max {
         return json.to_owned();
     }
@@ -92,7 +92,11 @@ fn shorten(json: &str, bytes_max: usize, hidden: &mut usize) -> String {
     json!({"start": start, "bytes_not_shown": gap, "end": end}).to_string()
 }
 
-/// Reads an object's names and values as JSON texts, repeated ones too.
+/// Returns an object's names and values as JSON texts, repeated ones too.
+pub(crate) fn fields(object: &str) -> Option<Vec<(String, &str)>> {
+    serde_json::Deserializer::from_str(object).deserialize_map(Fields).ok()
+}
+
 struct Fields;
 
 impl<'de> Visitor<'de> for Fields {

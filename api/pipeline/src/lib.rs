@@ -21,6 +21,7 @@ mod handle;
 pub mod held;
 mod inspection;
 mod later;
+mod newest_turns;
 mod origin;
 mod pipeline;
 pub mod ports;

@@ -7,7 +7,7 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{Digest, TenantId};
-use only1mcp_domain::model::{REST_OF_STREAM, SealMode};
+use only1mcp_domain::model::{CallPart, REST_OF_STREAM, SealMode};
 use tokio::time::{Duration, Instant, timeout};
 
 use crate::conclude::{LONG_CALL, without_result};
@@ -111,7 +111,7 @@ impl Admitted<'_> {
             caller: self.caller.clone(),
             kind: self.kind,
             item: self.item.to_owned(),
-            recording: handle.port.recorded_bytes_max().map(recording),
+            recording: handle.port.recorded_bytes_max(CallPart::Result).map(recording),
             handle,
             receipt,
             format: is_checked.then(|| Box::new(format)),
@@ -161,7 +161,7 @@ impl<F: StreamFormat> OpenStream<F> {
         if let Some(recording) = self.recording.filter(|recording| recording.bytes > 0) {
             let Recording { start, bytes, digest, .. } = *recording;
             let text = start.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-            self.handle.port.record_result_start(text, bytes, digest.finish() != result_digest);
+            self.handle.port.record_excerpt(CallPart::Result, text, bytes, digest.finish() != result_digest);
         }
         let mut ending = CallCompletion { result_digest, result_bytes, ..without_result(outcome, used) };
         if outcome == CallOutcome::Withheld && self.has_released {

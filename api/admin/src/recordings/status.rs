@@ -57,7 +57,7 @@ impl Proof {
             Self::Verified => ("verified", "The audit chain has the digest of exactly this text."),
             Self::Truncated => (
                 "truncated",
-                "Only the beginning was recorded. The audit chain has the digest of the whole text.",
+                "Only a part was recorded. The audit chain has the digest of the whole text.",
             ),
             Self::Masked => {
                 ("masked", "This is the result after masks. The audit chain has its digest from before them.")

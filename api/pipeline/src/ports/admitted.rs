@@ -84,13 +84,13 @@ pub trait AdmittedCall: Send + Sync {
     /// `is_masked`: masks rewrote the text after its digest was taken.
     fn record_content(&self, _part: CallPart, _text: &str, _is_masked: bool) {}
 
-    /// How much of its result is stored; `None` if it is not recorded.
-    fn recorded_bytes_max(&self) -> Option<usize> {
+    /// How much of a part is stored; `None` if it is not recorded.
+    fn recorded_bytes_max(&self, _part: CallPart) -> Option<usize> {
         None
     }
 
-    /// Like [`Self::record_content`], for the start of a result of `bytes`.
-    fn record_result_start(&self, _start: &str, _bytes: u64, _is_masked: bool) {}
+    /// Like [`Self::record_content`], for an excerpt of a text of `bytes`.
+    fn record_excerpt(&self, _part: CallPart, _excerpt: &str, _bytes: u64, _is_masked: bool) {}
 
     /// Hands over the tokens of what the client receives. `estimate` runs only if they are counted, and returns `None` for
     /// a deferred result.

@@ -34,6 +34,8 @@ pub struct Node {
     pub metering: Option<Metering>,
     pub seal_mode: Option<SealMode>,
     pub recorded_bytes_max: Option<usize>,
+    pub recorded_request_bytes_max: Option<usize>,
+    pub is_model_provider: bool,
     pub finder: Option<Arc<SubjectFinder>>,
     pub state: Arc<State>,
     /// Returns a checker's response to a request.
@@ -133,7 +135,9 @@ impl Admission for Node {
     type Compiled = ();
 
     fn route(&self, _: &CallerInfo, _: &UpstreamId, _: &str) -> Option<Route<()>> {
-        self.refusal_of("route").is_none().then(|| Route { upstream: upstream(), compiled: () })
+        let mut upstream = upstream();
+        Arc::make_mut(&mut upstream).handling.models = self.is_model_provider.then(Default::default);
+        self.refusal_of("route").is_none().then_some(Route { upstream, compiled: () })
     }
 
     fn inspection_rules(&self, (): &(), _: &CallerInfo) -> Vec<Arc<ActiveRule>> {
@@ -204,12 +208,15 @@ impl AdmittedCall for OpenCall {
         self.node.log(format!("record {part:?} {text}"));
     }
 
-    fn recorded_bytes_max(&self) -> Option<usize> {
-        self.node.recorded_bytes_max
+    fn recorded_bytes_max(&self, part: CallPart) -> Option<usize> {
+        match part {
+            CallPart::Arguments => self.node.recorded_request_bytes_max,
+            CallPart::Result => self.node.recorded_bytes_max,
+        }
     }
 
-    fn record_result_start(&self, start: &str, bytes: u64, is_masked: bool) {
-        self.node.log(format!("record {start} of {bytes}, masked: {is_masked}"));
+    fn record_excerpt(&self, _: CallPart, excerpt: &str, bytes: u64, is_masked: bool) {
+        self.node.log(format!("record {excerpt} of {bytes}, masked: {is_masked}"));
     }
 
     fn subject_finder(&self) -> Option<&Arc<SubjectFinder>> {

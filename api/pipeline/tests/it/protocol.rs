@@ -42,7 +42,7 @@ impl Lines {
         let (arguments, tags) = (self.request.into(), Tags::default());
         let call = Call {
             caller: &caller,
-            kind: ItemKind::Tool,
+            kind: if node.is_model_provider { ItemKind::Model } else { ItemKind::Tool },
             item: ITEM,
             own_name: "ask",
             upstream: Some(&upstream.id),

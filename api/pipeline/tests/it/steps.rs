@@ -65,6 +65,15 @@ async fn steps_run_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn recording_of_a_long_model_request_has_its_newest_turn() {
+    let long = "x".repeat(2_000);
+    let request = format!(r#"{{"messages":["{long}","newest"],"tools":["{long}"]}}"#).leak();
+    let node = Node { is_model_provider: true, recorded_request_bytes_max: Some(500), ..Node::default() };
+    Lines { request, ..replying("DONE {}") }.serve(&node).await;
+    assert!(node.logged(r#""newest"]} of 4039, masked: false"#), "{:?}", node.steps());
+}
+
+#[tokio::test(start_paused = true)]
 async fn call_that_is_not_admitted_is_recorded_and_not_sent() {
     for (node, lines, reason) in [
         (refusing("route", Reason::UpstreamUnknown), replying(""), "UpstreamUnknown"),

@@ -76,14 +76,14 @@ impl AdmittedCall for EnforcedCall {
         }
     }
 
-    fn recorded_bytes_max(&self) -> Option<usize> {
-        let plan = self.0.admission().rules.recording.as_ref()?.of(CallPart::Result)?;
+    fn recorded_bytes_max(&self, part: CallPart) -> Option<usize> {
+        let plan = self.0.admission().rules.recording.as_ref()?.of(part)?;
         usize::try_from(plan.bytes_max).ok()
     }
 
-    fn record_result_start(&self, start: &str, bytes: u64, is_masked: bool) {
+    fn record_excerpt(&self, part: CallPart, excerpt: &str, bytes: u64, is_masked: bool) {
         if let Some(recorder) = &self.2 {
-            recorder.record_start(self.0.admission(), CallPart::Result, start, bytes, is_masked);
+            recorder.record_excerpt(self.0.admission(), part, excerpt, bytes, is_masked);
         }
     }
 

@@ -78,11 +78,11 @@ impl Recorder {
     /// Records a part of a call if its admission asks for that. It never waits: what cannot be taken is a gap.
     /// `is_masked`: the text is not the one whose digest the audit trail has.
     pub fn record(&self, admission: &Admission, part: CallPart, text: &str, is_masked: bool) {
-        self.record_start(admission, part, text, text.len() as u64, is_masked);
+        self.record_excerpt(admission, part, text, text.len() as u64, is_masked);
     }
 
-    /// Like [`Self::record`], for the start of a text of `bytes`.
-    pub fn record_start(
+    /// Like [`Self::record`], for an excerpt of a text of `bytes`.
+    pub fn record_excerpt(
         &self,
         admission: &Admission,
         part: CallPart,
