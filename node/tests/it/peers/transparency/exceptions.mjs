@@ -14,6 +14,8 @@ const REQUEST = String.raw`^upstream/\w+/requests/\d+`;
 
 const path = (/** @type {string[]} */ ...parts) => new RegExp(`${parts.join('/')}$`);
 
+const withoutProvider = replace(/\b(openai|anthropic)(__|\/)(?=gpt-|claude-)/g, '');
+
 /** What the gateway asks by itself, to make its merged lists and keep them current. */
 const isListing = (/** @type {any} */ { method }) =>
   /^(server\/discover|subscriptions\/listen|(tools|prompts|resources|resources\/templates)\/list)$/.test(method);
@@ -27,6 +29,12 @@ const BY_NAME = {
     { at: /^client\/.*\/(name|toolName|tool)$/, change: replace(new RegExp(`^(${SERVERS})__`, 'g'), '') },
     { at: /^client\/.*\/(uri|uriTemplate)$/, change: replace(new RegExp(`^(${SERVERS})\\+`, 'g'), '') },
     { at: /^(upstream\/\w+\/requests|client\/\d+ claude-code)\//, change: replace(/(?<=^|mcp__work__)files__/g, '') },
+    // Agents repeat the model's name from their settings. The provider must get its own name as `model`.
+    { at: /^(?!.*\/body\/model$)(upstream|client\/\d+ claude-code)\//, change: withoutProvider },
+    {
+      at: /\/(modelUsage|model_usage_since_last_result)$/,
+      change: (usage) => Object.entries(usage).map(([model, counts]) => [withoutProvider(model), counts]),
+    },
     // The server's identity, and the heading of its instructions.
     { at: /^client\/\d+ [\w-]+ connects\/server\/info$/, change: remove },
     { at: path(RESULT, '_meta/io.modelcontextprotocol/serverInfo'), change: remove },

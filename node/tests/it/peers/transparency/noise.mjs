@@ -13,7 +13,7 @@ export const NOISE = [
   { at: /^upstream\/builds\/.*\/params\/requestState$/, change: replace(/^v1\.[\w-]+$/g, 'STATE') },
 
   // Times. A run may cross midnight.
-  { at: /\/(createdAt|lastUpdatedAt|timestamp)$/, change: replace(/^20[\d-]+T[\d:.]+Z$/g, 'TIME') },
+  { at: /\/(createdAt|lastUpdatedAt|timestamp|written_at)$/, change: replace(/^20[\d-]+T[\d:.]+Z$/g, 'TIME') },
   { at: /^client\/\d+ tools.call browser_/, change: replace(/(?<=page-)20[\d-]+T[\d-]+Z/g, 'TIME') },
   { at: /^upstream\/\w+\/requests\//, change: replace(/(?<=date is |<current_date>)20\d\d-\d\d-\d\d/g, 'DAY') },
   { at: /^client\/\d+ tools.call convert_time\//, change: replace(/20\d\d-\d\d-\d\d|"day_of_week": "\w+"/g, 'DAY') },
