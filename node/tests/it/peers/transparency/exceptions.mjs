@@ -22,6 +22,24 @@ const isListing = (/** @type {any} */ { method }) =>
 const isHandshake = (/** @type {any} */ { method }) =>
   method === 'initialize' || method === 'notifications/initialized';
 
+/**
+ * For a server that supports both styles of MCP. A client declares its capabilities once for a session, or else in
+ * every request.
+ * @param {any[]} messages of one connection
+ */
+function withoutVersion(messages) {
+  const declared = messages.find(({ method }) => method === 'initialize')?.params.capabilities;
+  return messages
+    .filter((message) => !isHandshake(message))
+    .map((message) => {
+      if (!message.params) return message;
+      const { _meta = {}, ...params } = message.params;
+      const capabilities = _meta['io.modelcontextprotocol/clientCapabilities'] ?? declared;
+      const others = Object.entries(_meta).filter(([key]) => !key.startsWith('io.modelcontextprotocol/'));
+      return { ...message, params, capabilities, others };
+    });
+}
+
 /** @type {Record<string, import('./compare.mjs').Normalization[]>} */
 const BY_NAME = {
   names: [
@@ -49,6 +67,7 @@ const BY_NAME = {
     { at: path(RESULT, 'cacheScope'), change: removeIf((scope) => scope === 'private') },
     { at: path(RESULT, String.raw`tools/\d+/execution`), change: remove },
     { at: path(MESSAGE, 'params/_meta'), change: removeIfEmpty },
+    { at: /^upstream\/(builds|duckdb)\/connections\/\d+$/, change: withoutVersion },
     // It always declares resources, for which Claude Code adds tools of its own.
     {
       at: /^client\/\d+ claude-code\/0\/tools\/\d+$/,
@@ -90,6 +109,13 @@ const BY_NAME = {
       at: path(REQUEST, 'headers/(connection|content-length|accept(-encoding|-language)?|sec-fetch-mode)'),
       change: remove,
     },
+    // Threads belong to the provider's account, so Anthropic's tool runners fall back to sending whole conversations.
+    { at: path(REQUEST), change: ({ thread, body, ...rest }) => ({ ...rest, body: { ...body, ...thread } }) },
+    { at: path(REQUEST, 'body/thread'), change: remove },
+    {
+      at: path(REQUEST, 'headers/anthropic-beta'),
+      change: removeIf((betas) => /^message-threads-[\w-]+$/.test(betas)),
+    },
   ],
   rules: [
     // Only in what the client gets, and only in the session that reads a live key.
@@ -106,15 +132,6 @@ const BY_NAME = {
     { at: path(REQUEST, 'body/stream_options/include_usage'), change: remove },
     { at: path(REQUEST, 'body/stream_options'), change: removeIfEmpty },
     { at: /^client\/\d+ (chat stream\/\d+|streamed tool runner)\/usage$/, change: removeIf((usage) => usage === null) },
-    // With these, the provider could leave out usage.
-    { at: path(REQUEST, 'headers/x-codex-exclude(-stream-fields)?'), change: remove },
-    // A thread cannot be metered, so Anthropic's tool runners fall back to sending whole conversations.
-    { at: path(REQUEST), change: ({ thread, body, ...rest }) => ({ ...rest, body: { ...body, ...thread } }) },
-    { at: path(REQUEST, 'body/thread'), change: remove },
-    {
-      at: path(REQUEST, 'headers/anthropic-beta'),
-      change: removeIf((betas) => /^message-threads-[\w-]+$/.test(betas)),
-    },
   ],
 };
 

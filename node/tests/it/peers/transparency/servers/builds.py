@@ -12,12 +12,13 @@ outcomes: asyncio.Queue[str] = asyncio.Queue()
 
 
 @server.tool
-async def build(steps: int, step_seconds: float, ctx: Context) -> dict[str, int]:
+async def build(steps: int, step_seconds: float, ctx: Context, warning: str = "") -> dict[str, int]:
     """Builds the shop, and reports each step."""
     for step in range(1, steps + 1):
         await ctx.report_progress(step, steps, f"step {step}")
         await asyncio.sleep(step_seconds)
-    await ctx.warning("The build has no tests.")
+    if warning:
+        await ctx.warning(warning)
     Path("build.txt").write_text(f"{steps} steps\n")
     return {"steps": steps}
 

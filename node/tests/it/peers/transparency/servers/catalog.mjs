@@ -1,7 +1,8 @@
 // The real servers. Each function adds one to a session, and starts what it works on.
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { SUITE, settings } from '../isolation.mjs';
 import { HOST, npmFile, output, peer, python, serve, until } from '../processes.mjs';
+import { startRegistry } from './registry.mjs';
 import { addHttp, addStdio } from './taps.mjs';
 
 /** @typedef {import('../site.mjs').Site} Site */
@@ -62,23 +63,15 @@ export const git = (site, env) =>
   addStdio(site, { id: 'git', command: [older('mcp-server-git')], env, options: [`--allow-write=${site.work}`] });
 
 /**
- * Is started by `npx`, as its README says, and so keeps its data inside its installation, in npm's cache. Without a
- * registry, it comes from an archive that links to the installed dependencies. It has no tap, which would hide `npx`.
+ * Is started by `npx`, as its README says, and so keeps its data inside its installation. It has no tap, which would
+ * hide `npx` from the gateway.
  * @param {Site} site
  */
 export async function memory(site) {
-  const home = site.home('archive');
-  const archive = `${home}/server-memory.tgz`;
-  mkdirSync(`${home}/package`, { recursive: true });
-  const dependencies = Object.fromEntries(
-    ['@modelcontextprotocol/sdk', 'zod'].map((name) => [name, `file:${npmFile(name)}`]),
-  );
-  const manifest = { name: 'server-memory', version: '1.0.0', type: 'module', bin: 'dist/index.js', dependencies };
-  writeFileSync(`${home}/package/package.json`, JSON.stringify(manifest));
-  await output(['cp', '-r', npmFile('@modelcontextprotocol/server-memory/dist'), 'package'], { home });
-  await output(['tar', 'czf', archive, 'package'], { home });
-  const options = [settings().packages, archive].map((path) => `--allow-read=${path}`);
-  const server = { id: 'memory', command: ['npx', '-y', '--offline', '--ignore-scripts', `file:${archive}`], options };
+  const name = '@modelcontextprotocol/server-memory';
+  const { url, port } = await startRegistry(site, name);
+  const options = [`--allow-read=${settings().packages}`, `--allow-connect=${port}`];
+  const server = { id: 'memory', command: ['npx', '-y', name], env: { npm_config_registry: url }, options };
   await site.route.addServer(server);
   return server;
 }

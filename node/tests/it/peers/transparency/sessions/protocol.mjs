@@ -55,13 +55,15 @@ export async function runTask(site) {
  * @param {AddServer} addServer
  */
 export const cancelAndContinue = (sdk, addServer) => async (/** @type {Site} */ site) => {
-  const window = await open(site, await addServer(site), { sdk });
+  const server = await addServer(site);
+  const window = await open(site, server, { sdk });
   await window.request('tools/list');
   await window.attempt('tools/call', { name: 'deploy', arguments: {} }, { cancel: true });
   assert.equal(await window.call('last_deployment'), 'canceled');
   await window.call('build', { steps: 2, step_seconds: 0 }, { progress: true });
   assert.match(await window.call('log', { lines: 5000 }), /module_4999/);
-  if (sdk !== 'typescript-1') assert.equal(await window.call('release'), 'release 7 is named Aurora');
+  // This tool needs 2026-07-28, and the gateway keeps a session with a stdio server.
+  if (sdk !== 'typescript-1' && server.url) assert.equal(await window.call('release'), 'release 7 is named Aurora');
 };
 
 /**
@@ -80,7 +82,7 @@ export async function askBesideAnotherServer(site) {
  */
 export async function buildSlowly(site) {
   const window = await open(site, await servers.fastmcpOverHttp(site), { sdk: 'typescript-1' });
-  await window.call('build', { steps: 13, step_seconds: 5 }, { progress: true });
+  await window.call('build', { steps: 13, step_seconds: 5, warning: 'There are no tests.' }, { progress: true });
 }
 
 /**
