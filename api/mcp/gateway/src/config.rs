@@ -20,6 +20,8 @@ pub struct Config {
     pub list_ms_max: u64,
     /// The same for an upstream whose last list is known, or that was too slow last time.
     pub known_list_ms_max: u64,
+    /// How long a list, and the instructions, wait for the start of a process that is the caller's only upstream.
+    pub sole_start_ms_max: u64,
     /// How long the first session on a node waits for the instructions of an upstream; 0 connects to none for them.
     pub instructions_ms_max: u64,
     /// The longest time for connecting to an upstream over HTTP, including its initialization.
@@ -125,6 +127,7 @@ impl Default for Config {
             seal_ms_max: 10_000,
             list_ms_max: 5_000,
             known_list_ms_max: 250,
+            sole_start_ms_max: 25_000,
             instructions_ms_max: 2_000,
             connect_ms_max: 10_000,
             process_start_ms_max: 120_000,

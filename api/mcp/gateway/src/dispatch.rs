@@ -9,7 +9,7 @@ use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::model::{SessionMode, Upstream};
 use only1mcp_pipeline::Pipeline;
 use serde_json::value::RawValue;
-use tokio::sync::Notify;
+use tokio::sync::SetOnce;
 use tokio::time::timeout;
 
 use crate::call::{Admitter, GatewayCall, Running, Target, run};
@@ -261,7 +261,7 @@ impl Dispatcher {
         sender: &Sender,
         id: RequestId,
         target: Target,
-        task_created: Option<Arc<Notify>>,
+        task_created: Option<Arc<SetOnce<String>>>,
     ) -> Reply {
         let Sender { caller, session, is_leaving, is_sessionless, client, .. } = sender.clone();
         self.start(sender, &id.clone(), |sink, flight| {

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 use only1mcp_pipeline::held::{Final, Held};
 use only1mcp_pipeline::{Accepted, Admitted, Call, NeedsApproval, Origin};
 use serde_json::value::RawValue;
-use tokio::sync::Notify;
+use tokio::sync::SetOnce;
 use tokio::time::{Instant, timeout_at};
 
 use crate::call::IdleTimeout;
@@ -42,8 +42,8 @@ pub(crate) struct GatewayCall {
     /// Its client speaks 2026-07-28.
     pub(crate) is_sessionless: bool,
     pub(crate) client: Client,
-    /// Notified if the upstream has created a task, and the call goes on until it has the result.
-    pub(crate) task_created: Option<Arc<Notify>>,
+    /// Gets the id of a task that the upstream has created, if the call goes on until it has the result.
+    pub(crate) task_created: Option<Arc<SetOnce<String>>>,
 }
 
 impl GatewayCall {
@@ -289,12 +289,12 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     if awaits_task {
         let (pipeline, admitted, created) =
             (dispatcher.pipeline.clone(), admitted.clone(), call.task_created.clone());
-        let on_task = async move {
+        let on_task = |id| async move {
             // INVARIANT: P2
             if let Some(created) = created
                 && pipeline.wait_for_seal(&admitted).await
             {
-                created.notify_one();
+                let _ = created.set(id);
             }
         };
         exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone(), on_task);
@@ -318,6 +318,9 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
             Received::Answer { message, has_result } => {
                 connection.record_answer(&sent.state);
                 slot.record_answer(admitted);
+                if call.target.method == Method::CallTool {
+                    connection.drop_cached_resources();
+                }
                 record_subscription(call, slot, has_result);
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
                     dispatcher.store.session_changed(session).await;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_domain::model::Upstream;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::catalogue::Catalogue;
 use crate::config::ms;
@@ -22,8 +22,11 @@ impl Catalogue {
         session: Option<&Arc<Session>>,
     ) -> String {
         let upstreams = self.directory.offered_to(caller);
-        let parts =
-            join_all(upstreams.iter().map(|upstream| self.instructions_of(upstream, caller, session))).await;
+        let patience = self.pool.start_patience(&upstreams);
+        let parts = join_all(
+            upstreams.iter().map(|upstream| self.instructions_of(upstream, caller, session, patience)),
+        )
+        .await;
         let mut merged = String::new();
         for part in parts.into_iter().flatten() {
             if merged.len() + part.len() <= BYTES_MAX {
@@ -38,16 +41,18 @@ impl Catalogue {
         upstream: &Arc<Upstream>,
         caller: &CallerInfo,
         session: Option<&Arc<Session>>,
+        patience: Duration,
     ) -> Option<String> {
         let known = self.pool.upstream_state(upstream).known.of(session.map(|session| session.audience()));
-        let until = known.needed_since() + ms(self.config.instructions_ms_max);
+        let until = known.needed_since() + ms(self.config.instructions_ms_max).max(patience);
         // The list stays cached, and the session would ask for it next.
         let tools = match known.list(ListKind::Tools) {
             Some(tools) => tools,
             None if until <= Instant::now() => return None,
-            None => {
-                timeout_at(until, self.pool.items(upstream, session, ListKind::Tools)).await.ok()?.ok()?
-            }
+            None => timeout_at(until, self.pool.items_within(upstream, session, ListKind::Tools, patience))
+                .await
+                .ok()?
+                .ok()?,
         };
         tools.items.iter().find(|tool| self.pipeline.may_list(caller, &tool.item, tool.hints()).is_some())?;
         let own = || Some(self.pool.slot(upstream, session)?.open_connection()?.known.clone());

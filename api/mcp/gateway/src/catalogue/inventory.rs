@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -35,7 +36,8 @@ impl Catalogue {
             false => self.directory.offered_to(caller),
         };
         upstreams.retain(|upstream| only.is_none_or(|id| upstream.id.as_str() == id));
-        let gathered = self.gather_from(&caller.tenant, upstreams, Some(session), ListKind::Tools).await;
+        let gathered =
+            self.gather_from(&caller.tenant, upstreams, Some(session), ListKind::Tools, Duration::ZERO).await;
         let shown = self.shown(caller, ListKind::Tools, &gathered).filter_map(|tool| {
             let name = tool.item?;
             Some(Entry {

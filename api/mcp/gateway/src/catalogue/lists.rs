@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use only1mcp_domain::State;
@@ -29,7 +30,7 @@ use crate::protocol::{Cursor, Item, ListKind, Listed};
 use crate::session::Session;
 use crate::upstream::UpstreamError;
 
-pub(crate) const UNAVAILABLE: &str = "only1mcp/unavailable";
+const UNAVAILABLE: &str = "only1mcp/unavailable";
 
 pub(crate) struct Gathered {
     state: Arc<State>,
@@ -132,8 +133,9 @@ impl Catalogue {
         from: Option<&UpstreamId>,
     ) -> Gathered {
         let mut upstreams = self.directory.offered_to(caller);
+        let patience = self.pool.start_patience(&upstreams);
         upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
-        self.gather_from(&caller.tenant, upstreams, session, kind).await
+        self.gather_from(&caller.tenant, upstreams, session, kind, patience).await
     }
 
     pub(super) async fn gather_from(
@@ -142,9 +144,12 @@ impl Catalogue {
         upstreams: Vec<Arc<Upstream>>,
         session: Option<&Arc<Session>>,
         kind: ListKind,
+        patience: Duration,
     ) -> Gathered {
-        let fetched =
-            join_all(upstreams.iter().map(|upstream| self.pool.items(upstream, session, kind))).await;
+        let fetched = join_all(
+            upstreams.iter().map(|upstream| self.pool.items_within(upstream, session, kind, patience)),
+        )
+        .await;
         let mut gathered = Gathered {
             state: self.cluster.state(),
             lists: Vec::new(),

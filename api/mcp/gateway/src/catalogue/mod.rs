@@ -17,7 +17,6 @@ mod upstream_login;
 mod virtual_server;
 
 pub(crate) use definition::as_approved;
-pub(crate) use lists::UNAVAILABLE;
 pub(crate) use search::{CALL_TOOL, FIND_TOOLS};
 pub(crate) use skills::SkillView;
 pub(crate) use state::Catalogue;

@@ -13,7 +13,7 @@ use crate::config::ms;
 use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::{ListKind, Listed, fetch};
 use crate::session::Session;
-use crate::upstream::{Connection, UpstreamError, UpstreamState};
+use crate::upstream::{Connection, MetadataCache, UpstreamError, UpstreamState};
 
 /// How long an upstream that is connected may take for a list.
 const FETCH_WITHIN: Duration = Duration::from_secs(30);
@@ -27,6 +27,8 @@ pub(crate) struct Listings(Mutex<HashMap<ListKind, Arc<Listing>>>);
 struct Listing {
     /// What clients get after `until`.
     known: Option<Arc<Listed>>,
+    /// False if there is none, or only that of a client with other capabilities.
+    is_known: bool,
     until: Instant,
     began: Instant,
     /// A client did not wait for the result.
@@ -41,13 +43,32 @@ impl UpstreamPool {
         session: Option<&Arc<Session>>,
         kind: ListKind,
     ) -> Fetched {
+        self.items_within(upstream, session, kind, Duration::ZERO).await
+    }
+
+    /// Returns how long a list of these upstreams waits for a process to start. It would hold up the lists of any others.
+    pub(crate) fn start_patience(&self, upstreams: &[Arc<Upstream>]) -> Duration {
+        match upstreams {
+            [only] if matches!(only.transport, Transport::Stdio { .. }) => ms(self.config.sole_start_ms_max),
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Waits at least `patience` for a list that is not known.
+    pub(crate) async fn items_within(
+        self: &Arc<Self>,
+        upstream: &Arc<Upstream>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+        patience: Duration,
+    ) -> Fetched {
         let slot = self.list_slot(upstream, session).ok_or(UpstreamError::NoSession)?;
-        let fetched = self.items_of(&slot, session, kind).await;
+        let fetched = self.items_of(&slot, session, kind, patience).await;
         let audience = session.map(|session| session.audience());
         if slot.is_listing && slot.is_closed() && slot.state.known.of(audience).asks_client() {
             // The upstream asked for a client meanwhile, so the shared result does not count.
             let own = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
-            return self.items_of(&own, session, kind).await;
+            return self.items_of(&own, session, kind, patience).await;
         }
         fetched
     }
@@ -67,12 +88,15 @@ impl UpstreamPool {
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
         kind: ListKind,
+        patience: Duration,
     ) -> Fetched {
         if let Some(list) = slot.open_connection().and_then(|open| open.cached_list(kind, &self.config)) {
             return Ok(list);
         }
         let listing = self.listing(slot, session, kind);
-        if timeout_at(listing.until, listing.result.wait()).await.is_err() {
+        let until =
+            if listing.is_known { listing.until } else { listing.until.max(listing.began + patience) };
+        if timeout_at(until, listing.result.wait()).await.is_err() {
             listing.is_missed.store(true, Ordering::SeqCst);
         }
         // Read after the mark, so that the client gets the result or its announcement.
@@ -140,12 +164,15 @@ impl UpstreamPool {
             }
             None => known_list(&slot.state, session, kind),
         };
+        let has_listed = matches!(listings.get(&kind).and_then(|last| last.result.get()), Some(Ok(_)));
+        let is_known = known.is_some() && (has_listed || known_for(&slot.state, session).has_own_list(kind));
         // Only a session's home node can notify it of the new list.
-        let is_brief = (known.is_some() && session.is_some()) || slot.state.known.everybody.is_late(kind);
+        let is_brief = (is_known && session.is_some()) || slot.state.known.everybody.is_late(kind);
         let until = Instant::now()
             + ms(if is_brief { self.config.known_list_ms_max } else { self.config.list_ms_max });
         let listing = Arc::new(Listing {
             known,
+            is_known,
             until,
             began: Instant::now(),
             is_missed: AtomicBool::new(false),
@@ -232,8 +259,12 @@ impl UpstreamPool {
 }
 
 fn known_list(state: &UpstreamState, session: Option<&Arc<Session>>, kind: ListKind) -> Option<Arc<Listed>> {
+    known_for(state, session).list(kind)
+}
+
+fn known_for(state: &UpstreamState, session: Option<&Arc<Session>>) -> Arc<MetadataCache> {
     let client = session.filter(|_| state.upstream.session_mode == SessionMode::PerSession);
-    state.known.of(client.map(|session| session.audience())).list(kind)
+    state.known.of(client.map(|session| session.audience()))
 }
 
 fn texts(list: Option<&Listed>) -> impl Iterator<Item = &str> {

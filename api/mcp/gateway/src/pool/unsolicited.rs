@@ -111,6 +111,9 @@ async fn handle_message(
         }
         return;
     }
+    if let Some(session) = session {
+        session.tasks.wait_for_creation(&connection.upstream.id, &message).await;
+    }
     let Ok(origins) = pool.deliveries.release_of_task(session, connection, &message).await else { return };
     let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
     let checked = Box::pin(check_unattributed(pool, session, slot, connection, message)).await;

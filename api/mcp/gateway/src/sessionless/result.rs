@@ -4,7 +4,6 @@ use futures_util::stream::BoxStream;
 use http::StatusCode;
 
 use super::Envelope;
-use crate::catalogue::UNAVAILABLE;
 use crate::dispatch::Dispatcher;
 use crate::json::{Line, Message, RawObject, code, number, raw, string};
 use crate::protocol::ListKind;
@@ -17,8 +16,6 @@ pub(crate) type Steps = BoxStream<'static, Step>;
 
 /// Begins the key of a question to open an address. The log index at which it was asked follows.
 pub(super) const OPEN_URL: &str = "only1mcp-url-";
-/// Lists follow policy, so they are not kept for long.
-const LIST_TTL_MS: u64 = 5_000;
 
 pub(crate) fn status_of(error: i64) -> StatusCode {
     match error {
@@ -40,12 +37,8 @@ pub(crate) fn complete(method: &str, result: &mut RawObject) {
         || matches!(method, "resources/read" | "resources/directory/read" | "skills/get" | "server/discover"))
         && result.sorted("resultType") == "complete"
     {
-        let is_whole =
-            is_list && result.object("_meta").is_none_or(|meta| meta.source(UNAVAILABLE).is_none());
-        result.set(
-            "ttlMs",
-            number(result.sorted("ttlMs").as_u64().unwrap_or(if is_whole { LIST_TTL_MS } else { 0 })),
-        );
+        // A merged list has none. Any call may change it, and so may policy.
+        result.set("ttlMs", number(result.sorted("ttlMs").as_u64().unwrap_or(0)));
         result.set("cacheScope", string("private"));
     }
     result.set_meta(SERVER_INFO, implementation());

@@ -9,6 +9,8 @@ use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use only1mcp_pipeline::CallHandle;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::time::{Duration, timeout};
 
 use crate::call::GatewayCall;
 use crate::delivery::{Checks, Origin};
@@ -22,6 +24,8 @@ use crate::session::Session;
 use crate::upstream::{Affinity, Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
 
+/// The later messages of the same connection wait too, so this is short.
+const CREATION_TIMEOUT: Duration = Duration::from_secs(2);
 const LISTED_MAX: usize = 64;
 const EARLIER_TOOLS_MAX: usize = 256;
 /// The largest arguments that an id holds.
@@ -50,6 +54,9 @@ pub(crate) struct Task {
     /// For the result of an upstream's task whose arguments were changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) note: Option<ChangeNote>,
+    /// The id of the upstream's task that a call in this session awaits behind this one.
+    #[serde(skip)]
+    awaited: Option<String>,
 }
 
 impl Task {
@@ -66,7 +73,17 @@ impl Task {
             affinity: Affinity::default(),
             parked: Some(parked),
             note: None,
+            awaited: None,
         }
+    }
+
+    pub(crate) fn awaiting(self, own_id: &str) -> Self {
+        Self { awaited: Some(own_id.to_owned()), ..self }
+    }
+
+    /// Returns the id under which its upstream knows it.
+    fn own_id(&self) -> &str {
+        self.awaited.as_ref().unwrap_or(&self.id)
     }
 
     /// What the upstream sends about its task has passed no check.
@@ -89,9 +106,24 @@ pub(crate) struct SessionTasks {
     latest: Mutex<VecDeque<(String, Task)>>,
     /// The tools of earlier tasks. One more than [`EARLIER_TOOLS_MAX`] means that some are missing.
     earlier_tools: Mutex<BTreeSet<String>>,
+    /// Has a receiver for each request that may still create a task.
+    creating: watch::Sender<()>,
 }
 
 impl SessionTasks {
+    /// Announces a request that may create a task, until the returned value is dropped.
+    pub(crate) fn creating(&self) -> watch::Receiver<()> {
+        self.creating.subscribe()
+    }
+
+    /// Delays a message about an unknown task until the requests that may create it are answered. Servers report on a task
+    /// before they have answered, and its id for the client does not exist yet.
+    pub(crate) async fn wait_for_creation(&self, upstream: &UpstreamId, message: &Message) {
+        if Self::named_by(message).is_some_and(|own| self.shown(upstream, &own).is_none()) {
+            let _ = timeout(CREATION_TIMEOUT, self.creating.closed()).await;
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, VecDeque<(String, Task)>> {
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -116,7 +148,7 @@ impl SessionTasks {
 
     pub(crate) fn shown(&self, upstream: &UpstreamId, own: &str) -> Option<String> {
         let is_it =
-            |(_, task): &&(String, Task)| task.id == own && task.upstream().as_ref() == Some(upstream);
+            |(_, task): &&(String, Task)| task.own_id() == own && task.upstream().as_ref() == Some(upstream);
         self.lock().iter().find(is_it).map(|(shown, _)| shown.clone())
     }
 
@@ -125,9 +157,10 @@ impl SessionTasks {
     pub(crate) fn origins_of(&self, upstream: &UpstreamId, own: &str) -> Option<Vec<Origin>> {
         let is_of_upstream = |item: &str| split_name(item).is_some_and(|(id, _)| id == *upstream);
         if let Some((_, task)) =
-            self.lock().iter().find(|(_, task)| task.id == own && is_of_upstream(&task.item))
+            self.lock().iter().find(|(_, task)| task.own_id() == own && is_of_upstream(&task.item))
         {
-            return Some(vec![task.origin()]);
+            // Messages about an awaited task pass the checks of the call that awaits it.
+            return Some(task.awaited.is_none().then(|| task.origin()).into_iter().collect());
         }
         let earlier = self.earlier_tools.lock().unwrap_or_else(PoisonError::into_inner);
         let tools = earlier.iter().filter(|item| is_of_upstream(item));
@@ -149,7 +182,7 @@ impl SessionTasks {
     /// Does the reverse for a client's answer.
     pub(crate) fn own_related(&self, answer: &mut RawObject) {
         rename_related(answer, "result", |named| {
-            self.lock().iter().find(|(shown, _)| shown == named).map(|(_, task)| task.id.clone())
+            self.lock().iter().find(|(shown, _)| shown == named).map(|(_, task)| task.own_id().to_owned())
         });
     }
 }
@@ -212,6 +245,7 @@ impl Dispatcher {
             affinity: connection.affinity(sent),
             parked: None,
             note: ChangeNote::of(call, admitted),
+            awaited: None,
         };
         let hints = call.sink.origins().passed_by(&task.item).input.hints;
         // A long id of the upstream leaves no space for arguments.

@@ -313,6 +313,11 @@ impl Connection {
         self.lists().remove(&kind);
     }
 
+    /// A tool may add or remove resources. Its server need not announce that, or may do so after the answer.
+    pub(crate) fn drop_cached_resources(&self) {
+        self.lists().retain(|kind, _| matches!(kind, ListKind::Tools | ListKind::Prompts));
+    }
+
     fn lists(&self) -> MutexGuard<'_, HashMap<ListKind, Cached>> {
         self.lists.lock().unwrap_or_else(PoisonError::into_inner)
     }

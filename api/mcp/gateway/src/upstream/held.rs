@@ -57,11 +57,11 @@ impl<I, A> HeldExchange<I, A> {
     }
 
     /// If the answer is a task, runs `on_task` and waits for the task's result.
-    pub(crate) fn through_task(
+    pub(crate) fn through_task<F: Future<Output = ()> + Send>(
         self,
         connection: Arc<Connection>,
         tasks: TaskTracker,
-        on_task: impl Future<Output = ()> + Send + 'static,
+        on_task: impl FnOnce(String) -> F + Send + 'static,
     ) -> Self {
         Self::new(self.0.through_task(connection, tasks, self.1.clone(), on_task), self.1)
     }

@@ -79,6 +79,11 @@ impl MetadataCache {
         self.lock().lists.get(&kind).cloned().or_else(|| self.fallback.as_ref()?.list(kind))
     }
 
+    /// Whether [`Self::list`] is that of a client with the same capabilities.
+    pub(crate) fn has_own_list(&self, kind: ListKind) -> bool {
+        self.lock().lists.contains_key(&kind)
+    }
+
     pub(super) fn set_list(&self, kind: ListKind, list: Arc<Listed>) {
         self.lock().lists.insert(kind, list);
     }

@@ -53,6 +53,6 @@ pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};
 pub(crate) use held::Received;
 pub(crate) use homes::{HomeRequest, HostedProcesses};
 pub(crate) use ids::{is_same_id, number_of};
-pub(crate) use metadata_cache::Audience;
+pub(crate) use metadata_cache::{Audience, MetadataCache};
 pub(crate) use state::UpstreamState;
 pub use state::{Health, UpstreamHealth};

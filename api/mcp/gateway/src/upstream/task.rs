@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
-use crate::json::{RawObject, SendState};
+use crate::json::{RawObject, SendState, string_of};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::{Connection, Exchange};
 
@@ -24,13 +24,13 @@ pub(super) fn unless_done(
 }
 
 impl Exchange {
-    /// If the answer is a task, runs `on_task` and waits for the task's result.
-    pub(crate) fn through_task(
+    /// If the answer is a task, runs `on_task` with its id and waits for the task's result.
+    pub(crate) fn through_task<F: Future<Output = ()> + Send>(
         mut self,
         connection: Arc<Connection>,
         tasks: TaskTracker,
         state: SendState,
-        on_task: impl Future<Output = ()> + Send + 'static,
+        on_task: impl FnOnce(String) -> F + Send + 'static,
     ) -> Self {
         Self::of(|to| async move {
             let answer = self.relay_until_answer(&to).await?;
@@ -42,7 +42,7 @@ impl Exchange {
             let done = unless_done(&tasks, async move {
                 connection.request("tasks/cancel", &named, state).await.answer().await
             });
-            on_task.await;
+            on_task(string_of(id).unwrap_or_default()).await;
             result.relay_until_answer(&to).await.inspect(|_| done.send(()).unwrap_or_default())
         })
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::RecordId;
-use tokio::sync::Notify;
+use tokio::sync::SetOnce;
 use tokio_util::sync::CancellationToken;
 
 use super::results::Stage;
@@ -28,21 +28,22 @@ struct InnerCall {
     task: RecordId,
     request: RequestId,
     reader: EventReader,
-    task_created: Arc<Notify>,
+    task_created: Arc<SetOnce<String>>,
 }
 
 impl Dispatcher {
     pub(crate) async fn run_task_call(self: Arc<Self>, call: TaskCall, flight: Flight) {
         let TaskCall { sender, id, target, sink } = &call;
+        let creating = sender.session.as_ref().map(|session| session.tasks.creating());
         let mut inner = match self.start_inner(&call) {
             Ok(inner) => inner,
             Err(answer) => return flight.answer(sink, answer),
         };
-        if !self.relay_until_task(&call, &flight, &mut inner).await {
+        let Some(own_id) = self.relay_until_task(&call, &flight, &mut inner).await else {
             return sink.finish();
-        }
+        };
         let tenant = &sender.caller.tenant;
-        let handed_out = self.hand_out_awaited(sender, target, &inner.task);
+        let handed_out = self.hand_out_awaited(sender, target, &inner.task, &own_id);
         let cancelled =
             handed_out.as_ref().and_then(|_| self.results.set(tenant, &inner.task, Stage::Running));
         let (Some(result), Some(cancelled)) = (handed_out, cancelled) else {
@@ -50,7 +51,7 @@ impl Dispatcher {
             return flight.answer(sink, RpcError::reason(Reason::Stale).to_response(Some(&id.raw)).into());
         };
         flight.answer(sink, response(&id.raw, result).into());
-        drop(flight);
+        drop((flight, creating));
         if sink.is_canceled() {
             self.results.set(tenant, &inner.task, Stage::Cancelled);
         }
@@ -67,7 +68,7 @@ impl Dispatcher {
         let task = name.and_then(|name| RecordId::new(name).ok()).ok_or_else(overloaded)?;
         // The key of a client's id begins otherwise.
         let request = RequestId { raw: id.raw.clone(), key: task.to_string() };
-        let task_created = Arc::new(Notify::new());
+        let task_created = Arc::new(SetOnce::new());
         match self.start_call_with(sender, request.clone(), target.clone(), Some(task_created.clone())) {
             Reply::Later(reader, _in_its_own_task) => {
                 sender.session.iter().for_each(|session| session.forget_stream(reader.stream()));
@@ -78,8 +79,14 @@ impl Dispatcher {
         }
     }
 
-    /// Passes the inner call's messages on. Returns false if the request has ended before that call awaits a task.
-    async fn relay_until_task(&self, call: &TaskCall, flight: &Flight, inner: &mut InnerCall) -> bool {
+    /// Passes the inner call's messages on. Returns the id of the upstream's task that it awaits, or `None` if the request
+    /// has ended first.
+    async fn relay_until_task(
+        &self,
+        call: &TaskCall,
+        flight: &Flight,
+        inner: &mut InnerCall,
+    ) -> Option<String> {
         // Every other reason ends the inner call too, which then answers.
         let canceled = || async {
             match flight.ended().await {
@@ -93,17 +100,16 @@ impl Dispatcher {
                 reason = canceled() => {
                     self.store.flights.cancel(call.sender.id, &inner.request, reason);
                     call.sink.cancel();
-                    return false;
+                    return None;
                 }
-                () = call.sink.abandoned() => return false,
-                () = inner.task_created.notified() => return true,
-                event = inner.reader.next() => event,
+                () = call.sink.abandoned() => return None,
+                own_id = inner.task_created.wait() => return Some(own_id.clone()),
+                event = inner.reader.next() => event?,
             };
-            let Some(event) = event else { return false };
             if event.last {
                 event.origins.iter().for_each(|origin| call.sink.add_origin(origin.clone()));
                 flight.answer(&call.sink, event.message);
-                return false;
+                return None;
             }
             call.sink.push_from(event.message, &event.origins);
         }

@@ -109,6 +109,7 @@ impl Dispatcher {
         sender: &Sender,
         target: &Target,
         id: &RecordId,
+        own_id: &str,
     ) -> Option<Box<RawValue>> {
         let upstream = self.directory.upstream(&sender.caller.tenant, target.upstream.as_ref()?)?;
         let parked = ParkedTask {
@@ -121,7 +122,7 @@ impl Dispatcher {
             changes: None,
             is_awaited: true,
         };
-        let task = Task::parked(&target.item, id, &upstream, parked.clone());
+        let task = Task::parked(&target.item, id, &upstream, parked.clone()).awaiting(own_id);
         let shown = self.show_task(&sender.caller, sender.session.as_ref(), &task)?;
         let task = parked.describe(&shown, &target.item, &TaskStatus::Running, false);
         Some(RawObject::default().with("task", task.to_raw()).to_raw())

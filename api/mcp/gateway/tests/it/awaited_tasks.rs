@@ -149,3 +149,25 @@ async fn only_tasks_cancel_ends_the_task_at_its_upstream() {
     assert_eq!(world.fake.completed_once().await.outcome, CallOutcome::Cancelled);
     until("the upstream's task to end", || upstream.texts("tasks/cancel").len() == 1).await;
 }
+
+#[tokio::test]
+async fn status_that_precedes_the_task_reaches_the_client_under_its_id() {
+    for is_guarded in [false, true] {
+        let (upstream, _gate) = laboratory().await;
+        let (world, client) = guarded(&upstream, Place::Progress).await;
+        world.fake.inspection_rules.lock().unwrap().retain(|_| is_guarded);
+        let mut stream = client.get().await;
+        world.fake.seal.send_replace(Seal::Shut);
+        let call = client.post(&request(1, "tools/call", json!({"name": "up__research", "task": {}}))).await;
+        until("the call", || !upstream.texts("tools/call").is_empty()).await;
+        let params = json!({"taskId": "t1", "status": "working", "statusMessage": "reading SECRET"});
+        let status = json!({"jsonrpc": "2.0", "method": "notifications/tasks/status", "params": params});
+        upstream.say(&status.to_string()).await;
+        assert!(stream.is_silent(100).await);
+        world.fake.seal.send_replace(Seal::Open);
+        let (created, status) = (call.value().await, stream.message().await);
+        assert_eq!(status["params"]["taskId"], created["result"]["task"]["taskId"]);
+        let expected = if is_guarded { "reading [masked:pattern.1]" } else { "reading SECRET" };
+        assert_eq!(status["params"]["statusMessage"], expected);
+    }
+}

@@ -65,6 +65,43 @@ async fn a_list_that_a_client_may_have_shaped_is_given_to_no_other() {
     world.shutdown().await;
 }
 
+/// Servers offer some tools only to clients that can be asked, and some clients never list again.
+#[tokio::test]
+async fn a_list_for_other_capabilities_does_not_cut_the_wait_short() {
+    let (server, tool) = listing("plain").await;
+    let world = World::with(1, vec![http("up", server.addr)], |config| config.known_list_ms_max = 0).await;
+    let mut plain = world.client("key-bob");
+    plain.initialize_with("2025-11-25", json!({})).await;
+    plain.names("tools/list", "tools").await;
+    tool.send_replace(Some("asking"));
+    assert_eq!(world.ann().await.names("tools/list", "tools").await, ["up__asking"]);
+}
+
+#[tokio::test]
+async fn the_first_list_waits_for_the_start_of_the_only_upstream() {
+    let world = World::with(1, vec![program("sleep 0.5", "")], |config| {
+        (config.list_ms_max, config.sole_start_ms_max) = (0, 10_000);
+    })
+    .await;
+    let first = world.client("key-ann").ask_sessionless("tools/list", json!({}), &json!({})).await;
+    assert_eq!(first["result"]["tools"][0]["name"], "up__t", "{first}");
+    world.shutdown().await;
+}
+
+#[tokio::test]
+async fn no_cache_hides_a_resource_that_a_call_has_added() {
+    let server = always(json!({"tools": [], "resources": [], "content": []})).await;
+    let world =
+        World::with(1, vec![http("up", server.addr)], |config| config.list_ttl_unannounced_ms = 600_000)
+            .await;
+    let (client, none) = (world.client("key-ann"), json!({}));
+    for lists in 1..=2 {
+        client.ask_sessionless("tools/call", json!({"name": "up__t"}), &none).await;
+        assert_eq!(client.ask_sessionless("resources/list", json!({}), &none).await["result"]["ttlMs"], 0);
+        assert_eq!(server.texts("resources/list").len(), lists);
+    }
+}
+
 #[tokio::test]
 async fn failed_starts_of_one_session_refuse_no_other() {
     let server =

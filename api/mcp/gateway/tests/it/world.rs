@@ -28,8 +28,13 @@ impl World {
 
     pub async fn with(node: u64, upstreams: Vec<Upstream>, change: impl FnOnce(&mut Config)) -> Self {
         // Most tests count connections, and want the newest list even on a busy machine.
-        let mut config =
-            Config { reap_ms: 50, instructions_ms_max: 0, known_list_ms_max: 5_000, ..Config::default() };
+        let mut config = Config {
+            reap_ms: 50,
+            instructions_ms_max: 0,
+            sole_start_ms_max: 0,
+            known_list_ms_max: 5_000,
+            ..Config::default()
+        };
         change(&mut config);
         let (fake, homes) = (Fake::new(node, upstreams), Arc::new(Homes::default()));
         let gateway = Gateway::new(fake.clone(), homes.clone(), config);
