@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 
-use super::{codes, json, markup, pairs, sql, tables};
+use super::{codes, json, markup, pairs, snapshot, sql, tables};
 use crate::bytes::{Offsets, Span};
 use crate::decode::layer::Layers;
 use crate::decode::{characters, escapes};
@@ -69,6 +69,7 @@ impl<'t> Cells<'t> {
             // The rows of SQL also read as Python's tuples, but without their labels.
             cells.found.rotate_left(of_json);
             pairs::read(&mut cells);
+            snapshot::read(&mut cells);
         }
         cells.found.sort_by_key(|cell| (cell.span.start, Reverse(cell.span.end)));
         cells

@@ -10,6 +10,7 @@ mod markup;
 pub(crate) mod pairs;
 mod rows;
 mod skipping;
+mod snapshot;
 mod sql;
 mod tables;
 pub(crate) mod tokens;

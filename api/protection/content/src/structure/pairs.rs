@@ -65,6 +65,7 @@ impl Pairs<'_> {
                 self.tree.leaf(name, text.trimmed(block.clone()), Style::Block);
                 return block.end;
             }
+            [b'{', .., b'}'] if is_jsx(text, &value) => {}
             [b'[', inner @ .., b']'] | [b'{', inner @ .., b'}']
                 if (is_item || !name.is_empty()) && !inner.iter().any(|byte| b"[{(".contains(byte)) =>
             {
@@ -114,6 +115,14 @@ impl Pairs<'_> {
         };
         self.tree.leaf(name, value.start + start..value.start + end, style);
     }
+}
+
+/// Whether the braces at `value` hold an expression, as in `type={shown ? "text" : "password"}`.
+fn is_jsx(text: &str, value: &Span) -> bool {
+    let name_end = text.skip(value.start + 1, |byte| byte.is_ascii_alphanumeric());
+    text.before(value.start) == b'='
+        && text.at(value.start + 1).is_ascii_alphabetic()
+        && matches!(text.at(text.skip(name_end, is_blank)), b'.' | b'?')
 }
 
 /// Skips YAML's anchors and standard tags. Other tags, such as `!Ref`, make the value a reference.

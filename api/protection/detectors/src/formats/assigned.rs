@@ -73,6 +73,7 @@ pub(super) fn at(
     // A short value can be the mark of a YAML block, and one after a bar can be the next column's header.
     let is_open = assigned.as_ref().is_none_or(|(value, _)| {
         value.len() <= 2
+            || is_caption(text, &name)
             || has_property(text, value)
             || is_container(text, value)
             || text.get(name.end..value.start).is_some_and(|gap| gap.contains(&b'|'))
@@ -108,6 +109,11 @@ fn is_container(text: &[u8], value: &Range<usize>) -> bool {
     let has_bare_key = text.get(value.clone()).is_some_and(|word| matches!(word, [b'{', .., b':']));
     let opens = matches!(rest, [b'{' | b'[', b'"' | b'\'', ..] | [b'[', b'{' | b'[', b'"' | b'\'', ..]);
     matches!(before.last(), Some(b':' | b' ')) && (opens || has_bare_key || rest.starts_with(b"[null,"))
+}
+
+/// Whether the name and its colon end a string, as in `textbox "Password:" [ref=e3]`.
+fn is_caption(text: &[u8], name: &Range<usize>) -> bool {
+    matches!(text.get(name.end..), Some([b':', b'"', b' ' | b':', ..]))
 }
 
 /// Whether the value is an anchor or a tag of YAML, and not a reference in a list of parameters.
@@ -184,8 +190,9 @@ pub(super) fn is_secret(name: &str, value: &str, notation: Notation) -> bool {
             // Under the name `secret` alone, words are the name of a secret.
             let is_no_name =
                 is_mixed(value.as_bytes()) || (words.len() > 1 && value.matches('-').count() > 1);
+            let is_one_word = value.is_ascii() && !value.contains(' ');
             is_random(value.as_bytes())
-                || (is_specific && is_no_name && !value.contains(' ') && is_chosen(value, notation, false))
+                || (is_specific && is_no_name && is_one_word && is_chosen(value, notation, false))
         }
         CredentialName::Ambiguous => {
             is_variable
@@ -266,7 +273,7 @@ fn is_expression(value: &str) -> bool {
     // Types such as `Ed25519PrivateKey` look generated.
     let is_type = ["PrivateKey", "SigningKey", "SecretKey"].iter().any(|word| value.contains(word))
         || ["Key", "Token"].iter().any(|word| value.ends_with(word));
-    if is_constant || is_type || value.contains(":`") {
+    if is_constant || is_type || value.contains(":`") || is_member_or_struct(value) {
         return true;
     }
     let is_code = |byte: u8| byte.is_ascii_alphanumeric() || b"_.:()[]{}<>&*,;?!'\"=-|/".contains(&byte);
@@ -283,6 +290,14 @@ fn is_expression(value: &str) -> bool {
     (has_syntax || is_path)
         && code.bytes().all(is_code)
         && code.split(|c: char| !c.is_ascii_alphanumeric()).all(is_name)
+}
+
+/// Whether the value reads a credential from a member, or opens a struct. Such names can have digits, as in `cfg.S3.Secret`.
+fn is_member_or_struct(value: &str) -> bool {
+    let Some((path, last)) = value.rsplit_once('.') else { return false };
+    let is_path = path.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.?&()".contains(&byte));
+    let is_struct = last.strip_suffix('{').is_some_and(|name| name.starts_with(char::is_uppercase));
+    is_path && (is_struct || mentions_credential(last))
 }
 
 /// Whether the value says where a secret is kept, or which one was used.

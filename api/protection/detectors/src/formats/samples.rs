@@ -95,6 +95,7 @@ fn is_variable(value: &str) -> bool {
         value.contains('_') && value.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
     is_enclosed
         || (value.starts_with("${") && value.ends_with('}'))
+        || (value.starts_with('{') && value.ends_with(")}"))
         || is_constant
         || (is_template && !looks_generated(value) && !has_random_case(value.as_bytes()))
         || value.strip_prefix('$').is_some_and(is_name)

@@ -61,6 +61,23 @@ fn passwords_may_contain_shell_operators() {
 }
 
 #[test]
+fn accessibility_snapshots_label_their_values() {
+    for form in [
+        "- generic [ref=e2]:\n  - text: Password\n  - textbox \"Password\" [active] [ref=e3]: §\n  - button \"Log in\"",
+        "- textbox \"Password:\" [ref=e3]: \"§\"",
+        "- text: Password\n- textbox [ref=e3]: §",
+        "- textbox \"New password\" [ref=e3]:\n  - /placeholder: 8 or more\n  - text: §",
+        "- term [ref=e2]: API key\n- definition [ref=e3]: §",
+        "- row \"DB_PASSWORD §\" [ref=e3]:\n  - cell \"DB_PASSWORD\" [ref=e4]\n  - cell \"§\" [ref=e5]",
+        "- row:\n  - columnheader \"Password\"\n  - columnheader \"Order\"\n- row \"§ A7b3c9d1\":\n  - cell \"§\"\n  - cell \"A7b3c9d1\"",
+    ] {
+        let text = format!("### Page\n```yaml\n{}\n```", form.replace('§', "q7Lm2x!Vb9Rt"));
+        let expected = vec!["assigned_secret q7Lm2x!Vb9Rt"; form.matches('§').count()];
+        assert_eq!(found(&all_detectors(), &text), expected, "{form}");
+    }
+}
+
+#[test]
 fn no_detector_matches_a_placeholder() {
     let set = all_detectors();
     for form in
@@ -93,6 +110,11 @@ fn code_samples_and_cursors_are_no_credentials() {
             "Field | Type\npassword | varchar(255)",
             "tls:\n  secret: tls-cert-2026\ndb:\n  secret: shop-db-v2",
             "docker run -u 1000:1000 app",
+            "<input\n  type={shown ? \"text\" : \"password\"}\n  className={cn(\n    \"h-9 w-full px-3\",\n  )}\n/>",
+            "<Field\n  type=\"password\"\n  value={s3Config?.accessKey ?? \"\"}\n/>",
+            "return Bucket{\n\tAccessKeySecret: cfg.S3Config.AccessKeySecret,\n}",
+            "return &Reply{\n\tAccessToken: &v1pb.AccessToken{\n\t\tName: name,\n\t},\n}",
+            r#"{"mailApiKey": "Mail-API-Schlüssel"}"#,
             &format!(r#"{{"nextPageToken": "{token}", "public_key": "{token}", "key": "{token}"}}"#),
         ],
     );
