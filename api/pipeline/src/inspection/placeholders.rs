@@ -16,25 +16,27 @@ use crate::ports::{CallerInfo, Refused};
 /// Agents still hold placeholders after the rule that produced them is deleted.
 const REMEMBERED_FOR: Duration = Duration::from_secs(24 * 3_600);
 
-/// When this node last saw each tenant with a masking rule, and with a response mask.
+/// When this node last saw each tenant with a masking rule, with one that masks more than secrets, and with a response mask.
 #[derive(Default)]
-pub(crate) struct RecentMasking(RwLock<BTreeMap<TenantId, [Option<Instant>; 2]>>);
+pub(crate) struct RecentMasking(RwLock<BTreeMap<TenantId, [Option<Instant>; 3]>>);
 
 impl RecentMasking {
     fn record(&self, tenant: &TenantId, current: Placeholders) {
         if !current.is_empty() {
             let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
-            let [rules, masks] = all.entry(tenant.clone()).or_default();
+            let [rules, kinds, masks] = all.entry(tenant.clone()).or_default();
             *rules = current.of_rules.then(Instant::now).or(*rules);
+            *kinds = current.of_any_kind.then(Instant::now).or(*kinds);
             *masks = current.of_masks.then(Instant::now).or(*masks);
         }
     }
 
     fn add_to(&self, tenant: &TenantId, current: Placeholders) -> Placeholders {
         let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        let [rules, masks] = all.get(tenant).copied().unwrap_or_default();
+        let [rules, kinds, masks] = all.get(tenant).copied().unwrap_or_default();
         Placeholders {
             of_rules: current.of_rules || is_recent(rules),
+            of_any_kind: current.of_any_kind || is_recent(kinds),
             of_masks: current.of_masks || is_recent(masks),
         }
     }
@@ -113,7 +115,7 @@ mod tests {
     async fn a_deleted_rule_is_remembered_for_a_day() {
         let (recent, none) = (RecentMasking::default(), Placeholders::default());
         let [tenant, other] = ["acme", "other"].map(|id| TenantId::new(id).unwrap());
-        let masking = Placeholders { of_rules: true, of_masks: false };
+        let masking = Placeholders { of_rules: true, of_any_kind: true, of_masks: false };
         recent.record(&tenant, masking);
         tokio::time::advance(REMEMBERED_FOR - Duration::from_secs(1)).await;
         recent.record(&tenant, none);

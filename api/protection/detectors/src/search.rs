@@ -136,7 +136,7 @@ impl<'s> Search<'s> {
     /// Built-in detectors read only plain views, so that most bytes are searched once. A tenant's patterns read every
     /// view, because they may look for backslashes.
     fn in_view(&mut self, view: &View<'_>, is_exempt: IsExempt<'_>) {
-        let DetectorSet { detectors, formats, secrets, patterns } = self.set;
+        let DetectorSet { detectors, formats, secrets, patterns, .. } = self.set;
         let (mut built_in, mut labels) = (Vec::new(), Vec::new());
         if view.is_plain {
             // First, so that a configured secret is reported as such when it also has a vendor's format.
@@ -144,6 +144,7 @@ impl<'s> Search<'s> {
                 secrets.find(view.text, &mut built_in);
             }
             labels = self.progress.finish(&mut built_in);
+            self.set.drop_doubtful("", view.text, &mut built_in);
             numbers::find(detectors, view.text.as_bytes(), &mut built_in);
         }
         let mut found: Vec<Match<'s>> = built_in;
@@ -162,7 +163,10 @@ impl<'s> Search<'s> {
         let Some(formats) = self.set.formats else { return };
         let mut found = Vec::new();
         for label in value.labels {
-            formats.find_labeled(&self.set.detectors, label, value.text, &mut found);
+            let mut of_label = Vec::new();
+            formats.find_labeled(&self.set.detectors, label, value.text, &mut of_label);
+            self.set.drop_doubtful(label, value.text, &mut of_label);
+            found.extend(of_label);
         }
         self.keep(found, value.text, is_exempt, |range| value.to_source(range));
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use only1mcp_domain::model::{Detector, Upstream};
 
 use crate::error::CompileError;
-use crate::formats::Formats;
+use crate::formats::{Formats, is_live};
 use crate::matches::{Found, Match};
 use crate::patterns::{Pattern, Patterns};
 use crate::search::{Search, run};
@@ -15,6 +15,8 @@ use crate::upstream_secrets::UpstreamSecrets;
 /// Detectors and patterns that search a text together.
 pub struct DetectorSet {
     pub(crate) detectors: Vec<Detector>,
+    /// Those of `detectors` that report only what is almost certainly a live secret.
+    high_confidence: Vec<Detector>,
     pub(crate) formats: Option<&'static Formats>,
     pub(crate) secrets: Option<UpstreamSecrets>,
     pub(crate) patterns: Patterns,
@@ -30,10 +32,24 @@ impl DetectorSet {
         let has_secrets = detectors.contains(&Detector::UpstreamSecret);
         Ok(Self {
             detectors: detectors.to_vec(),
+            high_confidence: Vec::new(),
             formats: Formats::for_any_of(detectors)?,
             secrets: if has_secrets { UpstreamSecrets::new(upstreams)? } else { None },
             patterns: Patterns::new(patterns)?,
         })
+    }
+
+    /// Limits these detectors to values that are almost certainly live secrets.
+    pub fn with_high_confidence(self, detectors: Vec<Detector>) -> Self {
+        Self { high_confidence: detectors, ..self }
+    }
+
+    /// Drops the matches of built-in detectors in `text` that lack the confidence which the set asks for.
+    pub(crate) fn drop_doubtful(&self, label: &str, text: &str, found: &mut Vec<Match<'_>>) {
+        found.retain(|Match { kind, range }| {
+            let detector = self.high_confidence.iter().find(|detector| kind.starts_with(detector.name()));
+            detector.is_none_or(|detector| is_live(*detector, label, text, range))
+        });
     }
 
     /// Returns the matches in all decoded forms of `text`. They are sorted and disjoint, except that any of the kind

@@ -17,6 +17,7 @@ use crate::duplicates::has_duplicate_member;
 use crate::exemptions::Exemptions;
 use crate::partial_json::PartialJson;
 use crate::pointer::{bounded, without_names};
+use crate::positions::Positions;
 use crate::scanner::{IsExempt, Scanner};
 use crate::schema::{Schema, Verdict};
 use crate::walk::{Part, Value, rewrite};
@@ -26,8 +27,6 @@ pub(crate) const NOT_CHECKED: &str = Finding::NOT_CHECKED;
 /// Begins the kinds of findings of the input schema.
 const SCHEMA: &str = "schema.";
 const DUPLICATE: &str = "schema.duplicate";
-/// The findings that one objection names.
-const NAMED_MAX: usize = 5;
 
 #[derive(Clone, Debug, Default)]
 pub struct Examination {
@@ -44,6 +43,7 @@ pub struct Examination {
     pub identifiers: BTreeSet<String>,
     /// How the arguments must change to fit the input schema.
     advice: Option<String>,
+    positions: Positions,
 }
 
 impl Examination {
@@ -159,6 +159,7 @@ impl Examination {
                 for same in found.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
                     self.add_matches(&scanner.rule, place, kind, value.pointer, same.len() as u64);
+                    self.positions.add(&scanner.rule, value, same);
                 }
                 if scanner.rule.action == InspectionAction::Mask {
                     masked.extend(found);
@@ -273,7 +274,11 @@ impl Examination {
             Some(InspectionAction::Refuse) if advice.is_some() => Reason::InvalidArguments,
             Some(InspectionAction::Refuse) => Reason::ContentNotAllowed,
         };
-        let detail = failure.map(|(_, why)| why).or(advice).cloned().unwrap_or_else(|| describe(&found));
+        let detail = failure
+            .map(|(_, why)| why)
+            .or(advice)
+            .cloned()
+            .unwrap_or_else(|| self.positions.describe(&found));
         Some(Objection { rule: InspectionRule::rule_id(&rule.id), reason, detail })
     }
 }
@@ -283,14 +288,4 @@ pub(crate) fn recorded_kind(kind: &str) -> Cow<'_, str> {
     let kind = kind.get(..kind.floor_char_boundary(limits::FINDING_KIND_BYTES_MAX)).unwrap_or_default();
     let is_plain = |c: char| c.is_ascii_graphic();
     if kind.chars().all(is_plain) { kind.into() } else { kind.replace(|c| !is_plain(c), "_").into() }
-}
-
-fn describe(found: &[&Finding]) -> String {
-    let describe = |one: &&Finding| match one.pointer.as_str() {
-        "" => one.kind.clone(),
-        pointer => format!("{} at {pointer}", one.kind),
-    };
-    let named: Vec<String> = found.iter().take(NAMED_MAX).map(describe).collect();
-    let more = if found.len() > NAMED_MAX { ", and more" } else { "" };
-    format!("found {}{more}", named.join(", "))
 }

@@ -12,6 +12,7 @@ mod ordinary;
 mod partial_json;
 mod placeholders;
 mod pointer;
+mod positions;
 mod scanner;
 mod schema;
 mod walk;

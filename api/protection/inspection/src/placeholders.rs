@@ -8,7 +8,7 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
+use only1mcp_domain::model::{Detector, InspectionAction, InspectionRule, Place};
 
 use crate::pointer::bounded;
 use crate::walk::{Value, rewrite};
@@ -21,6 +21,7 @@ const FIELDS_MAX: usize = 5;
 /// A longer placeholder is quoted without its kind.
 const QUOTED_BYTES_MAX: usize = 96;
 
+const PERSONAL_DATA: &str = "personal_data";
 const OF_RULES: &str = "[masked:";
 const VALUES_OF_MASKS: [&str; 2] = ["[masked]", "[withheld]"];
 const NOTES_OF_MASKS: [&str; 2] = ["[withheld: a mask applies", "[rows were left out: a mask"];
@@ -29,6 +30,8 @@ const NOTES_OF_MASKS: [&str; 2] = ["[withheld: a mask applies", "[rows were left
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Placeholders {
     pub of_rules: bool,
+    /// Some rule masks more than what the built-in detectors of secrets find, so any kind can be a placeholder's.
+    pub of_any_kind: bool,
     pub of_masks: bool,
 }
 
@@ -43,9 +46,13 @@ pub struct FoundPlaceholders {
 impl Placeholders {
     /// Ignores the tools, roles and places of rules, because text moves between tools and between callers.
     pub fn of(state: &State, tenant: &TenantId) -> Self {
+        let masking = || {
+            let rules = of_tenant(&state.plain.inspection_rules, tenant);
+            rules.filter(|rule| rule.action == InspectionAction::Mask)
+        };
         Self {
-            of_rules: of_tenant(&state.plain.inspection_rules, tenant)
-                .any(|rule| rule.action == InspectionAction::Mask),
+            of_rules: masking().next().is_some(),
+            of_any_kind: !masking().all(masks_only_secrets),
             of_masks: of_tenant(&state.plain.masks, tenant)
                 .any(|mask| !mask.mask.is_empty() || !mask.remove.is_empty() || mask.rows_max > 0),
         }
@@ -116,6 +123,7 @@ impl Placeholders {
         let _ = views(text, &mut |view: &View<'_>| {
             let brackets = memchr::memchr_iter(b'[', view.text.as_bytes());
             let colons = memchr::memchr_iter(b':', view.text.as_bytes()).filter(|_| self.of_rules);
+            let colons = colons.filter(|at| self.can_have(view.text.get(at + 1..).unwrap_or_default()));
             let parsed = colons.filter_map(|at| without_brackets(view.text, at));
             for range in brackets.filter_map(|at| self.starting_at(view.text, at)).chain(parsed) {
                 let source = view.to_source(range.clone());
@@ -128,11 +136,18 @@ impl Placeholders {
         Some((starts.len() as u64, first?))
     }
 
+    /// Whether a placeholder's kind can start like `text`. Documentation mentions others, such as `[masked:KIND]`.
+    fn can_have(self, text: &str) -> bool {
+        let name = text.split(|c: char| !c.is_ascii_lowercase() && c != '_').next().unwrap_or_default();
+        let mut secrets = Detector::ALL.iter().filter(|detector| detector.group() != PERSONAL_DATA);
+        self.of_any_kind || (!name.is_empty() && secrets.any(|detector| detector.name().starts_with(name)))
+    }
+
     fn starting_at(self, text: &str, at: usize) -> Option<Range<usize>> {
         let (before, rest) = text.split_at_checked(at)?;
         if let Some(kind) = rest.strip_prefix(OF_RULES) {
             // `rows[masked:]` is source code. A placeholder that was cut short is still one.
-            let has_kind = kind.starts_with(|c: char| c.is_alphanumeric() || c == '_');
+            let has_kind = kind.starts_with(|c: char| c.is_alphanumeric() || c == '_') && self.can_have(kind);
             let end =
                 rest.bytes().take(QUOTED_BYTES_MAX).position(|byte| !byte.is_ascii_graphic() || byte == b']');
             let end = end.filter(|end| rest.as_bytes().get(*end) == Some(&b']'));
@@ -144,6 +159,14 @@ impl Placeholders {
             && before.ends_with(|c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | ')' | ']'));
         (self.of_masks && !is_index).then(|| at..at + known.len())
     }
+}
+
+fn masks_only_secrets(rule: &InspectionRule) -> bool {
+    let mut detectors = rule.detectors.iter().flat_map(|name| Detector::select(name));
+    rule.patterns.is_empty()
+        && rule.custom_detectors.is_empty()
+        && rule.checker.is_empty()
+        && detectors.all(|detector| detector.group() != PERSONAL_DATA)
 }
 
 /// Returns the element `masked:KIND` around a colon, which is left after YAML has read a placeholder as a list.

@@ -158,7 +158,13 @@ impl Scanner {
             } else if regex.is_match(text)
                 && !is_exempt.is_some_and(|test| are_all_exempt(regex, kind, text, test))
             {
-                found.matches.push(Match { kind, range: 0..text.len() });
+                // Only an objection says where the match is.
+                let mut all = Vec::new();
+                if self.rule.enforces() {
+                    regex.find_except(kind, text, is_exempt.unwrap_or(&|_, _| false), &mut all);
+                }
+                let start = all.first().map_or(0, |first| first.range.start);
+                found.matches.push(Match { kind, range: start..text.len() });
             }
         }
         found
@@ -185,11 +191,14 @@ fn compile(rule: &InspectionRule, upstreams: &[Arc<Upstream>]) -> Result<Compile
         Ok((format!("pattern.{number}"), regex))
     };
     let patterns = (1..).zip(&rule.patterns).map(pattern).collect::<Result<_, String>>()?;
-    let mut built_in = Vec::new();
+    let (mut built_in, mut unlimited) = (Vec::new(), Vec::new());
     for name in &rule.detectors {
         let selected = Detector::select(name);
         if selected.is_empty() {
             return Err(format!("{name:?} is not a detector; use one of {}", Detector::names()));
+        }
+        if !Detector::is_high_confidence(name) {
+            unlimited.extend_from_slice(&selected);
         }
         built_in.extend(selected);
     }
@@ -204,5 +213,7 @@ fn compile(rule: &InspectionRule, upstreams: &[Arc<Upstream>]) -> Result<Compile
         custom.map(|one| Pattern { name: one.name, regex: one.regex, keywords: one.keywords }).collect();
     let is_needed = !built_in.is_empty() || !custom.is_empty();
     let detectors = is_needed.then(|| DetectorSet::new(&built_in, &custom, upstreams)).transpose();
-    Ok(Compiled { patterns, detectors: detectors.map_err(|error| error.to_string())? })
+    let detectors = detectors.map_err(|error| error.to_string())?;
+    built_in.retain(|detector| !unlimited.contains(detector));
+    Ok(Compiled { patterns, detectors: detectors.map(|set| set.with_high_confidence(built_in)) })
 }

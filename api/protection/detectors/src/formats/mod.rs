@@ -3,6 +3,7 @@
 mod assigned;
 mod assignment;
 mod checks;
+mod confidence;
 mod credentials;
 mod defaults;
 mod format;
@@ -14,5 +15,6 @@ mod samples;
 mod search;
 mod secrets;
 
+pub(crate) use confidence::is_live;
 pub(crate) use samples::{is_word, mentions_credential};
 pub(crate) use search::{Formats, Progress};

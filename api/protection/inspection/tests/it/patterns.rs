@@ -22,7 +22,10 @@ fn patterns_see_decoded_values_and_not_names() {
     let json = r#"{"DROP TABLE": 1, "steps": ["\u0044ROP\nTABLE hush", "DROP TABLE b"]}"#;
     let (examination, objections) = scan(&rules, Place::Arguments, json);
     assert_eq!(findings(&examination), ["sql pattern.2 2 /steps/*"]);
-    assert_eq!(objections, ["inspection:sql content_not_allowed: found pattern.2 at /steps/*"]);
+    assert_eq!(
+        objections,
+        ["inspection:sql content_not_allowed: found pattern.2 at /steps/* on line 1, column 1"]
+    );
     assert!(!format!("{examination:?}").contains("hush"));
 }
 
@@ -31,8 +34,12 @@ fn each_action_has_its_effect() {
     for (action, changed, objection) in [
         (Observe, None, None),
         (Mask, Some(r#"{"a": "x [masked:pattern.1] y"}"#), None),
-        (RequireApproval, None, Some("inspection:r approval_required: found pattern.1 at /a")),
-        (Refuse, None, Some("inspection:r content_not_allowed: found pattern.1 at /a")),
+        (
+            RequireApproval,
+            None,
+            Some("inspection:r approval_required: found pattern.1 at /a on line 1, column 3"),
+        ),
+        (Refuse, None, Some("inspection:r content_not_allowed: found pattern.1 at /a on line 1, column 3")),
     ] {
         let rules = [rule("r", action, &["hush"])];
         let (examination, objections) = scan(&rules, Place::Arguments, r#"{"a": "x hush y"}"#);
@@ -42,6 +49,16 @@ fn each_action_has_its_effect() {
             (changed, objection)
         );
     }
+}
+
+#[test]
+fn a_refusal_says_where_the_first_match_is() {
+    let mut refusing = rule("r", Refuse, &["hush"]);
+    refusing.detectors = vec!["url_password".to_owned()];
+    let json = r#"{"content": "one\n\n\u00e9 hush\nhush\nredis://ann:Harbor2031@cache"}"#;
+    let (_, objections) = scan(&[refusing], Place::Arguments, json);
+    let found = "url_password at /content on line 5, column 13, pattern.1 at /content on line 3, column 3";
+    assert_eq!(objections, [format!("inspection:r content_not_allowed: found {found}")]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use only1mcp_domain::ids::RecordId;
 use only1mcp_inspection::Placeholders;
 use serde_json::json;
 
-const ALL: Placeholders = Placeholders { of_rules: true, of_masks: true };
+const ALL: Placeholders = Placeholders { of_rules: true, of_any_kind: true, of_masks: true };
 
 fn detail(wanted: Placeholders, text: &str) -> Option<String> {
     Some(wanted.find(&json!({"content": text}).to_string(), None)?.objection?.detail)
@@ -70,6 +70,20 @@ fn ordinary_text_passes() {
 fn only_what_the_tenant_produces_counts() {
     assert_eq!(detail(Placeholders { of_masks: false, ..ALL }, "[masked] [withheld]"), None);
     assert_eq!(detail(Placeholders { of_rules: false, ..ALL }, "[masked:jwt]"), None);
+}
+
+#[test]
+fn where_only_secrets_are_masked_other_kinds_can_be_mentioned() {
+    let of_secrets = Placeholders { of_any_kind: false, ..ALL };
+    assert_eq!(
+        detail(of_secrets, "It writes `[masked:KIND]`, as [masked:payment_card].\n- masked:email"),
+        None
+    );
+    for text in
+        ["[masked:url_password]", "KEY=[masked:vendor_k", r"\[masked:vendor\_key.github\]", "- masked:jwt"]
+    {
+        assert!(detail(of_secrets, text).is_some(), "{text}");
+    }
 }
 
 #[test]
