@@ -12,6 +12,7 @@ use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite};
 
 use crate::attempt::Attempt;
+use crate::content::explain_placeholders;
 use crate::headers;
 use crate::refusal::Refusal;
 use crate::watch::Interruption;
@@ -36,7 +37,7 @@ impl Attempt<'_> {
         masked: Option<ByteString>,
     ) -> Result<(Request, u64), Interruption> {
         let request = match masked {
-            Some(masked) => self.parse_masked(&request, masked)?,
+            Some(masked) => self.parse_masked(&request, explain_placeholders(masked))?,
             None => request,
         };
         let previous = self.conversation.previous.as_ref();
