@@ -1,36 +1,36 @@
-# Recommended inspection rules. Copy this file, adapt it, and apply it:
+# Recommended inspection rules. They need feature level 36. Copy this file, adapt it, and apply it:
 #
 #   only1mcp ctl inspection recommended > protection.yaml
 #   only1mcp ctl apply -f protection.yaml
 #
-# The patterns refuse only text that has no ordinary use, so they stop careless attacks, not determined ones. To limit what
-# a tool can reach, use conditions on its arguments.
+# They refuse or mask only what is almost certainly a live secret or an attack, and observe the rest. They never change or
+# refuse a prompt or a model's output. `--set strict` prints rules that enforce more, and also stop some ordinary work.
 #
-# No rule refuses a prompt, because a client repeats it in every later request. No rule changes a model's output, which
-# may be code that an agent writes to a file.
+# A pattern refuses a value that is an attack as a whole, and not a file or a test that quotes one. Patterns stop careless
+# attacks, not determined ones. To limit what a tool can reach, use conditions on its arguments.
 inspection_rules:
   - id: sql-injection
-    description: Text that breaks out of a quoted SQL value. Ordinary queries pass.
+    description: A value that breaks out of a quoted SQL string. Ordinary queries pass.
     tools: "*"
     only: mcp
     places: [arguments]
     action: refuse
     patterns:
-      - (?i)'\s*or\s+'[a-z0-9]*'\s*=\s*'
-      - (?i)'\s*or\s+[0-9]+\s*=\s*[0-9]+\s*(--|#|/\*)
-      - (?i)^[^'\n]*'\s*\)?\s*;\s*(drop|truncate)\s+(table|database)\s
-      - (?i)^[^'\n]*'\s*\)?\s*union\s+(all\s+)?select\s
-      - (?i)exec(ute)?\s+(master\.(dbo)?\.)?xp_cmdshell
+      - (?i)^([a-z0-9_.@%+-]*|select [^"\n]*)'\)?\s*or\s+('1'\s*=\s*'1|'a'\s*=\s*'a|'x'\s*=\s*'x)'?[\s;#/*-]*$
+      - (?i)^[a-z0-9_.@%+-]*'\)?\s*or\s+([0-9]+\s*=\s*[0-9]+\s*;?\s*(--|#|/\*)[^\n]*|'[a-z0-9]*'\s*=\s*'[a-z0-9]*)$
+      - (?i)^[a-z0-9_.@%+-]*'\s*\)?\s*;\s*(drop|truncate)\s+(table|database)\s
+      - (?i)^[a-z0-9_.@%+-]*'\s*\)?\s*union\s+(all\s+)?select\s
+      - (?i)^([a-z0-9_.@%+-]*'?\s*\)?\s*;\s*)?exec(ute)?\s+(master\.(dbo)?\.)?xp_cmdshell\s
 
   - id: path-traversal
-    description: Paths that climb to a system directory, or that hide the climb in URL encoding.
+    description: A path that climbs to a system file, or that hides the climb in URL encoding.
     tools: "*"
     only: mcp
     places: [arguments]
     action: refuse
     patterns:
-      - (?i)^\S*(\.\.[/\\]+){2,}(etc|proc|root|windows)[/\\]
-      - (?i)(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}
+      - (?i)^[^\s"'`(]*(\.\.[/\\]+){2,}(etc/(passwd|shadow|group|hosts|sudoers|ssh/\S*)|proc/(self|[0-9]+)/\S*|root/\.\S*|windows[/\\]+(win\.ini|system32\S*))(%00\S*)?$
+      - (?i)^[^\s"'`(]*(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}\S*$
 
   - id: credential-files
     description: A value that is the path of a well-known file of credentials.
@@ -39,19 +39,34 @@ inspection_rules:
     places: [arguments]
     action: refuse
     patterns:
-      - ^(file://)?/etc/(shadow|gshadow|sudoers)$
+      - ^(file://)?/etc/g?shadow$
       - ^(file://)?/proc/(self|[0-9]+)/environ$
-      - ^(\S*[/\\])?\.ssh[/\\]id_[a-z0-9_]+$
-      - ^(\S*[/\\])?(\.aws[/\\]credentials|\.git-credentials|\.netrc)$
+      - ^([^\s"'`=]*[/\\])?\.ssh[/\\]id_[a-z0-9_]+$
+      - ^([^\s"'`=]*[/\\])?\.aws[/\\]credentials$
+      - ^(file://)?(~|/root|([A-Za-z]:)?[/\\](home|Users)[/\\][^/\\\s]+)[/\\]\.(git-credentials|netrc)$
 
   - id: dangerous-urls
-    description: A value that is the URL of a cloud's instance metadata, or a script.
+    description: A value that is the URL of a cloud's instance metadata, or a script that reads cookies or runs code.
     tools: "*"
     only: mcp
     places: [arguments]
     action: refuse
     patterns:
-      - (?i)^\s*https?://(169\.254\.169\.254|metadata\.google\.internal|\[fd00:ec2::254\])
+      - (?i)^\s*https?://(169\.254\.169\.254|metadata\.google\.internal|\[fd00:ec2::254\])\S*\s*$
+      - (?i)^\s*(javascript|vbscript):(\S[^\n]*)?(document\.cookie|(alert|eval|fetch|msgbox)\()[^\n]*$
+
+  - id: suspicious-text
+    description: Attack strings anywhere in a text. Tests and documentation have them too.
+    tools: "*"
+    only: mcp
+    places: [arguments]
+    action: observe
+    patterns:
+      - (?i)'\s*or\s+('[a-z0-9]*'\s*=\s*'|[0-9]+\s*=\s*[0-9]+\s*(--|#|/\*))
+      - (?i)^[^'\n]*'\s*\)?\s*(;\s*(drop|truncate)\s+(table|database)|union\s+(all\s+)?select)\s
+      - (?i)exec(ute)?\s+(master\.(dbo)?\.)?xp_cmdshell
+      - (?i)(\.\.[/\\]+){2,}(etc|proc|root|windows)[/\\]|(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}
+      - ^\S*(/etc/sudoers|\.git-credentials|\.netrc)$
       - (?i)^\s*(javascript|vbscript):\S
 
   - id: remote-shell
@@ -65,11 +80,19 @@ inspection_rules:
       - /dev/(tcp|udp)/[^/\s]+/[0-9]+
 
   - id: secrets
-    description: Keys, tokens and passwords do not reach models.
+    description: Keys, tokens and generated passwords do not reach models.
     tools: "*"
     only: mcp
     places: [results, errors, progress]
     action: mask
+    detectors: [high_confidence_secrets, high_confidence_credentials]
+
+  - id: possible-secrets
+    description: Also stock logins, chosen passwords and the keys of tests. Review the findings.
+    tools: "*"
+    only: mcp
+    places: [results, errors, progress]
+    action: observe
     detectors: [secrets, credentials]
 
   - id: secrets-in-arguments
@@ -78,29 +101,28 @@ inspection_rules:
     only: mcp
     places: [arguments]
     action: refuse
-    detectors: [secrets]
+    detectors: [high_confidence_secrets]
 
   - id: credentials-in-arguments
     description: Tests and examples have passwords too. Review the findings, then refuse or require approval.
     tools: "*"
     places: [arguments]
     action: observe
-    detectors: [credentials]
+    detectors: [secrets, credentials]
 
   - id: secrets-in-prompts
-    description: Keys and tokens do not reach model providers. A model's own signed reasoning goes back to it unchanged.
+    description: A key, token or generated password has reached a model provider. The alert of this name reports it.
     tools: "*"
     only: models
-    places: [arguments, errors]
-    action: mask
-    detectors: [secrets]
-    not_checked: allow
+    places: [arguments]
+    action: observe
+    detectors: [high_confidence_secrets, high_confidence_credentials]
 
   - id: secrets-in-model-output
     description: Models make up keys for tests and examples. Review the findings.
     tools: "*"
     only: models
-    places: [results]
+    places: [results, errors]
     action: observe
     detectors: [secrets]
 
@@ -109,3 +131,13 @@ inspection_rules:
     tools: "*"
     action: observe
     detectors: [personal_data]
+
+# Add `sinks: [ID]` to notify somebody. Without sinks, it appears in the console, in `ctl alert list` and in the audit trail.
+alerts:
+  - id: secrets-in-prompts
+    filter: { details.findings: "*secrets-in-prompts:*" }
+    group_by: [actor]
+    # A client repeats the conversation in each request.
+    window: 1h
+    title: "{actor} sent a secret in a prompt to {item}"
+    text: "Found {details.findings}. Rotate the secret, or exempt it from the rule secrets-in-prompts."

@@ -1,6 +1,6 @@
 //! Benchmark of inspection rules: a node's CPU time for a call with 1 KB of arguments and 1 KB of result.
 //!
-//! `cargo xtask bench inspection [-- --before FILE | --calls FILE | --seconds N | --quick]`.
+//! `cargo xtask bench inspection [-- --before FILE | --calls FILE | --files DIR | --seconds N | --quick]`.
 
 #![allow(
     clippy::unwrap_used,
@@ -19,6 +19,7 @@ mod cluster;
 mod common;
 #[path = "../gateway/echo.rs"]
 mod echo;
+mod files;
 #[path = "../gateway/load.rs"]
 mod load;
 
@@ -62,14 +63,25 @@ async fn main() {
                 "FILE",
                 "check that the recommended rules stop none of these calls (an absolute path)",
             ),
+            (
+                "--files",
+                "DIR",
+                "only count the files that the recommended rules mask or refuse (an absolute path)",
+            ),
         ],
     );
     if let Some(calls) = args.own.get("--calls") {
         check_recommended(calls);
     }
     let directory = temp_dir();
+    let run = async {
+        match args.own.get("--files") {
+            Some(root) => files::measure(Path::new(root), directory.path()).await,
+            None => measure(&args, directory.path()).await,
+        }
+    };
     tokio::select! {
-        () = measure(&args, directory.path()) => {}
+        () = run => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }

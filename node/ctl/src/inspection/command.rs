@@ -1,7 +1,8 @@
 //! The subcommands of `ctl inspection`.
 
+use anyhow::Context as _;
 use clap::Subcommand;
-use only1mcp_client::inspection::RECOMMENDED_RULES;
+use only1mcp_client::inspection::RuleSet;
 
 use super::{exemptions, findings, rules, trial};
 use crate::client::session::{Connection, Session};
@@ -37,14 +38,20 @@ pub(crate) enum Command {
     #[command(subcommand, after_help = exemptions::EXAMPLE)]
     Exemption(exemptions::Command),
     /// Prints a file of recommended rules, for `ctl apply`.
-    Recommended,
+    Recommended {
+        /// `strict` also masks development passwords and secrets in prompts, and refuses text that quotes an attack.
+        #[arg(long, default_value = "recommended", value_parser = RuleSet::ALL.map(RuleSet::name))]
+        set: String,
+    },
 }
 
 /// Connects only for the commands that need a server.
 pub(crate) async fn run(connection: &Connection, output: Output, command: Command) -> anyhow::Result<()> {
     let open = || Box::pin(Session::open(connection, output));
     match command {
-        Command::Recommended => line(RECOMMENDED_RULES.trim_end()),
+        Command::Recommended { set } => {
+            line(RuleSet::parse(&set).context("--set is not known")?.file().trim_end())
+        }
         Command::Try(args) => Box::pin(trial::run(connection, output, *args)).await,
         Command::Create(args) | Command::Set(args) => Box::pin(rules::set(&open().await?, *args)).await,
         Command::List(TenantArgs { tenant }) => Box::pin(rules::list(&open().await?, &tenant)).await,

@@ -4,9 +4,6 @@ use only1mcp_domain::model::{InspectionRule, Place};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-/// A file of rules that suit most tenants.
-pub const RECOMMENDED_RULES: &str = include_str!("../../recommended-rules.yaml");
-
 /// `None` for a record of another kind. A rule that names no tenant gets `system`.
 /// Errors: the field that is invalid.
 pub fn decode_rule(record: pb::Record) -> Option<Result<InspectionRule, String>> {

@@ -107,7 +107,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let (records, next) = fetch_records(visit, KIND, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
     let new =
         visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
-    let text = "No call is inspected. Create a rule, or apply the file that “only1mcp ctl inspection recommended” prints.";
+    let text = "No call is inspected. Apply the recommended rules under “Rule sets”, or create a rule.";
     let mut table = Table::new("Inspection rules")
         .column("Rule")
         .column("Action")
@@ -122,6 +122,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         @if kind != "network_rule" || visit.tenant == "system" { (visit.link_button(&format!("records/{kind}"), "small", label)) }
     } } };
     page(visit)
+        .action(visit.link_button(super::rule_sets::PATH, "", "Rule sets"))
         .action(new)
         .add(panel(visit.list(table).nouns("rule", "rules").next(&next)))
         .add(related)

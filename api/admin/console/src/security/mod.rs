@@ -24,6 +24,7 @@ mod recording;
 mod revoke;
 mod revoke_selected;
 mod rows;
+mod rule_sets;
 mod search;
 mod sentence;
 mod story;
@@ -83,6 +84,10 @@ pub(crate) fn routes() -> Vec<Route> {
             .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
         Route::post(exempt::PATH, |visit| Box::pin(exempt::submit(visit)))
             .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
+        Route::get(rule_sets::PATH, |visit| Box::pin(rule_sets::show(visit)))
+            .guard(|visit, _| rule_sets::may_apply(visit)),
+        Route::post(rule_sets::PATH, |visit| Box::pin(rule_sets::submit(visit)))
+            .guard(|visit, _| rule_sets::may_apply(visit)),
         Route::get("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
             .guard(|visit, _| inspection_rules::may_read(visit)),
         Route::post("protection/try", |visit| Box::pin(inspection_trial::show(visit)))

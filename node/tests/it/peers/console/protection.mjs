@@ -90,4 +90,15 @@ await shows('It would have fired 1 time', 'alerts-replay-fired');
 await write('upstream add local --no-try --arg demo --arg=--stdio --allow-connect 5432', '--command', binary);
 await page.goto(`${root}/upstreams/local`);
 await shows('443, 5432', 'upstreams-sandbox');
+
+for (const name of ['strict', 'recommended']) {
+  await openMenu(page, 'Protection');
+  await link('Rule sets').click();
+  await shows('Prompts are never changed', 'protection-sets');
+  await press(`Apply the ${name} rules`);
+  if (name === 'recommended') await press('Save anyway');
+  await page.getByText(`The ${name} rules are applied.`).waitFor();
+}
+await prints('inspection list', 'high_confidence_secrets');
+await prints('alert list', 'secrets-in-prompts');
 await finish();

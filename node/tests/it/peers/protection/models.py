@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -126,11 +127,15 @@ def presidio(port: int) -> None:
 
 def recommended() -> None:
     tenant, rules = new_tenant("recommended"), DEV / "recommended.yaml"
-    rules.write_bytes(subprocess.check_output([BINARY, "ctl", "inspection", "recommended"]))
-    ctl("apply", "--tenant", tenant.name, "-f", str(rules))
-    text = "Test ann' OR '1'='1 against postgres://shop:localdev1@db:5432/shop"
-    check(tenant, text, text.replace("localdev1", "[masked:url_password]"), text)
-    assert "sql-injection" in str(tenant.call("up__echo", {"content": [], "note": text[:18]})["error"])
+    password = "k7Qw2LxP" + "9vRt4Zb1"
+    text = f"Test ann' OR '1'='1 against postgres://shop:{password}@db:5432/shop"
+    for name, received in ("strict", text.replace(password, "[masked:url_password]")), ("recommended", text):
+        rules.write_bytes(subprocess.check_output([BINARY, "ctl", "inspection", "recommended", "--set", name]))
+        ctl("apply", "--tenant", tenant.name, "-f", str(rules))
+        check(tenant, text, received, text)
+        assert "sql-injection" in str(tenant.call("up__echo", {"content": [], "note": text[5:19]})["error"])
+    while "ann sent a secret" not in str(ctl("alert", "show", "secrets-in-prompts", "--tenant", tenant.name)):
+        time.sleep(0.2)
 
 
 def flow(name: str, source: str, sink: str) -> Tenant:
