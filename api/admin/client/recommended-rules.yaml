@@ -1,10 +1,12 @@
-# Recommended inspection rules. They need feature level 36. Copy this file, adapt it, and apply it:
+# Recommended inspection rules. Copy this file, adapt it, and apply it:
 #
 #   only1mcp ctl inspection recommended > protection.yaml
 #   only1mcp ctl apply -f protection.yaml
 #
 # They refuse or mask only what is almost certainly a live secret or an attack, and observe the rest. They never change or
 # refuse a prompt or a model's output. `--set strict` prints rules that enforce more, and also stop some ordinary work.
+#
+# They need feature level 36. An older cluster refuses this file because of its detectors, and accepts the strict set.
 #
 # A pattern refuses a value that is an attack as a whole, and not a file or a test that quotes one. Patterns stop careless
 # attacks, not determined ones. To limit what a tool can reach, use conditions on its arguments.

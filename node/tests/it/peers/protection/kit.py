@@ -18,13 +18,14 @@ VERSION = "2025-11-25"
 Json = dict[str, Any]
 
 
-def ctl(*args: str) -> Json:
+def ctl(*args: str, wait: bool = True) -> Json:
     env = {
         "ONLY1MCP_ENDPOINT": f"https://127.0.0.1:{PORT + 2}",
         "ONLY1MCP_CA": str(DEV / "pki/ca.pem"),
         "ONLY1MCP_KEY": json.loads((DEV / "dev.json").read_text())["root_key"],
     }
-    return json.loads(subprocess.check_output([BINARY, "ctl", *args, "--wait", "--output", "json"], env=env))
+    flags = ["--wait"] if wait else []
+    return json.loads(subprocess.check_output([BINARY, "ctl", *args, *flags, "--output", "json"], env=env))
 
 
 class Tenant:

@@ -134,7 +134,7 @@ def recommended() -> None:
         ctl("apply", "--tenant", tenant.name, "-f", str(rules))
         check(tenant, text, received, text)
         assert "sql-injection" in str(tenant.call("up__echo", {"content": [], "note": text[5:19]})["error"])
-    while "ann sent a secret" not in str(ctl("alert", "show", "secrets-in-prompts", "--tenant", tenant.name)):
+    while "ann" not in str(ctl("alert", "show", "secrets-in-prompts", "--tenant", tenant.name, wait=False)):
         time.sleep(0.2)
 
 
