@@ -123,6 +123,15 @@ const BY_NAME = {
       at: /^client\/\d+ tools.call read_text_file\//,
       change: replace(new RegExp(`(?<=token )(${VENDOR_KEY}|\\[masked:[\\w.]+\\])`, 'g'), 'KEY'),
     },
+    // To inspect a task's result, the gateway waits for it, and answers the client's polls itself.
+    { at: /\/events\/\d+$/, change: removeIf(({ method }) => method === 'notifications/tasks/status') },
+    {
+      at: path(MESSAGE),
+      change: (message) => {
+        if (message.method === 'tasks/get') return undefined;
+        return message.method === 'tasks/result' ? { ...message, params: { taskId: message.params.taskId } } : message;
+      },
+    },
   ],
   sandbox: [
     { at: /^upstream\/files\/connections\/\d+\/\d+\/params\/capabilities\/roots$/, change: remove },
