@@ -60,6 +60,17 @@ pub struct ForwardedAnswer {
     pub body: futures_util::stream::BoxStream<'static, Result<Bytes, std::io::Error>>,
 }
 
+impl ForwardedAnswer {
+    /// Splits a chunk of the body into parts that fit a message between nodes.
+    pub(crate) fn split(chunk: std::io::Result<Bytes>) -> Vec<std::io::Result<Bytes>> {
+        const PART_BYTES_MAX: usize = only1mcp_domain::limits::PEER_MESSAGE_BYTES_MAX / 2;
+        match chunk {
+            Ok(chunk) => chunk.chunks(PART_BYTES_MAX).map(|part| Ok(chunk.slice_ref(part))).collect(),
+            failed => vec![failed],
+        }
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ForwardError {
     /// The node was removed, has failed, or was not reached within its deadline. It did not get the request.

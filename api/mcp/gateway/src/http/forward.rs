@@ -241,17 +241,11 @@ impl From<Answer> for ForwardedAnswer {
         Self {
             status: parts.status.as_u16(),
             headers: headers.collect(),
-            body: body.into_data_stream().flat_map(|chunk| stream::iter(split(chunk))).boxed(),
+            body: body
+                .into_data_stream()
+                .flat_map(|chunk| stream::iter(ForwardedAnswer::split(chunk.map_err(std::io::Error::other))))
+                .boxed(),
         }
-    }
-}
-
-/// Splits a chunk into parts that fit a message between nodes.
-pub(crate) fn split(chunk: Result<Bytes, axum::Error>) -> Vec<Result<Bytes, std::io::Error>> {
-    const PART_BYTES_MAX: usize = only1mcp_domain::limits::PEER_MESSAGE_BYTES_MAX / 2;
-    match chunk {
-        Ok(chunk) => chunk.chunks(PART_BYTES_MAX).map(|part| Ok(chunk.slice_ref(part))).collect(),
-        Err(error) => vec![Err(std::io::Error::other(error))],
     }
 }
 

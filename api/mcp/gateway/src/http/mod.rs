@@ -25,7 +25,7 @@ mod slow_json;
 mod stream;
 
 pub(crate) use delegated::{DelegatedRequest, Operation};
-pub(crate) use forward::{handle_forwarded, split};
+pub(crate) use forward::handle_forwarded;
 pub(crate) use frontend::Frontend;
 pub use handle::{GatewayHandle, Rejection, model_path};
 pub use proxy::DedicatedCluster;

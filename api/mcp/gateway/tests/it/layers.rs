@@ -4,8 +4,20 @@ use std::fs;
 use std::path::Path;
 
 /// The modules that `upstream/` may use. None of them knows about calls or client sessions.
-const BELOW_UPSTREAM: &[&str] =
-    &["config", "cookies", "crypto", "fuzz_kit", "json", "ports", "protocol", "reach", "trace", "upstream"];
+const BELOW_UPSTREAM: &[&str] = &[
+    "config",
+    "cookies",
+    "crypto",
+    "fuzz_kit",
+    "json",
+    "lifecycle",
+    "placement",
+    "ports",
+    "protocol",
+    "reach",
+    "trace",
+    "upstream",
+];
 
 /// `depth`: the number of modules between `upstream` and the files in `directory`.
 fn check_imports(directory: &Path, depth: usize) {

@@ -15,7 +15,6 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::frames::{INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, encode};
 use super::place::{HomeRequest, NotStarted};
-use crate::http::split;
 use crate::json::{CANCELLED, Line};
 use crate::ports::{Forwarded, ForwardedAnswer};
 use crate::upstream::child::{Output, Process};
@@ -115,7 +114,7 @@ impl HostedProcesses {
             Some((encode(next), (output, hosted, ends_process)))
         };
         let body = stream::unfold((output, hosted, stop.drop_guard()), next)
-            .flat_map(|frame| stream::iter(split(Ok(frame))));
+            .flat_map(|frame| stream::iter(ForwardedAnswer::split(Ok(frame))));
         Ok(ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body: body.boxed() })
     }
 }
