@@ -4,6 +4,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use super::mirror::{UNFINISHED, is_copy, names};
+use super::npx::SHARED_PREFIX;
 
 /// A home directory with more entries than this counts as holding data.
 const ENTRIES_MAX: usize = 20_000;
@@ -25,13 +26,13 @@ pub(crate) fn has_other_files(home: &Path) -> bool {
                 _ if seen > ENTRIES_MAX => return true,
                 [".npm" | ".cache" | ".local"] | [".local", "share"] if found.is_dir() => true,
                 // A file inside a package.
-                [".npm", "shared", _, "project", "node_modules", _, .., name]
+                [".npm", _, "project", "node_modules", _, .., name]
                 | [".npm", "_npx", _, "node_modules", _, .., name]
                     if found.is_file() && !is_copy(&found) && !name.ends_with(UNFINISHED) =>
                 {
                     return true;
                 }
-                [".npm", "_npx" | "shared", ..] => found.is_dir(),
+                [".npm", name, ..] if *name == "_npx" || name.starts_with(SHARED_PREFIX) => found.is_dir(),
                 ["tmp" | "uv-environment"] | [".npm", _] | [".cache", "uv"] | [".local", "share", "uv"] => {
                     false
                 }

@@ -1,10 +1,11 @@
 //! Gives a home directory the projects of `npx`, with only the packages that its command line names.
 //!
-//! npm would replace links inside a project. So the dependencies are one directory further up, where Node.js also looks:
+//! npm would replace links inside a project. So the dependencies are one directory further up, where Node.js also looks.
+//! The project keeps its depth, because npm records local packages by relative paths:
 //!
 //! ```text
-//! .npm/_npx/HASH                 -> .npm/shared/HASH/project
-//! .npm/shared/HASH/node_modules  -> the installation's
+//! .npm/_npx/HASH                 -> .npm/shared-HASH/project
+//! .npm/shared-HASH/node_modules  -> the installation's
 //! ```
 
 use std::os::unix::fs::symlink;
@@ -16,6 +17,7 @@ use serde_json::Value;
 
 use super::mirror::{copy, mirror, replace, tolerate_races};
 
+pub(super) const SHARED_PREFIX: &str = "shared-";
 /// npm reads what is installed from this file, unless the directory of a package is newer.
 const INVENTORY: &str = "node_modules/.package-lock.json";
 /// How much newer the inventory is made, so that it stays valid if a running server writes beside its code.
@@ -25,7 +27,7 @@ pub(super) fn share(template: &Path, home: &Path) -> io::Result<()> {
     for entry in fs::read_dir(template.join(".npm/_npx")).into_iter().flatten().flatten() {
         let (link, shared) = (
             home.join(".npm/_npx").join(entry.file_name()),
-            home.join(".npm/shared").join(entry.file_name()),
+            home.join(format!(".npm/{SHARED_PREFIX}{}", entry.file_name().display())),
         );
         // Once npm has installed something there itself, the project is its own.
         if link.join("package-lock.json").exists() || !entry.path().join(INVENTORY).exists() {
