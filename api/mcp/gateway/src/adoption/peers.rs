@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use only1mcp_domain::ids::{McpSessionId, NodeId, TenantId};
+use only1mcp_domain::ids::{Digest, McpSessionId, NodeId, TenantId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha3::{Digest as _, Sha3_256};
@@ -14,7 +14,7 @@ use tokio::time::{Duration, timeout};
 use super::copies::{CopyVersion, SessionCopy};
 use crate::peer_rpc;
 use crate::ports::Forwarded;
-use crate::session::SessionStore;
+use crate::session::{FALLS_BACK, SessionStore};
 
 const KEEP: &str = "keep-sessions";
 const FIND: &str = "find-session";
@@ -136,6 +136,10 @@ impl SessionStore {
                 let copies: Vec<SessionCopy> = serde_json::from_slice(&request.body).ok()?;
                 copies.into_iter().for_each(|copy| self.keep_copy(copy));
                 serde_json::to_vec(&self.started_at_ms).ok()
+            }
+            FALLS_BACK => {
+                self.fallbacks.insert(Digest(serde_json::from_slice(&request.body).ok()?));
+                serde_json::to_vec(&()).ok()
             }
             _ => None,
         }

@@ -11,10 +11,10 @@ use crate::http::access::{random_id, session_refused};
 use crate::http::answer::{Answer, error, json};
 use crate::http::headers::SESSION;
 use crate::http::incoming::Incoming;
-use crate::json::{Message, RequestId, RpcError, code, response};
+use crate::json::{Message, RawObject, RequestId, RpcError, code, raw, response};
 use crate::ports::CallerInfo;
 use crate::protocol::{InitializeRequest, initialize_result};
-use crate::session::{Session, SessionLimitReached, TokenText};
+use crate::session::{PREFERS_SESSIONLESS, Session, SessionLimitReached, TokenText};
 
 impl Frontend {
     pub(super) async fn initialize(
@@ -67,7 +67,14 @@ impl Frontend {
             expires_at_ms: issued_at_ms.saturating_add(self.config.session_ms_max),
         };
         let text = self.token_key()?.seal(&token).map_err(|_| busy(&RpcError::reason(Reason::Overloaded)))?;
-        let opened = Session::new(&token, caller.clone(), asked.stated, 0, permit, &self.config);
+        let mut capabilities = asked.stated;
+        if self.store.fallbacks.contains(&caller, [&asked.client_name, &asked.client_version]) {
+            capabilities = RawObject::of(&capabilities)
+                .unwrap_or_default()
+                .with(PREFERS_SESSIONLESS, raw(&true))
+                .to_raw();
+        }
+        let opened = Session::new(&token, caller.clone(), capabilities, 0, permit, &self.config);
         let opened = self
             .store
             .sessions

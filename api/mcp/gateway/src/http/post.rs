@@ -92,7 +92,10 @@ impl Frontend {
             return Box::pin(self.pass_to_own_node(&caller, &mut incoming, body, id)).await;
         }
         let posted = match posted {
-            Posted::One(message) if self.is_sessionless(&caller, &incoming, &message) => {
+            Posted::One(message)
+                if self.is_sessionless(&caller, &incoming, &message)
+                    && !self.requires_session(&caller, &message).await =>
+            {
                 return Box::pin(self.post_sessionless(caller, incoming, body, message)).await;
             }
             posted => posted,

@@ -20,8 +20,8 @@ use crate::http::slow_json::{Accepted, before_keep_alive, slow_json};
 use crate::http::stream::{streamed, written};
 use crate::json::Message;
 use crate::ports::CallerInfo;
-use crate::protocol::modern::PROTOCOL_VERSION;
-use crate::protocol::{Method, Version};
+use crate::protocol::modern::{CLIENT_INFO, PROTOCOL_VERSION};
+use crate::protocol::{Method, Version, client_of};
 use crate::session::Event;
 use crate::sessionless::{Envelope, Steps, spent_state, status_of};
 use crate::waiting::{Client, Round};
@@ -40,14 +40,28 @@ impl Frontend {
         };
         (is_named_in(incoming) || is_stated())
             && self.cluster.supports_sessionless()
-            // Only a session tells two clients with one key apart, so those that can have one should.
-            && !(message.method() == "server/discover"
-                && self.directory.offered_to(caller).iter().any(|upstream| upstream.handling.stateful || upstream.has_process_per_client()))
             && !self
                 .cluster
                 .state()
                 .catalogue(&caller.tenant)
                 .is_some_and(|catalogue| catalogue.sessions_only)
+    }
+
+    /// Only a session tells two clients with one key apart, so those that can have one are made to fall back.
+    pub(super) async fn requires_session(&self, caller: &CallerInfo, message: &Message) -> bool {
+        let needs_one = || {
+            self.directory
+                .offered_to(caller)
+                .iter()
+                .any(|upstream| upstream.handling.stateful || upstream.has_process_per_client())
+        };
+        if message.method() != "server/discover" || !needs_one() {
+            return false;
+        }
+        let info = || message.object.inner("params")?.object("_meta")?.object(CLIENT_INFO);
+        let [name, version] = client_of(&info().unwrap_or_default());
+        self.store.expect_fallback(caller, [&name, &version]).await;
+        true
     }
 
     pub(super) async fn post_sessionless(

@@ -17,7 +17,8 @@ use crate::pool::Slot;
 use crate::pool::shared_listing::SharedListings;
 use crate::pool::unsolicited::{handle_unsolicited, send_log_level};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
-use crate::session::{Session, SessionStore};
+use crate::protocol::Version;
+use crate::session::{PREFERS_SESSIONLESS, Session, SessionStore};
 use crate::shared::Shared;
 use crate::upstream::{
     Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, UpstreamError, UpstreamState,
@@ -187,11 +188,14 @@ impl UpstreamPool {
         if let Some(session) = own {
             (initialize.version, initialize.capabilities) = (session.version, session.capabilities.clone());
         }
+        let mut capabilities = RawObject::of(&initialize.capabilities).unwrap_or_default();
+        initialize.prefers_sessionless =
+            initialize.version == Version::SESSIONLESS || capabilities.is_true(PREFERS_SESSIONLESS);
+        capabilities.remove(PREFERS_SESSIONLESS);
         if !slot.state.upstream.gets_roots() {
-            let mut capabilities = RawObject::of(&initialize.capabilities).unwrap_or_default();
             capabilities.remove("roots");
-            initialize.capabilities = capabilities.to_raw();
         }
+        initialize.capabilities = capabilities.to_raw();
         let (pool, of) = (self.clone(), Arc::downgrade(slot));
         let opened = move |connection: Arc<Connection>, unsolicited| {
             let handler =

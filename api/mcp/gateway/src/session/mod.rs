@@ -1,5 +1,6 @@
 //! MCP sessions: the token by which every node recognizes a session, and the state that its home node keeps.
 
+mod fallback;
 mod flight;
 mod log;
 mod opened_tokens;
@@ -9,6 +10,7 @@ mod stateful;
 mod store;
 mod token;
 
+pub(crate) use fallback::{FALLS_BACK, Fallbacks, PREFERS_SESSIONLESS};
 pub(crate) use flight::{EndReason, Flight, Flights, InUse};
 pub(crate) use log::{Bounds, Event, EventLog, EventReader};
 pub(crate) use opened_tokens::OpenedTokens;

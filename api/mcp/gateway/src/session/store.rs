@@ -9,7 +9,7 @@ use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
 use crate::ports::{ClusterView, HomeNodes, SessionControl};
-use crate::session::{EndReason, Flights, OpenedTokens, Sessions};
+use crate::session::{EndReason, Fallbacks, Flights, OpenedTokens, Sessions};
 use crate::shared::Shared;
 
 /// The sessions of this node, and their replication to the other nodes of its region.
@@ -18,6 +18,7 @@ pub(crate) struct SessionStore {
     pub(crate) flights: Flights,
     pub(crate) copies: SessionCopies,
     pub(crate) opened_tokens: OpenedTokens,
+    pub(crate) fallbacks: Fallbacks,
     /// Lets other nodes detect a restart.
     pub(crate) started_at_ms: u64,
     pub(crate) config: Arc<Config>,
@@ -35,6 +36,7 @@ impl SessionStore {
             flights: Flights::default(),
             copies: SessionCopies::default(),
             opened_tokens: OpenedTokens::default(),
+            fallbacks: Fallbacks::default(),
             started_at_ms: shared.cluster.now_ms(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),

@@ -19,6 +19,8 @@ const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-
 pub(crate) struct InitializeParams {
     pub(crate) version: Version,
     pub(crate) capabilities: Box<RawValue>,
+    /// Whether an HTTP upstream is offered 2026-07-28 first.
+    pub(crate) prefers_sessionless: bool,
     /// Where the answers to such a client are kept.
     pub(crate) known: Arc<MetadataCache>,
     /// Whose token the upstream gets.
@@ -40,6 +42,7 @@ impl InitializeParams {
         Self {
             version: Version::LATEST,
             capabilities: RawObject::default().to_raw(),
+            prefers_sessionless: false,
             known: Arc::default(),
             caller,
             resumed: None,

@@ -16,7 +16,6 @@ use tokio_util::task::TaskTracker;
 use crate::config::ms;
 use crate::json::{Line, Message, RawObject, notification, number, request};
 use crate::ports::TokenRequest;
-use crate::protocol::Version;
 use crate::upstream::bearer::Bearer;
 use crate::upstream::child::Process;
 use crate::upstream::handshake::Offers;
@@ -196,7 +195,7 @@ impl StartedLink {
                 http.set_version(version);
                 return Ok((Link::Http(http.clone()), Offers::default()));
             }
-            if initialize.version == Version::SESSIONLESS
+            if initialize.prefers_sessionless
                 && !handling.stateful
                 && let Some(found) = self.discover(initialize).await?
             {

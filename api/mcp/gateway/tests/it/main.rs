@@ -27,6 +27,7 @@ mod echoed_tokens;
 mod endless;
 mod eras;
 mod fake;
+mod fallback;
 mod handshake;
 mod homes;
 mod ids;
