@@ -24,7 +24,7 @@ const own = (line, ...more) => ctl(line, ...more, '--tenant', 'counted');
 const column = async (query) => (await own('sql', query)).map((row) => Object.values(row)[0]);
 /** @type {(tokens: unknown) => boolean} */
 const isOneText = (tokens) => Number(tokens) > 600 && Number(tokens) < 850;
-const tenants = [{ id: 'counted', name: 'Counted' }];
+const tenants = [{ id: 'counted', name: 'Counted', tier: 'starter' }];
 await apply({ tenants, upstreams: ['wiki', 'idle'].map((id) => ({ id, transport: { http: url } })) }, 'counted');
 await own('principal create ann');
 await own('grant create --principal ann --role developer');

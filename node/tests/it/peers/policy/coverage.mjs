@@ -96,7 +96,7 @@ await ctl(`tenant create ${tenant} --name Coverage --tier enterprise --wait`);
 await apply({
   principals: [{ id: 'ann' }],
   grants: [{ principal: 'ann', role: 'developer' }],
-  upstreams: ids.map((id) => ({ id, transport: paths[id].transport })),
+  upstreams: ids.map((id) => ({ id, transport: paths[id].transport, ...(id === 'stdio' && { sandbox: { pass_roots: true } }) })),
   checkers: [{ id: 'hook', type: 'webhook', url: hook, timeout: '1m' }],
   inspection_rules: Object.entries(rules).flatMap(([check, rule]) => forEachPath(check, { places, ...rule })),
   masks: [...forEachPath('remove', { remove: ['/patients/*/ssn'] }), { id: 'small', tools: 'json__small', bytes_max: 30 }],
