@@ -23,6 +23,11 @@ const MADE_UP_PASSWORDS: [&str; 8] =
 /// A token with one of these words in its name grants access.
 const GRANTING: &str = "access account admin api app auth authentication authorization bearer bot client deploy \
     github gitlab id jwt oauth personal private refresh registry root secret security service session user vault";
+/// Signed and shared links have these parameters. They open one file or meeting, and are made to be passed on.
+const LINK_PARAMETERS: [&str; 5] = ["passcode", "pwd", "sig", "token", "x-amz-security-token"];
+/// These name the key that has signed a link, without its secret part.
+const AWS_LINK_PARAMETERS: [&str; 2] = ["awsaccesskeyid", "x-amz-credential"];
+const LINK_BYTES_MAX: usize = 4_096;
 const GENERATED_BYTES_MIN: usize = 10;
 const CHOSEN_BYTES_MIN: usize = 8;
 /// The longest part of a value whose characters are examined.
@@ -36,6 +41,14 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
     let value = whole.get(..whole.floor_char_boundary(EXAMINED_BYTES_MAX)).unwrap_or_default();
     let before = text.get(..range.start).unwrap_or_default();
     match detector {
+        Detector::VendorKey | Detector::AssignedSecret if is_link_parameter(before, &AWS_LINK_PARAMETERS) => {
+            false
+        }
+        Detector::AssignedSecret | Detector::AuthorizationHeader | Detector::Jwt
+            if is_link_parameter(before, &LINK_PARAMETERS) =>
+        {
+            false
+        }
         Detector::VendorKey | Detector::GatewayKey => !is_made_up_key(value),
         Detector::PrivateKey => !whole.starts_with("-----BEGIN") || has_random_line(whole),
         Detector::Jwt => !is_sample_token(whole),
@@ -58,6 +71,17 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
         | Detector::MedicalRecordNumber
         | Detector::HealthPlanNumber => true,
     }
+}
+
+/// Whether `lead` ends with `NAME=` in the query of a web address, for one of `names`.
+fn is_link_parameter(lead: &str, names: &[&str]) -> bool {
+    let lead =
+        lead.get(lead.ceil_char_boundary(lead.len().saturating_sub(LINK_BYTES_MAX))..).unwrap_or_default();
+    let Some((link, name)) = lead.strip_suffix('=').and_then(|lead| lead.rsplit_once(['?', '&'])) else {
+        return false;
+    };
+    names.iter().any(|one| name.trim_start_matches("amp;").eq_ignore_ascii_case(one))
+        && link.rsplit(char::is_whitespace).next().is_some_and(|link| link.contains("https://"))
 }
 
 /// Whether `lead` ends with a name such as `uploadToken`, whose value an agent has to pass on. `JIRA_TOKEN` is not one.

@@ -47,6 +47,29 @@ fn a_token_counts_if_its_name_says_that_it_grants_access() {
 }
 
 #[test]
+fn signed_and_shared_links_stay_usable() {
+    let (set, value, id) = (high_confidence(), Generator(1).text(32), ["AKIA", "Q7RZ3M5KD2WX6TPB"].concat());
+    let signed = format!("X-Amz-Credential={id}%2F20270104%2Fus-east-1%2Fs3&X-Amz-Security-Token={value}");
+    assert_clean(
+        &set,
+        &[
+            &format!("https://files.corp.net/a.pdf?{signed}"),
+            &format!("Join at https://zoom.us/j/9123456789?pwd={value}"),
+            &format!("<a href=\"https://files.corp.net/a.png?alt=media&amp;token={value}\">"),
+            &format!("https://files.corp.net/a.png?token={}", token(r#"{"url":"a.png","exp":4102444800}"#)),
+        ],
+    );
+    let key = format!("ghp_{}", Generator(2).text(36));
+    for text in [
+        format!("https://api.corp.net/items?api_key={value}"),
+        format!("https://api.corp.net/items?token={key}"),
+        format!("https://corp.net user=ann&pwd={value}"),
+    ] {
+        assert_eq!(set.find(&text).len(), 1, "{text}");
+    }
+}
+
+#[test]
 fn a_chosen_password_counts_in_the_url_of_a_remote_host() {
     let set = high_confidence();
     assert_eq!(found(&set, "postgres://app:Harbor2031@db.corp.net/app"), ["url_password Harbor2031"]);
