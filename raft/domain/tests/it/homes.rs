@@ -83,6 +83,13 @@ fn data_ends_with_its_person_and_no_late_claim_passes_it_on() {
 }
 
 #[test]
+fn data_ends_with_the_erasure_of_its_person() {
+    let mut world = with_homes();
+    world.must(Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") });
+    assert_eq!(homes(&world), ["ann at a", "ann at b"]);
+}
+
+#[test]
 fn data_ends_with_a_reset_and_with_its_upstream() {
     let mut world = with_homes();
     let late = claim(&world, "bot", "a");

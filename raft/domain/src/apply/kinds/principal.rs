@@ -268,7 +268,9 @@ pub(in crate::apply) fn remove_with_grants_and_keys(
     report: Report,
 ) -> Report {
     let report = delete_grants_and_keys(change, tenant, id, report);
-    change.remove::<Principal>(&(tenant.clone(), id.clone()));
+    let person = (tenant.clone(), id.clone());
+    crate::apply::homes::remove_of_owner(change, &person);
+    change.remove::<Principal>(&person);
     change.policy_changed(Some(tenant));
     report
 }
