@@ -142,10 +142,10 @@ fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32)
     let Some(sandbox) = upstream.handling.sandbox.as_deref_mut() else { return Ok(()) };
     let implied = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
         Some(old) => old.home,
-        None => (level >= FEATURE_LEVEL_TRANSPARENCY).then_some(HomeMode::Private),
+        None if level < FEATURE_LEVEL_TRANSPARENCY => None,
+        None if is_one_process => Some(HomeMode::PerNode),
+        None => Some(HomeMode::Private),
     };
-    let implied = implied
-        .map(|home| if is_one_process && home == HomeMode::Private { HomeMode::PerNode } else { home });
     sandbox.home = sandbox.home.or(implied);
     // INVARIANT: P7 (such a process serves all tenants, so its node could be outside a tenant's region)
     if is_one_process && upstream.tenant.is_system() && sandbox.home == Some(HomeMode::Shared) {

@@ -107,4 +107,7 @@ async fn only_new_upstreams_get_private_homes_by_default() {
         assert!(apply(&world, id, more).await.unwrap());
         assert_eq!(home(id).await, expected, "{id}{more}");
     }
+    apply(&world, "private", "").await.unwrap();
+    let refused = apply(&world, "private", ", session_mode: shared_stateless").await.unwrap_err();
+    assert!(refused.message().contains("cannot be private"), "{refused}");
 }
