@@ -117,7 +117,7 @@ impl Policy {
         // Only now, because an earlier process may have left a link there. Nor may that keep this one from starting.
         let _ = self.temporary_directory().map(fs::create_dir_all);
         if let Some((template, home)) = self.template.as_ref().zip(self.home.as_ref())
-            && let Err(error) = crate::packages::share(template, home)
+            && let Err(error) = crate::packages::share(template, home, &mut launch)
         {
             launch.notes.push(format!("cannot share the upstream's installation: {error}"));
         }

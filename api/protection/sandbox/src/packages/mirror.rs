@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use super::npx;
+use crate::Launch;
 
 /// Where the launchers keep their downloads, below a home directory.
 const CACHES: [&str; 3] = [".npm/_cacache", ".cache/uv", ".local/share/uv"];
@@ -19,13 +20,13 @@ pub(crate) fn are_installed(template: &Path) -> bool {
 }
 
 /// Adds what `home` lacks, and renews outdated copies.
-pub(crate) fn share(template: &Path, home: &Path) -> io::Result<()> {
+pub(crate) fn share(template: &Path, home: &Path, launch: &mut Launch) -> io::Result<()> {
     for cache in CACHES.iter().filter(|cache| template.join(cache).is_dir()) {
         let is_linked =
             |path: &Path, found: &Metadata| is_download(path.strip_prefix(template).unwrap_or(path), found);
         mirror(&template.join(cache), &home.join(cache), &is_linked)?;
     }
-    npx::share(template, home)
+    npx::share(template, home, launch)
 }
 
 /// Whether a launcher only ever replaces this entry of its cache as a whole.
@@ -53,6 +54,24 @@ pub(super) fn mirror(from: &Path, to: &Path, is_linked: &dyn Fn(&Path, &Metadata
             _ if found.is_file() => copy(&source, &found, &target),
             _ => Ok(()),
         }))?;
+    }
+    Ok(())
+}
+
+/// Moves the files that a process has written below `from`, unless one has written the same below `to`.
+pub(super) fn move_written(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (found, target) = (entry.metadata()?, to.join(entry.file_name()));
+        if found.is_dir() {
+            move_written(&entry.path(), &target)?;
+        } else if found.is_file()
+            && !is_copy(&found)
+            && !target.symlink_metadata().is_ok_and(|old| !is_copy(&old))
+        {
+            fs::create_dir_all(to)?;
+            fs::rename(entry.path(), target)?;
+        }
     }
     Ok(())
 }

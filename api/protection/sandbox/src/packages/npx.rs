@@ -8,14 +8,17 @@
 //! .npm/shared-HASH/node_modules  -> the installation's
 //! ```
 
+use std::ffi::OsStr;
 use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
 use serde_json::Value;
+use sha2::{Digest as _, Sha512};
 
-use super::mirror::{copy, mirror, replace, tolerate_races};
+use super::mirror::{copy, mirror, move_written, replace, tolerate_races};
+use crate::Launch;
 
 pub(super) const SHARED_PREFIX: &str = "shared-";
 /// npm reads what is installed from this file, unless the directory of a package is newer.
@@ -23,15 +26,20 @@ const INVENTORY: &str = "node_modules/.package-lock.json";
 /// How much newer the inventory is made, so that it stays valid if a running server writes beside its code.
 const INVENTORY_LEAD: Duration = Duration::from_secs(3_600);
 
-pub(super) fn share(template: &Path, home: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(template.join(".npm/_npx")).into_iter().flatten().flatten() {
+pub(super) fn share(template: &Path, home: &Path, launch: &mut Launch) -> io::Result<()> {
+    let Ok(projects) = fs::read_dir(template.join(".npm/_npx")) else { return Ok(()) };
+    // Updates come through the installation. npm's own would delete what a server keeps beside its code.
+    launch.variables.push(("npm_config_prefer_offline".into(), "true".into()));
+    for entry in projects.flatten() {
         let (link, shared) = (
             home.join(".npm/_npx").join(entry.file_name()),
             home.join(format!(".npm/{SHARED_PREFIX}{}", entry.file_name().display())),
         );
-        // Once npm has installed something there itself, the project is its own.
-        if link.join("package-lock.json").exists() || !entry.path().join(INVENTORY).exists() {
+        if is_installed_by_npm(&link) || !entry.path().join(INVENTORY).exists() {
             continue;
+        }
+        if launch.command.iter().any(|word| entry.file_name() == project_name(word).as_str()) {
+            take_data_of_other_versions(home, &shared.join("project"), &requested_packages(&entry.path())?)?;
         }
         share_project(&entry.path(), &shared.join("project"))?;
         tolerate_races(symlink(entry.path().join("node_modules"), shared.join("node_modules")))?;
@@ -41,11 +49,40 @@ pub(super) fn share(template: &Path, home: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn share_project(from: &Path, to: &Path) -> io::Result<()> {
-    let read = |name: &str| io::Result::Ok(serde_json::from_slice::<Value>(&fs::read(from.join(name))?)?);
-    let (manifest, mut inventory) = (read("package.json")?, read(INVENTORY)?);
+/// Returns the directory name that npx derives from an argument such as `PACKAGE@VERSION`.
+fn project_name(word: &OsStr) -> String {
+    let package = word.to_str().unwrap_or_default().trim_start_matches("--package=");
+    Sha512::digest(package).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Each version has its own project, so an update would leave behind what a server keeps beside its code.
+fn take_data_of_other_versions(home: &Path, project: &Path, packages: &[PathBuf]) -> io::Result<()> {
+    for entry in fs::read_dir(home.join(".npm")).into_iter().flatten().flatten() {
+        let other = entry.path().join("project");
+        if other != project && other.is_dir() && !is_installed_by_npm(&other) {
+            for package in packages {
+                tolerate_races(move_written(&other.join(package), &project.join(package)))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Once npm has installed something in a project itself, its code cannot be told from data.
+fn is_installed_by_npm(project: &Path) -> bool {
+    project.join("package-lock.json").exists()
+}
+
+/// Returns the paths of the packages that the command line names, below their project.
+fn requested_packages(project: &Path) -> io::Result<Vec<PathBuf>> {
+    let manifest: Value = serde_json::from_slice(&fs::read(project.join("package.json"))?)?;
     let requested = manifest.get("dependencies").and_then(Value::as_object).into_iter().flatten();
-    let packages: Vec<_> = requested.map(|(name, _)| Path::new("node_modules").join(name)).collect();
+    Ok(requested.map(|(name, _)| Path::new("node_modules").join(name)).collect())
+}
+
+fn share_project(from: &Path, to: &Path) -> io::Result<()> {
+    let mut inventory: Value = serde_json::from_slice(&fs::read(from.join(INVENTORY))?)?;
+    let packages = requested_packages(from)?;
     let is_requested = |path: &Path| packages.iter().any(|package| path.starts_with(package));
     for package in &packages {
         mirror(&from.join(package), &to.join(package), &|_, _| false)?;

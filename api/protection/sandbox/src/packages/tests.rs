@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::mirror::mirror;
 use super::{has_other_files, share};
+use crate::Launch;
 
 const PROJECT: &str = ".npm/_npx/1a2b";
 const CODE: &str = ".npm/_npx/1a2b/node_modules/@mcp/memory/dist/index.js";
@@ -30,7 +32,7 @@ fn installed() -> (tempfile::TempDir, PathBuf, PathBuf) {
     for file in [CODE, ".cache/uv/archive-v0/x/lib/server.py", ".cache/browser/cookies"] {
         write(&template, file, "1");
     }
-    share(&template, &home).unwrap();
+    share(&template, &home, &mut Launch::default()).unwrap();
     (directory, template, home)
 }
 
@@ -59,8 +61,26 @@ fn update_renews_the_code_and_keeps_what_the_server_wrote() {
     std::thread::sleep(Duration::from_millis(20));
     write(&template, CODE, "2");
     write(&template, DATA, "empty");
-    share(&template, &home).unwrap();
+    share(&template, &home, &mut Launch::default()).unwrap();
     assert_eq!([CODE, DATA].map(|path| fs::read_to_string(home.join(path)).unwrap()), ["2", "mine"]);
+}
+
+#[test]
+fn data_beside_the_code_follows_the_pinned_version() {
+    let (_directory, template, home) = installed();
+    write(&home, DATA, "mine");
+    for (package, name) in
+        [("@mcp/memory@2", "762b36c6d84ce12e"), ("--package=@mcp/memory@1", "c00a27b449dd28f4")]
+    {
+        let project = Path::new(".npm/_npx").join(name);
+        mirror(&template.join(PROJECT), &template.join(&project), &|_, _| false).unwrap();
+        let mut launch = Launch { command: vec!["npx".into(), package.into()], ..Launch::default() };
+        share(&template, &home, &mut launch).unwrap();
+        let notes = home.join(project).join("node_modules/@mcp/memory/dist/notes");
+        assert_eq!(fs::read_to_string(notes).unwrap(), "mine");
+        assert_eq!(launch.variables, [("npm_config_prefer_offline".into(), "true".into())]);
+    }
+    assert!(!home.join(DATA).exists());
 }
 
 #[test]
