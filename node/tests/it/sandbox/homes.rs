@@ -59,6 +59,7 @@ async fn stdio_servers_keep_people_apart() {
     step!(steps, data_is_private_and_found_through_every_node(&cluster, &ann, &bob));
     step!(steps, each_client_has_its_own_process(&cluster, &ann));
     step!(steps, sharing_and_roots_are_choices(&cluster, &ann, &bob));
+    step!(steps, data_that_is_saved_after_the_answer_is_recorded(&cluster, &ann));
     step!(steps, data_ends_with_the_person(&cluster));
     step!(steps, lost_data_is_an_error_until_it_is_reset(&cluster, &bob));
     drop(steps);
@@ -119,6 +120,17 @@ async fn sharing_and_roots_are_choices(cluster: &Cluster, ann: &str, bob: &str) 
     client.session = Some(answer.headers["mcp-session-id"].to_str().unwrap().to_owned());
     assert_eq!(say(&mut client, "notes__capabilities", "").await, "sampling");
     assert!(say(&mut client, "team__capabilities", "").await.contains("roots"));
+}
+
+async fn data_that_is_saved_after_the_answer_is_recorded(cluster: &Cluster, ann: &str) {
+    add_upstream(cluster, "lazy", "").await;
+    let mut client = cluster.client(1, ann).await;
+    say(&mut client, "lazy__defer", "later").await;
+    eventually("the directory has a node while its session is idle", async || {
+        let shown = ctl(cluster, 1, "upstream show lazy").await;
+        shown["sandbox"]["homes_by_node"].as_object().is_some_and(|nodes| !nodes.is_empty())
+    })
+    .await;
 }
 
 async fn data_ends_with_the_person(cluster: &Cluster) {

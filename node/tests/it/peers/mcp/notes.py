@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,8 @@ capabilities: Json = {}
 def call(name: str, text: str) -> str:
     if name == "store":
         NOTE.write_text(text)
+    if name == "defer":
+        threading.Timer(0.5, NOTE.write_text, [text]).start()
     if name == "read":
         try:
             return Path(text).read_text()
@@ -29,7 +32,7 @@ def result(method: str, params: Json) -> Json:
         offers: Json = {"tools": {}, "resources": {}}
         return {"protocolVersion": "2025-06-18", "capabilities": offers, "serverInfo": {"name": "notes"}}
     if method == "tools/list":
-        names = ["store", "recall", "read", "home", "pid", "capabilities"]
+        names = ["store", "defer", "recall", "read", "home", "pid", "capabilities"]
         return {"tools": [{"name": name, "inputSchema": {"type": "object"}} for name in names]}
     if method == "resources/list":
         return {"resources": [{"uri": "note://1", "name": NOTE.read_text()}] if NOTE.exists() else []}

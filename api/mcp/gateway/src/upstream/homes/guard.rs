@@ -11,6 +11,8 @@ use crate::upstream::id_scanner::IdScanner;
 use crate::upstream::lines::OutputLine;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// After that many checks without output, the disk is read only at every such check.
+const CHECKS_PER_IDLE_SCAN: u64 = 10;
 const ENDED: &str = "its home directory was deleted, or is on another node now";
 const NOT_RECORDED: &str = "the cluster could not record which node has its data";
 
@@ -52,10 +54,15 @@ impl HomeGuard {
         }
     }
 
-    /// Waits until the directory must not be used any more.
+    /// Waits until the directory must not be used any more. Meanwhile it claims what a server saves after its answer.
     pub(in crate::upstream) async fn ended(&self) -> &'static str {
+        let mut checks = 0_u64;
         while self.status() != HomeStatus::Ended {
             sleep(CHECK_INTERVAL).await;
+            checks += 1;
+            if checks < CHECKS_PER_IDLE_SCAN || checks.is_multiple_of(CHECKS_PER_IDLE_SCAN) {
+                let _ = self.claim_data().await;
+            }
         }
         ENDED
     }
