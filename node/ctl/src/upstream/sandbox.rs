@@ -187,7 +187,9 @@ pub(super) async fn reset(session: &Session, args: ResetArgs) -> anyhow::Result<
     let request = pb::ResetUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
     let send = || async { session.upstreams().reset_upstream(request.clone()).await };
     let result = session.send(send).await?.result;
-    let what = format!("upstream {id} is reset; its next start installs it again");
+    let what = format!(
+        "upstream {id} is reset: its home directories are deleted, and its next start installs it again"
+    );
     session.report_write(&what, result, json!({"upstream": id}))
 }
 
