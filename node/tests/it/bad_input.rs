@@ -196,11 +196,9 @@ pub async fn ended_sessions_leave_no_streams_requests_or_processes(cluster: &Clu
         clients.push(client);
     }
     let stdio = |number| children(cluster.pid(number)).iter().filter(|pid| !listing.contains(pid)).count();
-    assert_eq!(
-        [stdio(1), stdio(2), stdio(3)],
-        [2, 1, 2],
-        "one process for each session that called the tool"
-    );
+    let mut counts = [stdio(1), stdio(2), stdio(3)];
+    counts.sort_unstable();
+    assert_eq!(counts, [0, 0, 5], "one process for each session, on the node of the person's home directory");
     // One session ends during a call whose caller is gone.
     let mut abandoned = clients[0].clone();
     let call = tokio::spawn(async move { abandoned.try_call("local__slow", json!({"ms": 50_000})).await });

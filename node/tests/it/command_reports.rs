@@ -20,6 +20,8 @@ pub async fn last_administrator_key_is_kept(cluster: &Cluster) {
 
 pub async fn new_tenant_output_lists_its_quotas_and_own_tools(cluster: &Cluster) {
     let output = cluster.ctl_text("tenant create initech").await;
+    assert!(!output.contains("its quotas"), "{output}");
+    let output = cluster.ctl_text("tenant update initech --tier starter").await;
     assert!(output.contains("its quotas: ") && output.contains("max_users="), "{output}");
     let demo = cluster.ctl(1, &["upstream", "show", "demo"]).await;
     for line in [

@@ -34,9 +34,13 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/pool/trial.rs 1 one listing or connection
     api/mcp/gateway/src/pool/warm.rs 1 one listing or connection
     api/mcp/gateway/src/probe.rs 1 one call or session
+    api/mcp/gateway/src/reconciler.rs 1 one answer to an upstream
     api/mcp/gateway/src/sessionless/listen.rs 1 one call or session
     api/mcp/gateway/src/upstream/balance/health_check.rs 1 the checks of one replica while it is used
+    api/mcp/gateway/src/upstream/child.rs 1 one process
     api/mcp/gateway/src/upstream/connection_health.rs 1 one exchange or connection
+    api/mcp/gateway/src/upstream/homes/hosted.rs 1 one process
+    api/mcp/gateway/src/upstream/homes/remote.rs 1 one process
     api/mcp/gateway/src/upstream/http.rs 1 one exchange or connection
     node/outbound/src/http/keep_alive.rs 1 one exchange or connection
     api/mcp/gateway/src/upstream/launch.rs 1 one exchange or connection
