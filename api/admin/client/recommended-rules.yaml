@@ -31,8 +31,9 @@ inspection_rules:
     places: [arguments]
     action: refuse
     patterns:
-      - (?i)^[^\s"'`(]*(\.\.[/\\]+){2,}(etc/(passwd|shadow|group|hosts|sudoers|ssh/\S*)|proc/(self|[0-9]+)/\S*|root/\.\S*|windows[/\\]+(win\.ini|system32\S*))(%00\S*)?$
-      - (?i)^[^\s"'`(]*(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}\S*$
+      - (?i)^[^\s"'`(]*(\.\.[/\\]+){2,}(etc/(passwd|shadow|group|hosts|sudoers|ssh/(sshd_config|ssh_host_\w+))|proc/(self|[0-9]+)/\S*|root/\.\S*|windows[/\\]+(win\.ini|system32\S*))(%00\S*)?$
+      - (?i)^[^\s"'`(?]*(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}\S*$
+      - (?i)^[^\s"'`(]*(%2e%2e(%2f|%5c|/)|\.\.(%2f|%5c)){2,}(etc|proc|root|windows)(%2f|%5c|/)\S*$
 
   - id: credential-files
     description: A value that is the path of a well-known file of credentials.

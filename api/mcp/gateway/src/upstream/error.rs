@@ -45,7 +45,7 @@ pub(crate) enum UpstreamError {
     #[error("keeps your data on node {node}, which is not available; try again later, or ask an operator")]
     HomeUnavailable { node: String },
     #[error(
-        "has lost your data on node {node}; an operator can let you start again with `ctl upstream reset --node`"
+        "has lost your data on node {node}; an operator can let you start again with `ctl upstream reset --principal`"
     )]
     HomeLost { node: String },
     #[error("needs your login")]

@@ -21,7 +21,7 @@ const MADE_UP: [&str; 9] = ["test", "fake", "dummy", "mock", "sample", "demo", "
 const MADE_UP_PASSWORDS: [&str; 8] =
     ["secret", "secure", "strong", "token", "passw", "change", "local", "admin"];
 /// A token with one of these words in its name grants access.
-const GRANTING: &str = "access account admin api app auth authentication authorization bearer bot client deploy \
+const GRANTING: &str = "access account admin api app auth authentication authorization bearer bot deploy \
     github gitlab id jwt oauth personal private refresh registry root secret security service session user vault";
 /// Signed and shared links have these parameters. They open one file or meeting, and are made to be passed on.
 const LINK_PARAMETERS: [&str; 5] = ["passcode", "pwd", "sig", "token", "x-amz-security-token"];
@@ -41,6 +41,11 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
     let value = whole.get(..whole.floor_char_boundary(EXAMINED_BYTES_MAX)).unwrap_or_default();
     let before = text.get(..range.start).unwrap_or_default();
     match detector {
+        Detector::VendorKey | Detector::AssignedSecret
+            if is_publishable(value, text.get(range.end..).unwrap_or_default()) =>
+        {
+            false
+        }
         Detector::VendorKey | Detector::AssignedSecret if is_link_parameter(before, &AWS_LINK_PARAMETERS) => {
             false
         }
@@ -71,6 +76,13 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
         | Detector::MedicalRecordNumber
         | Detector::HealthPlanNumber => true,
     }
+}
+
+/// Whether the key is one that web pages carry: Mapbox's, Stripe's, or that of a Firebase configuration.
+fn is_publishable(key: &str, rest: &str) -> bool {
+    let rest = rest.get(..rest.floor_char_boundary(EXAMINED_BYTES_MAX)).unwrap_or_default();
+    ["pk.eyJ", "pk_live_"].iter().any(|start| key.starts_with(start))
+        || (key.starts_with("AIza") && rest.contains(".firebaseapp.com"))
 }
 
 /// Whether `lead` ends with `NAME=` in the query of a web address, for one of `names`.

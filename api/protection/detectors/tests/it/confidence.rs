@@ -36,9 +36,14 @@ fn nearly_all_generated_passwords_are_found() {
 #[test]
 fn a_token_counts_if_its_name_says_that_it_grants_access() {
     let (set, token) = (high_confidence(), Generator(1).text(32));
-    for (name, count) in
-        [("token", 1), ("refreshToken", 1), ("JIRA_TOKEN", 1), ("uploadToken", 0), ("authenticity_token", 0)]
-    {
+    for (name, count) in [
+        ("token", 1),
+        ("refreshToken", 1),
+        ("JIRA_TOKEN", 1),
+        ("uploadToken", 0),
+        ("ClientToken", 0),
+        ("authenticity_token", 0),
+    ] {
         assert_eq!(set.find_in_field(name, &token).len(), count, "{name}");
         for text in [format!("{name}: {token}"), format!(r#"<input name="{name}" value="{token}">"#)] {
             assert_eq!(set.find(&text).len(), count, "{text}");
@@ -67,6 +72,14 @@ fn signed_and_shared_links_stay_usable() {
     ] {
         assert_eq!(set.find(&text).len(), 1, "{text}");
     }
+}
+
+#[test]
+fn keys_that_web_pages_carry_are_not_secrets() {
+    let (set, random) = (high_confidence(), Generator(1).text(35));
+    let firebase = format!(r#"{{ apiKey: "AIza{random}", authDomain: "shop.firebaseapp.com" }}"#);
+    assert_clean(&set, &[&firebase, &format!(r#"mapboxgl.accessToken="pk.eyJ1Ijoi{random}.{random}""#)]);
+    assert_eq!(set.find(&firebase.replace("firebaseapp", "corp")).len(), 1);
 }
 
 #[test]
