@@ -3,9 +3,10 @@
 
 /// The files that may rename: the mechanism itself; log rotation, which replaces no content; and the sandbox directory,
 /// whose files need not survive a crash.
-const MAY_RENAME: [&str; 3] = [
+const MAY_RENAME: [&str; 4] = [
     "storage/src/atomic_file.rs",
     "api/protection/sandbox/src/layout.rs",
+    "api/protection/sandbox/src/packages/mirror.rs",
     "api/delivery/sinks/src/receiver/file.rs",
 ];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];

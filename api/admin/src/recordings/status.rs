@@ -55,10 +55,9 @@ impl Proof {
     pub(super) fn describe(self, text: String, bytes: u64) -> pb::RecordedContent {
         let (proof, explanation) = match self {
             Self::Verified => ("verified", "The audit chain has the digest of exactly this text."),
-            Self::Truncated => (
-                "truncated",
-                "Only a part was recorded. The audit chain has the digest of the whole text.",
-            ),
+            Self::Truncated => {
+                ("truncated", "Only a part was recorded. The audit chain has the digest of the whole text.")
+            }
             Self::Masked => {
                 ("masked", "This is the result after masks. The audit chain has its digest from before them.")
             }
