@@ -86,10 +86,15 @@ pub(super) fn tolerate_races(result: io::Result<()>) -> io::Result<()> {
     }
 }
 
-/// Never replaces a file that a process has written.
+/// Never replaces a file that a process has written, except npm's index. npm rewrites that when it reads it, and would
+/// return to the version that an outdated one names.
 pub(super) fn copy(source: &Path, found: &Metadata, target: &Path) -> io::Result<()> {
     let is_outdated = |old: &Metadata| {
-        is_copy(old) && (old.ctime(), old.ctime_nsec()) < (found.ctime(), found.ctime_nsec())
+        if is_copy(old) {
+            (old.ctime(), old.ctime_nsec()) < (found.ctime(), found.ctime_nsec())
+        } else {
+            matches!(names(source).as_slice(), [.., "_cacache", "index-v5", _, _, _])
+        }
     };
     if target.symlink_metadata().is_ok_and(|old| !is_outdated(&old)) {
         return Ok(());

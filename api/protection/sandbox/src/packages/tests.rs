@@ -11,6 +11,7 @@ use crate::Launch;
 const PROJECT: &str = ".npm/_npx/1a2b";
 const CODE: &str = ".npm/_npx/1a2b/node_modules/@mcp/memory/dist/index.js";
 const DATA: &str = ".npm/_npx/1a2b/node_modules/@mcp/memory/dist/notes";
+const INDEX: &str = ".npm/_cacache/index-v5/3c/4d/5e6f";
 
 fn write(root: &Path, path: &str, text: &str) {
     fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
@@ -57,12 +58,17 @@ fn server_is_copied_and_its_dependencies_are_linked() {
 fn update_renews_the_code_and_keeps_what_the_server_wrote() {
     let (_directory, template, home) = installed();
     write(&home, DATA, "mine");
+    write(&home, INDEX, "1");
     // The kernel's file times advance in ticks.
     std::thread::sleep(Duration::from_millis(20));
     write(&template, CODE, "2");
     write(&template, DATA, "empty");
+    write(&template, INDEX, "2");
     share(&template, &home, &mut Launch::default()).unwrap();
-    assert_eq!([CODE, DATA].map(|path| fs::read_to_string(home.join(path)).unwrap()), ["2", "mine"]);
+    assert_eq!(
+        [CODE, DATA, INDEX].map(|path| fs::read_to_string(home.join(path)).unwrap()),
+        ["2", "mine", "2"]
+    );
 }
 
 #[test]
