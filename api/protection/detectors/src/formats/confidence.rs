@@ -62,6 +62,7 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
             is_generated(value) || (is_chosen(value) && is_remote(text.get(range.end..).unwrap_or_default()))
         }
         Detector::AssignedSecret if names_a_handle(if label.is_empty() { before } else { label }) => false,
+        Detector::AssignedSecret if is_call(before, text.get(range.start..).unwrap_or_default()) => false,
         // Outside of a file of variables, most are the ids of tests.
         Detector::AssignedSecret if is_uuid(value) => before.ends_with('=') && is_generated(value),
         Detector::AuthorizationHeader | Detector::AssignedSecret => match Base64::of(value) {
@@ -76,6 +77,17 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
         | Detector::MedicalRecordNumber
         | Detector::HealthPlanNumber => true,
     }
+}
+
+/// Whether an unquoted value is a call or an index, such as `utf8ToBytes(text)`, whose name can look generated.
+fn is_call(before: &str, from_value: &str) -> bool {
+    let near = from_value.get(..from_value.floor_char_boundary(EXAMINED_BYTES_MAX)).unwrap_or_default();
+    let line = near.lines().next().unwrap_or_default().trim_end();
+    let rest = line.trim_start_matches(|one: char| one.is_ascii_alphanumeric() || "_.:".contains(one));
+    let is_closed = |[open, close]: [char; 2]| {
+        rest.starts_with(open) && (rest.contains(close) || rest.ends_with([open, '{', ',']))
+    };
+    !before.ends_with(['"', '\'', '`']) && [['(', ')'], ['[', ']']].into_iter().any(is_closed)
 }
 
 /// Whether the key is one that web pages carry: Mapbox's, Stripe's, or that of a Firebase configuration.

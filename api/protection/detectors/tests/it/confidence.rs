@@ -83,6 +83,21 @@ fn keys_that_web_pages_carry_are_not_secrets() {
 }
 
 #[test]
+fn calls_are_not_secrets_whatever_their_names() {
+    let set = high_confidence();
+    for name in
+        ["base64UrlEncode", "pbkdf2Sha256", "getS3ApiKey", "utf8ToBytes", "x25519Derive", "v2.hmacSha256"]
+    {
+        for form in
+            ["const token = §(x);", "secret = §(key, text)", "  token: §(buf),", "apiKey = §(", "secret=§[i]"]
+        {
+            assert_clean(&set, &[&form.replace('§', name)]);
+        }
+    }
+    assert_eq!(set.find(&format!("password = \"{}(x7Q)\"", Generator(1).text(16))).len(), 1);
+}
+
+#[test]
 fn a_chosen_password_counts_in_the_url_of_a_remote_host() {
     let set = high_confidence();
     assert_eq!(found(&set, "postgres://app:Harbor2031@db.corp.net/app"), ["url_password Harbor2031"]);
