@@ -109,7 +109,7 @@ impl Service {
             }
         };
         if crate::codex::is_client(&head.headers) {
-            crate::codex::adapt_status(&mut response);
+            crate::codex::adapt_refusal(&mut response);
         }
         response
     }
