@@ -116,7 +116,8 @@ impl McpClient {
                 );
             }
             (Self::Codex, _) => {
-                let key = keyed("\nbearer_token_env_var = \"ONLY1MCP_KEY\"");
+                // Without `required`, the only turn of `codex exec` can begin before the tools are listed.
+                let key = keyed("\nbearer_token_env_var = \"ONLY1MCP_KEY\"\nrequired = true");
                 return format!("[mcp_servers.{name}]\nurl = \"{url}\"{key}");
             }
             (Self::ClaudeDesktop, true) => {
