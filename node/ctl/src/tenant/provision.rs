@@ -49,7 +49,7 @@ pub(super) struct Options {
     /// The new tenant's id: a-z, 0-9 and `-`.
     #[arg(value_parser = |id: &str| TenantId::new(id).map(|_| id.to_owned()).map_err(|why| why.to_string()))]
     pub(super) id: String,
-    /// A template of the file; the built-in one has starter, professional and enterprise.
+    /// A template of the file; the built-in one has unlimited, starter, professional and enterprise.
     #[arg(long, value_name = "NAME", required_unless_present = "undo")]
     template: Option<String>,
     /// Templates and steps, instead of the built-in tenant-provisioning.yaml.

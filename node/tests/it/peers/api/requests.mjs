@@ -112,6 +112,7 @@ export async function sendExamples(example, call) {
   await example('Sinks/ReplayAlert', { alert: id }, 'NOT_FOUND');
   await example('Sinks/ReplayAlert', { definition: plain.alert[1] });
   await example('Upstreams/SetUpstreamEnabled ResetUpstream TryUpstream', { upstream: id }, 'NOT_FOUND');
+  await example('Upstreams/DeleteHomes', { upstream: 'stored', principal: 'nobody', node: 'node-1' }, 'NOT_FOUND');
   await example('Upstreams/TryUpstream', { definition: typed.upstream[0] });
   await example('Upstreams/SetToolEnabled', { upstream: 'stored', tool: 'read' });
   await example('Tools/PlanToolChange', { tools: ['demo__echo'], giveAccess: { group: { name: 'support' } } });

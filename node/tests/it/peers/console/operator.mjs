@@ -67,7 +67,7 @@ const [invitation, key] = [await secret('Invitation link'), await secret('API ke
 await check(page, 'tenant-ready');
 assert.match(await (await fetch(invitation)).text(), /type="password"/);
 assert.deepEqual((await ctl(`whoami ${survivor} --key ${key}`)).roles, ['admin']);
-assert.equal((await ctl(`tenant provision initech --template starter ${survivor}`)).changed, false);
+assert.equal((await ctl(`tenant provision initech --template unlimited ${survivor}`)).changed, false);
 
 // The same form again creates nothing, and shows no secret.
 const repeated = await page.evaluate(async ([url, body]) =>
