@@ -68,7 +68,7 @@ fn take_data_of_other_versions(home: &Path, project: &Path, packages: &[PathBuf]
     Ok(())
 }
 
-/// Once npm has installed something in a project itself, its code cannot be told from data.
+/// Once npm has installed something in a project itself, its code cannot be distinguished from data.
 fn is_installed_by_npm(project: &Path) -> bool {
     project.join("package-lock.json").exists()
 }
