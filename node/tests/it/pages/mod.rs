@@ -1,5 +1,5 @@
-//! Checks the documentation (`README.md`, `deploy/manual`, `raft`) against the code: links, example commands and
-//! configurations, and the generated reference pages.
+//! Checks the documentation (`README.md`, the manual, the design and the crates' overviews) against the code: links,
+//! example commands and configurations, and the generated reference pages.
 //!
 //! A table is recognized by its first header cell (`code`, `reason`, `metric`, …). Its entries are the texts in code
 //! font in its first column.

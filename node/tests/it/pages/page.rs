@@ -41,8 +41,8 @@ pub fn files(directory: &str, ending: &str) -> Vec<String> {
 
 impl Page {
     pub fn all() -> Vec<Self> {
-        let names = [vec!["README.md".to_owned()], files("deploy/manual", ".md"), files("raft", ".md")];
-        names.concat().iter().map(|name| Self::read(name)).collect()
+        let names = ["api", "deploy/manual", "raft", "storage"].map(|directory| files(directory, ".md"));
+        names.iter().flatten().map(String::as_str).chain(["README.md"]).map(Self::read).collect()
     }
 
     pub fn read(name: &str) -> Self {
