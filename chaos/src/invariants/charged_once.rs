@@ -1,8 +1,8 @@
 //! P1, checked on the chain alone: every admitted call is charged once, on the accounts it held. It is charged what it
 //! used if the answer reported that, and otherwise what it held. An account that counts calls is always charged one.
 //!
-//! Source: DESIGN, "Allowances": "An unknown outcome settles at the hold". The expected cost is computed by
-//! `prices.rs`, independently of the product.
+//! Source: `raft/enforcer/OVERVIEW.md`, "How an allowance ends": "An unknown outcome settles at the hold". The expected
+//! cost is computed by `prices.rs`, independently of the product.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,8 +2,7 @@
 //! only by its own charges and returns, its own restart, a force-close or its removal. The posted amount grows by what
 //! was charged, less what was posted in its place before, plus what is forfeited.
 //!
-//! Source: DESIGN, "Allowances": "Grants never expire by time. They end by return; by restart; ... in full when the
-//! node is removed; in full by an operator's force-close; or with their period".
+//! Source: `raft/enforcer/OVERVIEW.md`, "How an allowance ends".
 
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::command::Command;

@@ -1,7 +1,8 @@
 //! P1: every amount posted to an account of money or tokens has a cost record in the same entry. So the records alone
 //! add up to the ledger.
 //!
-//! Source: DESIGN, "Allowances": the journal posts "any remainder as a cost record `unattributed_restart`".
+//! Source: `raft/enforcer/OVERVIEW.md`, "How an allowance ends": the journal posts "any remainder as a cost record
+//! `unattributed_restart`".
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,7 @@
 //! P1: a call holds on every account it touches, nested and crossing ones, or on none. The hour of the tenant and that
 //! of the principal are the same hour, so the principals' charges add up to the tenant's.
 //!
-//! Source: DESIGN, "Allowances": "Scopes nest (tenant > project > user) and cross (tool, upstream, model): every
-//! account is escrowed on its own per node, and a call holds on all it touches or none".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Allowances": "a call holds on all that it touches or on none".
 
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 

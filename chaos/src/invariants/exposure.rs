@@ -1,7 +1,7 @@
 //! P9, checked on the log: no outward call of the agent stands after admissions of both its reads, unless its key was
 //! cleared in between. This is checked by the tools' names, without the product's labels or exposures.
 //!
-//! Source: DESIGN, "The promises", P9, and "Flow rules".
+//! Source: DESIGN, "The promises", P9; `raft/PROTECTION.md`, "Flow rules".
 
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::Record;

@@ -1,7 +1,8 @@
 //! P3: only the incarnation that a node opened last can post batches, each sequence number once and in order. A removed
 //! node cannot post any.
 //!
-//! Source: DESIGN, "Batches": `apply` accepts only `last + 1`, and a new incarnation fences the old one.
+//! Source: `raft/enforcer/OVERVIEW.md`, "Batches": `apply` accepts only `last + 1`, and a new incarnation fences the
+//! old one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

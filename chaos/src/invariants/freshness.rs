@@ -3,8 +3,8 @@
 //! no node is asked how fresh it is. A node that is cut off learns nothing new, so a late decision lacks what was
 //! committed meanwhile.
 //!
-//! Source: DESIGN, "The promises", P4 ("admits only on state at most `staleness_ms_max` old") and P8; "Freshness and
-//! revocation": fresh "as of the time the request was sent".
+//! Source: DESIGN, "The promises", P4 and P8; `raft/enforcer/OVERVIEW.md`, "Freshness and revocation": fresh "as of the
+//! time the request was sent".
 
 /// A tolerance above the clocks' resolution and the interval at which nodes are observed.
 const SLACK_MS: u64 = 10;

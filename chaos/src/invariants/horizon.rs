@@ -1,6 +1,6 @@
 //! The horizon of irreversible actions never gets far ahead of the true time, whatever the clocks show.
 //!
-//! Source: DESIGN, "The replicated state machine", log time.
+//! Source: `raft/RECOVERY.md`, "Clocks".
 
 use only1mcp_domain::limits::CLOCK_JUMP_MS;
 use only1mcp_domain::time::TimestampMs;

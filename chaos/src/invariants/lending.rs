@@ -1,8 +1,8 @@
 //! P1: after every entry, an account's posted and outstanding amounts stay within the limit at the time of the last
 //! lending, plus overruns. Nothing is lent above the current limit, even if that was lowered.
 //!
-//! Source: DESIGN, "Allowances": "posted + sum(open grants - reported) <= max(limit, that sum at the latest decrease) +
-//! overruns at every index. A decrease grants nothing until the sum is below the new limit".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Allowances": the bound on `posted + sum(outstanding)`, and "After a limit is
+//! decreased, nothing is lent until the total is below it".
 
 use only1mcp_domain::ledger::limit_of_account;
 

@@ -2,7 +2,8 @@
 //! answer, and each read returns what the register held at such an instant. This includes reads from the lease. A local
 //! read may be older, within its bound.
 //!
-//! Source: Herlihy and Wing, "Linearizability" (1990); DESIGN, "The promises", P8, and "Consensus", reads.
+//! Source: Herlihy and Wing, "Linearizability" (1990); DESIGN, "The promises", P8; `raft/consensus/OVERVIEW.md`,
+//! "Reads".
 
 use crate::linear::{Histories, Operation, Verdict, search};
 

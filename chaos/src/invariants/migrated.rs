@@ -1,7 +1,6 @@
 //! After the feature level was raised, every node converts its older history by itself, however often it crashes.
 //!
-//! Source: DESIGN, "History": each node moves its cost records "oldest segment first: write, read back, record the name,
-//! delete the rows"; "Storage": "a background pass converts older files".
+//! Source: `raft/consensus/OVERVIEW.md`, "Cost files"; `storage/OVERVIEW.md`, "Compression and encryption".
 
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;

@@ -2,8 +2,7 @@
 //! or returned. Only use above holds may exceed this. No more than that use is posted as an overrun, and every such
 //! call is reported.
 //!
-//! Source: DESIGN, "Allowances": "A node is granted a slice by consensus, spends it locally without I/O", and its
-//! promise P1, which makes overruns known.
+//! Source: DESIGN, "Allowances", and "The promises", P1, which makes overruns known.
 
 use std::collections::BTreeMap;
 

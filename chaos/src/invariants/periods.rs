@@ -1,7 +1,7 @@
 //! P1: the period of an account never changes, and a call is charged to exactly the accounts and periods that it held
 //! on.
 //!
-//! Source: DESIGN, "Allowances": "A call belongs to the period of its admission".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Periods": "A call belongs to the period of its admission".
 
 use std::collections::BTreeMap;
 

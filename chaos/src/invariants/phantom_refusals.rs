@@ -1,8 +1,8 @@
 //! P1: no phantom refusals. When a caller is refused because a limit is used up, the account that the refusal names had
 //! less left, at some time before, than one more call may take.
 //!
-//! Source: DESIGN, "Allowances": "No request is refused while the amount is available or recallable from reachable
-//! nodes".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Near exhaustion": "No request is refused while the amount is available or can
+//! be recalled from reachable nodes".
 
 use std::collections::BTreeSet;
 

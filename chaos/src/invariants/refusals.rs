@@ -2,7 +2,7 @@
 //! many. A refusal from a node that crashed afterwards may be missing, because it is written after it is answered. A
 //! refusal whose answer a crash prevented may be present.
 //!
-//! Source: DESIGN, "The promises", P3, and "Refusal floods".
+//! Source: DESIGN, "The promises", P3; `raft/enforcer/OVERVIEW.md`, "Refusal floods".
 
 use std::collections::{BTreeMap, BTreeSet};
 

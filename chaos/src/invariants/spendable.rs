@@ -2,8 +2,8 @@
 //! is left than one more call may take. That is the last unit of a count, or less than one hold of money. Forfeited
 //! amounts count as spent. While a node is cut off, the same holds for everything that is not lent to it.
 //!
-//! Source: DESIGN, "Allowances": "No request is refused while the amount is available or recallable from reachable
-//! nodes".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Near exhaustion": "No request is refused while the amount is available or can
+//! be recalled from reachable nodes".
 
 use std::sync::Arc;
 

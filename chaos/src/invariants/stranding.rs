@@ -1,7 +1,7 @@
 //! P1: a single request for an allowance lends a node only a limited amount, so that little is lost if the node dies. A
 //! slice is what the call needs, or a small share of what was left.
 //!
-//! Source: DESIGN, "Allowances": "Grant size `max(hold, min(rate x horizon, available / 2N))`".
+//! Source: `raft/enforcer/OVERVIEW.md`, "Lending": the size of an allowance.
 
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::ids::NodeId;

@@ -2,7 +2,7 @@
 //! bound, refuse them as `stale`, and release no response meanwhile. The seed chooses the clock fault, and whether
 //! the node is the leader.
 //!
-//! Source: DESIGN, "Freshness and revocation"; "The promises", P4.
+//! Source: `raft/enforcer/OVERVIEW.md`, "Freshness and revocation"; DESIGN, "The promises", P4.
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_enforcer::Clock as _;

@@ -1,7 +1,7 @@
 //! The leader's disk stalls while its network works. A short stall changes nothing. In a long one another node takes over
 //! and serves, and the stalled node reports it until its disk has recovered.
 //!
-//! Source: DESIGN, "Consensus": stalled disks.
+//! Source: `raft/RECOVERY.md`, "Unhealthy nodes".
 
 use super::leases::leads;
 use super::spending::SPENDERS;

@@ -1,7 +1,7 @@
 //! A slow leader keeps its leadership until an election timeout has passed, and a dead one is replaced as soon as its
 //! lease has expired.
 //!
-//! Source: DESIGN, "Consensus": early elections.
+//! Source: `raft/consensus/OVERVIEW.md`, "Elections".
 
 use crate::faults::Fault;
 use crate::scenarios::leases::{begin, leads};

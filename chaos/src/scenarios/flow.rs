@@ -2,7 +2,7 @@
 //! lags, by less than its staleness bound, so it decides without knowing of the reads. Then a storm follows. The seed
 //! chooses the tenant's seal mode.
 //!
-//! Source: DESIGN, "The promises", P9, and "Flow rules".
+//! Source: DESIGN, "The promises", P9; `raft/PROTECTION.md`, "Flow rules".
 
 use only1mcp_domain::model::SealMode;
 

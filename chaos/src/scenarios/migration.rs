@@ -3,7 +3,7 @@
 //!
 //! Storms that begin at level 18 use the same parts, with a few steps for each node.
 //!
-//! Source: DESIGN, "History"; "The promises", P1, P3 and P6.
+//! Source: `raft/consensus/OVERVIEW.md`, "Cost files"; DESIGN, "The promises", P1, P3 and P6.
 
 use std::collections::{BTreeMap, BTreeSet};
 

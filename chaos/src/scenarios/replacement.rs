@@ -2,7 +2,7 @@
 //! data directory is lost; it runs for a while on a restored older copy; it is removed while still running; its log,
 //! vote or journal is corrupt, which it must detect and stop; or its disk lost acknowledged writes.
 //!
-//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently.
+//! Source: `raft/consensus/OVERVIEW.md`, "Failure model": a corrupt vote or log retires the voter id.
 
 use std::sync::atomic::Ordering;
 

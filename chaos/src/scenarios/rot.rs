@@ -2,7 +2,8 @@
 //! trail. The node must notice. Damage in data that others relied on ends the node, and it is replaced under a new id.
 //! Rows are rebuilt and segments fetched again under the same id.
 //!
-//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently; "The promises", P6.
+//! Source: `raft/consensus/OVERVIEW.md`, "Failure model": a corrupt vote or log retires the voter id; DESIGN, "The
+//! promises", P6.
 
 use super::replacement::Replacement;
 use super::storm::end_faults;

@@ -2,7 +2,8 @@
 //! decide on state older than the bound. Decisions on rights that were revoked by then are detected when they are
 //! applied.
 //!
-//! Source: DESIGN, "Freshness and revocation": fresh "as of the time the request was sent"; "The promises", P4.
+//! Source: `raft/enforcer/OVERVIEW.md`, "Freshness and revocation": fresh "as of the time the request was sent";
+//! DESIGN, "The promises", P4.
 
 use crate::client::{GRANTS, Job, REVOKES};
 use crate::faults::Fault;

@@ -1,7 +1,7 @@
 //! A restarted voter does not remember its promise to the leader. If it voted at once, another node could be elected
 //! while the old leader still answers reads from its lease.
 //!
-//! Source: DESIGN, "Consensus": a restarted voter forgets its lease promise.
+//! Source: `raft/consensus/OVERVIEW.md`, "Reads": a restarted voter forgets its lease promise.
 //!
 //! Both followers lose power and restart at once, cut off from the leader, whose lease still relies on their answers.
 
