@@ -5,8 +5,7 @@
 //! random bytes, and `mad-turmoil` answers that call from a seeded generator. It can be seeded only once for each
 //! process, and threads keep what they got before. So a process runs one world, on its own thread.
 
-use std::sync::Mutex;
-
+use parking_lot::Mutex;
 use rand::SeedableRng as _;
 
 use crate::report::Report;

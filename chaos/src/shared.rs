@@ -1,10 +1,11 @@
 //! The state of a world that survives its nodes: time, trace, oracle, observations of Raft, and violations.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::model::{Budget, ClusterSettings};
 use only1mcp_storage::archive::MemArchive;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::history::History;
 use crate::invariants::Watch;
@@ -17,7 +18,7 @@ use crate::world::Shape;
 /// Locks `mutex`. One thread runs a world, so a lock is never contended. A panic while holding it is reported
 /// separately.
 pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 /// The state that all nodes and clients of a world share.

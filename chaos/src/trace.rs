@@ -1,8 +1,10 @@
 //! The trace of a world: its events in order, with simulated time. The same seed gives the same bytes.
 
 use std::fmt::Display;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+
+use parking_lot::Mutex;
 
 use crate::shared::locked;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::future::{Future, ready};
 use std::pin::Pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
+use parking_lot::{Mutex, MutexGuard};
 
 /// Why the store did not complete a request.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -50,7 +50,7 @@ pub struct MemArchiveContent {
 
 impl MemArchive {
     pub fn content(&self) -> MutexGuard<'_, MemArchiveContent> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn request<T: Send + 'static>(

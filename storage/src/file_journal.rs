@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::{Arc, Condvar};
 use std::thread::JoinHandle;
 
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use crate::files::CheckedFile;
 use crate::journal::{Journal, JournalPosition};
 use crate::journal_files::{create, open, read_segment, recover, reserve};
 use crate::journal_writer::{Queue, Shared, Writer};
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::raft_log::Flushed;
 
 /// The file that marks a journal as begun, written when the first journal file is durable. With it, an empty
@@ -87,9 +87,9 @@ impl FileJournal {
         let next = recovered.segments.last().map_or(1, |s| s.end);
         let shared = Arc::new(Shared {
             directory,
-            queue: Mutex::new(Queue { next, ..Queue::default() }),
+            queue: PoisoningMutex::new(Queue { next, ..Queue::default() }),
             wake: Condvar::new(),
-            segments: Mutex::new(recovered.segments),
+            segments: PoisoningMutex::new(recovered.segments),
             wants_new_file: AtomicBool::new(false),
             closed: AtomicBool::new(false),
         });

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::{Arc, Condvar};
 
 use bytes::Bytes;
 
@@ -13,7 +13,7 @@ use crate::error::StorageError;
 use crate::files::sync_directory;
 use crate::journal_files::{Segment, create};
 use crate::journal_format::{FILE_HEADER_BYTES, encode_frame};
-use crate::panic_safety::{call, lock};
+use crate::panic_safety::{PoisoningMutex, call, lock};
 use crate::pending_writes::StoreKind;
 use crate::preallocate::{AHEAD_BYTES, LARGE_GROUP_BYTES, write_zeros};
 use crate::raft_log::Flushed;
@@ -24,10 +24,10 @@ const GROUP_BYTES_MAX: usize = 4 << 20;
 /// The state that callers and the writer thread share.
 pub(crate) struct Shared {
     pub directory: PathBuf,
-    pub queue: Mutex<Queue>,
+    pub queue: PoisoningMutex<Queue>,
     pub wake: Condvar,
     /// The journal's files, oldest first. The last one is being written.
-    pub segments: Mutex<Vec<Segment>>,
+    pub segments: PoisoningMutex<Vec<Segment>>,
     pub wants_new_file: AtomicBool,
     pub closed: AtomicBool,
 }

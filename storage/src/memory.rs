@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
 
@@ -17,7 +17,7 @@ use crate::mem_engine::{EngineDisk, MemEngine};
 use crate::mem_journal::{JournalCopy, JournalDisk, MemJournal};
 use crate::mem_log::{LogDisk, MemRaftLog};
 use crate::mem_segments::{MemSegments, SegmentDisk};
-use crate::panic_safety::{call, lock};
+use crate::panic_safety::{PoisoningMutex, call, lock};
 use crate::raft_log::{Flushed, LogState};
 
 /// How a [`MemDisk`] syncs.
@@ -40,7 +40,7 @@ pub enum Fault {
 /// A disk with its content. Clones are the same disk.
 #[derive(Clone, Debug)]
 pub struct MemDisk {
-    inner: Arc<Mutex<Inner>>,
+    inner: Arc<PoisoningMutex<Inner>>,
 }
 
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl MemDisk {
             fault: None,
             generation: 0,
         };
-        Self { inner: Arc::new(Mutex::new(inner)) }
+        Self { inner: Arc::new(PoisoningMutex::new(inner)) }
     }
 
     pub fn engine(&self) -> MemEngine {
@@ -241,7 +241,7 @@ impl MemDisk {
 
     fn handle(&self) -> Handle {
         let generation = lock(&self.inner).map_or(0, |inner| inner.generation);
-        Handle { disk: self.clone(), generation, closed: Mutex::new(false) }
+        Handle { disk: self.clone(), generation, closed: PoisoningMutex::new(false) }
     }
 }
 
@@ -281,7 +281,7 @@ impl Fault {
 pub(crate) struct Handle {
     disk: MemDisk,
     generation: u64,
-    closed: Mutex<bool>,
+    closed: PoisoningMutex<bool>,
 }
 
 impl Handle {

@@ -5,14 +5,16 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, RwLock};
+
+use parking_lot::RwLock;
 
 use crate::encryption::RowGuard;
 use crate::engine::{Engine, Row, Rows};
 use crate::error::StorageError;
 use crate::files::free_bytes;
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::segments::len64;
 use crate::sled_fragmentation::{Fragmentation, has_room_for_copy};
 use crate::sled_generations::{
@@ -30,7 +32,7 @@ const INLINE_ROWS_MAX: usize = 128;
 pub struct SledEngine {
     directory: PathBuf,
     store: RwLock<Arc<Store>>,
-    writer: Mutex<WriterState>,
+    writer: PoisoningMutex<WriterState>,
     closed: AtomicU8,
     guard: RowGuard,
 }
@@ -80,7 +82,8 @@ impl SledEngine {
             }
         };
         remove_generations(&directory, Some(current.generation))?;
-        let writer = Mutex::new(WriterState { current, tally, fragmentation: Fragmentation::unknown() });
+        let writer =
+            PoisoningMutex::new(WriterState { current, tally, fragmentation: Fragmentation::unknown() });
         let closed = AtomicU8::new(OPEN);
         Ok(Self { directory, store: RwLock::new(Arc::new(store)), writer, closed, guard })
     }
@@ -99,7 +102,7 @@ impl SledEngine {
         if self.is_closed() {
             return Err(StorageError::Closed);
         }
-        self.store.read().map(|s| Arc::clone(&s)).map_err(|_| StorageError::Closed)
+        Ok(Arc::clone(&self.store.read()))
     }
 
     /// Runs one operation. A failure closes the engine.
@@ -212,10 +215,7 @@ impl SledEngine {
         // INVARIANT: P6
         next.write(&self.directory)?;
         (writer.current, writer.tally) = (next, tally);
-        let old = {
-            let mut current = self.store.write().map_err(|_| StorageError::Closed)?;
-            std::mem::replace(&mut *current, Arc::new(store))
-        };
+        let old = std::mem::replace(&mut *self.store.write(), Arc::new(store));
         let old_directory = old.directory().to_path_buf();
         drop(old);
         remove_directory(&old_directory)

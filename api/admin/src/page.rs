@@ -3,13 +3,14 @@
 
 use std::collections::VecDeque;
 use std::ops::Bound;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use imbl::OrdMap;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::State;
+use parking_lot::Mutex;
 
 use crate::call::AdminCall;
 use crate::error::AdminError;
@@ -35,7 +36,7 @@ impl Pins {
     }
 
     pub(crate) fn keep(&self, state: &Arc<State>) {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.kept.lock();
         kept.retain(|other| other.last_applied != state.last_applied);
         kept.push_back(state.clone());
         while kept.len() > PINS_MAX {
@@ -44,7 +45,7 @@ impl Pins {
     }
 
     pub(crate) fn find(&self, log_index: u64) -> Option<Arc<State>> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.kept.lock();
         kept.iter().find(|state| state.last_applied == log_index).cloned()
     }
 }
@@ -247,8 +248,8 @@ mod tests {
             let map: OrdMap<usize, usize> = (0..rows).map(|row| (row, row)).collect();
             let (rows, _) =
                 list.take(&pins, &map, Bound::Unbounded, |_| true, |row| keep(*row), ToString::to_string);
-            let has_next = !pins.kept.lock().unwrap().is_empty();
-            pins.kept.lock().unwrap().clear();
+            let has_next = !pins.kept.lock().is_empty();
+            pins.kept.lock().clear();
             (rows.into_iter().copied().collect::<Vec<_>>(), has_next)
         };
         let most = limits::PAGE_LOOKED_AT_MAX;

@@ -1,7 +1,7 @@
 //! Fetches and caches the public keys of issuers. The URL comes from the issuer's OpenID configuration.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use futures_util::future::BoxFuture;
@@ -9,6 +9,7 @@ use http::header::{ACCEPT, USER_AGENT};
 use http::{Request, Response};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_outbound::Requester;
+use parking_lot::Mutex;
 use serde_json::{Map, Value};
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Duration, Instant};
@@ -115,7 +116,7 @@ impl Issuers {
     }
 
     fn issuer(&self, name: &str) -> Arc<Issuer> {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         if let Some(issuer) = known.get(name) {
             return issuer.clone();
         }

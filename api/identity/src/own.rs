@@ -1,7 +1,7 @@
 //! Access tokens issued by this cluster, which authenticate a login for 15 minutes.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::agent::AgentId;
@@ -11,6 +11,7 @@ use only1mcp_domain::model::{ApiKey, Provider};
 use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_stored_reference;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -117,14 +118,10 @@ fn token_id(cluster: &Secret32, access: &Access) -> Option<String> {
 }
 
 impl OwnTokens {
-    fn known(&self) -> MutexGuard<'_, HashMap<[u8; 32], Access>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn keys(&self, (cluster, own): Secrets<'_>, now: TimestampMs) -> Option<Arc<Keys>> {
         let (month, (tenant, given)) =
             (now.0 / KEY_MS, own.map(|(tenant, given)| (tenant.clone(), given)).unzip());
-        let all = || self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = || self.keys.lock();
         let fits = |known: &&Derived| {
             (&known.cluster, known.given.as_deref(), known.month) == (cluster, given, month)
         };
@@ -192,7 +189,7 @@ impl OwnTokens {
         let keys = self.keys(secrets, now)?;
         token.key_id().filter(|id| keys.public.has(Some(*id)))?;
         let digest: [u8; 32] = Sha256::digest(token.text().as_bytes()).into();
-        if let Some(access) = self.known().get(&digest) {
+        if let Some(access) = self.known.lock().get(&digest) {
             return Some(access.is_valid(now).then(|| access.clone()).ok_or(TokenError::Expired));
         }
         let access = token.verify_bearer(&keys.public, now).and_then(|claims| {
@@ -204,7 +201,7 @@ impl OwnTokens {
             claims.read::<Access>().filter(is_ours).ok_or(TokenError::InvalidSignature)
         });
         if let Ok(access) = &access {
-            let mut known = self.known();
+            let mut known = self.known.lock();
             if known.len() >= KNOWN_MAX {
                 known.clear();
             }

@@ -1,8 +1,8 @@
 //! Caches results for a minute, so that unauthenticated callers cannot trigger the work repeatedly.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 const REMEMBERED: Duration = Duration::from_secs(60);
@@ -20,7 +20,7 @@ impl<T> Default for RecentCache<T> {
 impl<T: Clone> RecentCache<T> {
     /// Returns the cached value for the name, or awaits `fetch`.
     pub async fn get<E>(&self, name: &str, fetch: impl Future<Output = Result<T, E>>) -> Result<T, E> {
-        let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = || self.0.lock();
         if let Some((_, found)) = known().get(name).filter(|(at, _)| at.elapsed() < REMEMBERED) {
             return Ok(found.clone());
         }

@@ -61,7 +61,7 @@ fn key_set(signers: &[&Signer]) -> String {
 /// An issuer on the network, which counts how often its keys are fetched.
 #[derive(Default)]
 struct Network {
-    keys: std::sync::Mutex<String>,
+    keys: parking_lot::Mutex<String>,
     fetched: AtomicUsize,
     is_down: AtomicBool,
 }
@@ -83,14 +83,14 @@ impl Fetch for Client {
             }
             assert_eq!(url, format!("{ISSUER}/keys"));
             network.fetched.fetch_add(1, Ordering::SeqCst);
-            Ok(Response::new(network.keys.lock().unwrap().clone().into()))
+            Ok(Response::new(network.keys.lock().clone().into()))
         })
     }
 }
 
 fn network(signers: &[&Signer]) -> (Arc<Network>, Tokens) {
     let network = Arc::new(Network::default());
-    *network.keys.lock().unwrap() = key_set(signers);
+    *network.keys.lock() = key_set(signers);
     let tokens = Tokens::new(Arc::new(Client(network.clone())));
     (network, tokens)
 }
@@ -222,7 +222,7 @@ async fn keys_are_fetched_when_they_change_but_not_for_every_stranger() {
         assert!(find(&tokens, &old.sign(&claims()), &keys).await.is_ok());
     }
     assert_eq!(fetched(), 1);
-    *network.keys.lock().unwrap() = key_set(&[&old, &new]);
+    *network.keys.lock() = key_set(&[&old, &new]);
     advance(Duration::from_secs(10)).await;
     assert!(find(&tokens, &new.sign(&claims()), &keys).await.is_ok(), "an unknown key is looked for");
     for _ in 0..20 {

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use only1mcp_chaos::{Mutant, Options, Scenario};
+use parking_lot::Mutex;
 
 const USAGE: &str = "usage: fuzz --seeds N [--from SEED] [--minutes M] [--jobs J] | --reproduce SEED
        | --mutants SEEDS [--only NAME,NAME]
@@ -180,14 +180,14 @@ fn fuzz(arguments: &Arguments) -> ExitCode {
     let run = || loop {
         let number = next.fetch_add(1, Ordering::Relaxed);
         let late = until.is_some_and(|until| uptime_s() >= until);
-        if number >= arguments.seeds || late || failed.lock().is_ok_and(|failed| failed.is_some()) {
+        if number >= arguments.seeds || late || failed.lock().is_some() {
             return;
         }
         let seed = arguments.from.saturating_add(number);
         match run_world(seed, arguments.scenario, arguments.mutant) {
             Ok(held) => {
                 println!("seed {seed}: {}", held.summary);
-                let Ok(mut totals) = totals.lock() else { return };
+                let mut totals = totals.lock();
                 totals.add(&held);
                 let now = uptime_s();
                 if now >= last_progress_s.load(Ordering::Relaxed).saturating_add(REPORT_EVERY_S) {
@@ -196,9 +196,7 @@ fn fuzz(arguments: &Arguments) -> ExitCode {
                 }
             }
             Err(end) => {
-                if let Ok(mut failed) = failed.lock() {
-                    failed.get_or_insert((seed, end));
-                }
+                failed.lock().get_or_insert((seed, end));
             }
         }
     };
@@ -207,20 +205,17 @@ fn fuzz(arguments: &Arguments) -> ExitCode {
             scope.spawn(run);
         }
     });
-    if let Ok(totals) = totals.into_inner() {
-        let text = totals.text(uptime_s().saturating_sub(begin));
-        println!("{text}");
-        if !write_result(arguments.result_file.as_deref(), &text) {
-            return ExitCode::FAILURE;
-        }
+    let text = totals.into_inner().text(uptime_s().saturating_sub(begin));
+    println!("{text}");
+    if !write_result(arguments.result_file.as_deref(), &text) {
+        return ExitCode::FAILURE;
     }
     match failed.into_inner() {
-        Ok(None) => ExitCode::SUCCESS,
-        Ok(Some((_, end))) => {
+        None => ExitCode::SUCCESS,
+        Some((_, end)) => {
             println!("{end}");
             ExitCode::FAILURE
         }
-        Err(_) => ExitCode::FAILURE,
     }
 }
 

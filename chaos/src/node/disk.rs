@@ -1,7 +1,7 @@
 //! The disk of a simulated node. It reports writes to the invariants, and as a mutant it lies about what is stored.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use only1mcp_domain::ids::NodeId;
@@ -10,6 +10,7 @@ use only1mcp_storage::{
     LogState, MemJournal, MemRaftLog, PendingWrite, PendingWrites, RaftLog, SavedVote, StorageError,
     StoreKind,
 };
+use parking_lot::Mutex;
 
 use crate::shared::{Shared, locked};
 use crate::world::Mutant;

@@ -1,9 +1,9 @@
 //! Encryption keys of a simulated node, whose disk is encrypted like a real one.
 
 use std::sync::Arc;
-use std::sync::Mutex;
 
 use only1mcp_storage::{EncryptionKeys, Encryptor, Key32, StorageError};
+use parking_lot::Mutex;
 
 use crate::oracle::Life;
 use crate::rng::Rng;

@@ -1,12 +1,13 @@
 //! A simulated host. Its disk, clock error and random numbers survive crashes of the node that runs on it.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
 use only1mcp_consensus::{Handle, Timing};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Clock, Enforcer, Entropy};
 use only1mcp_storage::{MemCopy, MemDisk, MemOptions};
+use parking_lot::Mutex;
 
 use super::crash_points::CrashPoints;
 use super::monotonic_skew::MonotonicSkew;

@@ -1,7 +1,7 @@
 //! Runs a simulated node from each start to the next crash, with the same parts as `only1mcp serve`.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use only1mcp_consensus::{ArchiveOptions, Consensus, Handlers, Options, Seed, StartError, Stores};
@@ -12,6 +12,7 @@ use only1mcp_storage::{
     EncryptedEngine, EncryptedJournal, EncryptedLog, Encryptor, Engine as _, Journal as _, JournalPosition,
     MemEngine, PendingWrites, RaftLog, StorageError, stores,
 };
+use parking_lot::Mutex;
 use turmoil::net::TcpListener;
 
 use super::disk::{WatchedJournal, WatchedLog};

@@ -52,7 +52,7 @@ pub async fn times(routes: &[Route], provider: &Provider, script: Script, body: 
 async fn warm_up(routes: &[Route], provider: &Provider, script: &Script, body: &Bytes) {
     for route in routes {
         Client::connect(route, script).await.call(body).await;
-        let arrived = std::mem::take(&mut *provider.last_request.lock().unwrap());
+        let arrived = std::mem::take(&mut *provider.last_request.lock());
         assert!(messages_of(&arrived) == messages_of(body), "{} changed the prompt", route.name);
     }
 }

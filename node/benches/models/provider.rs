@@ -1,9 +1,10 @@
 //! The mock provider. It writes HTTP itself, to control which chunks share a write.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -112,7 +113,7 @@ impl Provider {
 
     /// Sets the answer to all further requests.
     pub fn play(&self, script: Script) -> Arc<Script> {
-        self.script.lock().unwrap().insert(Arc::new(script)).clone()
+        self.script.lock().insert(Arc::new(script)).clone()
     }
 
     async fn serve(self: Arc<Self>, stream: TcpStream) -> std::io::Result<()> {
@@ -121,8 +122,8 @@ impl Provider {
         while let Some(length) = content_length(&mut stream).await? {
             let mut body = vec![0; length];
             stream.read_exact(&mut body).await?;
-            *self.last_request.lock().unwrap() = body;
-            let script = self.script.lock().unwrap().clone().unwrap();
+            *self.last_request.lock() = body;
+            let script = self.script.lock().clone().unwrap();
             if !script.delay.is_zero() {
                 // tokio's timers round to milliseconds, which would hide the differences.
                 let delay = script.delay;

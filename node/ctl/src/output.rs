@@ -1,10 +1,10 @@
 //! Output formats: a table, JSON, YAML or CSV. Each record is JSON first; a table and CSV show some of its fields.
 
 use std::io::{IsTerminal as _, Write as _};
-use std::sync::{Mutex, PoisonError};
 
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
+use parking_lot::Mutex;
 use serde_json::Value;
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -21,7 +21,7 @@ static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Prints warnings on standard error, each once per command. [`Printer::done`] adds them to structured output.
 pub(crate) fn warn<'w>(warnings: impl IntoIterator<Item = &'w String>) {
-    let mut printed = WARNINGS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut printed = WARNINGS.lock();
     for warning in warnings {
         if !printed.contains(warning) {
             eprintln!("warning: {}", printable(warning));
@@ -108,8 +108,7 @@ impl Printer {
         if self.output == Output::Table {
             return line(sentence);
         }
-        let (mut record, warnings) =
-            (record.clone(), WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        let (mut record, warnings) = (record.clone(), WARNINGS.lock().clone());
         if let Some(fields) = record.as_object_mut().filter(|_| !warnings.is_empty()) {
             fields.insert("warnings".to_owned(), warnings.into());
         }

@@ -29,7 +29,3 @@ pub use self::error::{Cause, OutboundError, SettingsError};
 pub use self::http::{Attempt, Outbound, RequestBody, host_header};
 pub use self::settings::Settings;
 pub use self::tls::{ClientIdentity, Pin, TlsOptions, parse_certificates, read_certificates};
-
-fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
-}

@@ -1,13 +1,14 @@
 //! A value that is parsed from files, and again when they change.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use zeroize::Zeroizing;
 
-use crate::{SettingsError, lock};
+use crate::SettingsError;
 
 pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -38,7 +39,7 @@ impl<T> Reloaded<T> {
 
     /// Returns the last valid value, because a certificate and its key are not replaced at the same instant.
     pub(crate) fn get(&self) -> Arc<T> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if state.read_at.elapsed() >= RELOAD_INTERVAL {
             let content = read_all(&self.paths);
             if content != state.content {

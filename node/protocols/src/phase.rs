@@ -1,6 +1,8 @@
 //! The lifecycle phase, through which a protocol reports what the node is waiting for.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 /// The node's lifecycle phase.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,10 +43,10 @@ impl SharedPhase {
     }
 
     pub fn get(&self) -> Phase {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 
     pub fn set(&self, phase: Phase) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        *self.0.lock() = phase;
     }
 }

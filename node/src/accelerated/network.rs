@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream;
 use only1mcp_consensus::{Connector, PeerIdentity, PeerIo, PeerService, PeerTarget};
 use only1mcp_proto::peer::peer_server::PeerServer;
+use parking_lot::{Mutex, MutexGuard};
 use tonic::service::interceptor::InterceptedService;
 
 const BUFFER_BYTES: usize = 1 << 20;
@@ -20,7 +21,7 @@ pub struct Network(Arc<Mutex<Services>>);
 
 impl Network {
     fn services(&self) -> MutexGuard<'_, Services> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub fn attach(&self, name: &str, service: PeerServer<PeerService>) {

@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex};
 
 /// Beyond this the oldest lines are dropped, because the newest say why a node exits.
 const QUEUE_BYTES_MAX: usize = 4 << 20;
@@ -36,7 +37,7 @@ impl State {
 
 impl LogQueue {
     pub fn push(&self, line: Vec<u8>) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         while state.bytes + line.len() > QUEUE_BYTES_MAX && state.pop().is_some() {
             state.dropped += 1;
         }
@@ -48,12 +49,12 @@ impl LogQueue {
 
     /// Returns the number of lines that did not fit into the queue, or that the output refused.
     pub fn dropped(&self) -> u64 {
-        self.state().dropped
+        self.state.lock().dropped
     }
 
     /// Waits until every line is written or dropped, for at most `timeout`.
     pub fn drain(&self, timeout: Duration) {
-        drop(self.drained.wait_timeout_while(self.state(), timeout, |state| state.is_busy));
+        self.drained.wait_while_for(&mut self.state.lock(), |state| state.is_busy, timeout);
     }
 
     /// Writes lines forever. Passes the number of lost lines to `report` once the output has caught up again.
@@ -61,7 +62,7 @@ impl LogQueue {
         let (mut output, mut reported) = (Output { inner: output, is_mid_line: false }, 0);
         loop {
             let written = output.write_line(&self.next());
-            let mut state = self.state();
+            let mut state = self.state.lock();
             if written.is_err() {
                 state.dropped += 1;
             } else if state.lines.is_empty() && state.dropped > reported {
@@ -74,19 +75,15 @@ impl LogQueue {
     }
 
     fn next(&self) -> Vec<u8> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         loop {
             if let Some(line) = state.pop() {
                 return line;
             }
             state.is_busy = false;
             self.drained.notify_all();
-            state = self.filled.wait(state).unwrap_or_else(PoisonError::into_inner);
+            self.filled.wait(&mut state);
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

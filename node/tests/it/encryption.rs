@@ -419,12 +419,12 @@ async fn extended_node_waits_sealed_for_kms_then_runs_without_it() {
 
     // KMS becomes unreachable, and the node serves on.
     kms.set(Fault::Drops);
-    let asked = *kms.asked.lock().unwrap();
+    let asked = *kms.asked.lock();
     let mut client = cluster.client(4, &cluster.key("developer")).await;
     for _ in 0..50 {
         assert!(client.call("demo__echo", json!({"text": "x"})).await.receipt().is_some());
     }
-    assert_eq!(*kms.asked.lock().unwrap(), asked, "calls must not use KMS");
+    assert_eq!(*kms.asked.lock(), asked, "calls must not use KMS");
     change_times_without_kms(&cluster, &kms).await;
     kms.set(Fault::Drops);
 

@@ -1,8 +1,9 @@
 //! Clients that keep calling while the cluster is broken, and remember the answers.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant};
@@ -60,11 +61,11 @@ impl Load {
                             Some(receipt) => {
                                 assert_eq!(exchange.text(), Some(text.as_str()), "another call's answer");
                                 shared.answered.fetch_add(1, Ordering::Relaxed);
-                                shared.receipts.lock().unwrap().push(receipt);
+                                shared.receipts.lock().push(receipt);
                             }
                             None => {
                                 let what = format!("node {node}: {} {}", exchange.status, exchange.answer);
-                                shared.refused.lock().unwrap().push(what);
+                                shared.refused.lock().push(what);
                                 // Repeating at once would take CPU time from the nodes.
                                 tokio::time::sleep(PAUSE).await;
                             }
@@ -83,7 +84,7 @@ impl Load {
         while self.shared.answered.load(Ordering::Relaxed) < goal {
             if Instant::now() >= until {
                 let left = goal - self.shared.answered.load(Ordering::Relaxed);
-                let refused = self.shared.refused.lock().unwrap();
+                let refused = self.shared.refused.lock();
                 panic!(
                     "{left} of {calls} more calls are not answered; refused {}, at last {:?}",
                     refused.len(),
@@ -100,8 +101,8 @@ impl Load {
             ended.unwrap();
         }
         Answers {
-            receipts: std::mem::take(&mut self.shared.receipts.lock().unwrap()),
-            refused: std::mem::take(&mut self.shared.refused.lock().unwrap()),
+            receipts: std::mem::take(&mut self.shared.receipts.lock()),
+            refused: std::mem::take(&mut self.shared.refused.lock()),
         }
     }
 }

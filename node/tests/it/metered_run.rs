@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
-use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::extract::State;
@@ -13,6 +13,7 @@ use axum::routing::post;
 use futures_util::future::join_all;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::money::PicoUsd;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -94,7 +95,7 @@ async fn respond(State(bill): State<Bill>, body: String) -> Response {
         _ => (reply("result", json!({"content": [], "structuredContent": usage})), false),
     };
     let pico_usd = i128::from(input + 3 * output) * rate * MICRO_USD;
-    bill.lock().unwrap().insert(n, Billed { pico_usd, tokens, is_unreported });
+    bill.lock().insert(n, Billed { pico_usd, tokens, is_unreported });
     response
 }
 
@@ -177,7 +178,7 @@ async fn extended_known_outcomes_match_the_upstreams_account_and_others_are_mark
     cluster.restart(leader).await;
     stop.await;
 
-    let bill = bill.lock().unwrap().clone();
+    let bill = bill.lock().clone();
     let number = |record: &Value| record["tags"]["n"].as_str().unwrap().parse::<u64>().unwrap();
     let mut records = BTreeMap::new();
     eventually("every billed call has a record", async || {

@@ -1,7 +1,8 @@
 //! A tenant whose data stays in one region, on two real nodes in that region and one outside of it.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -28,7 +29,7 @@ async fn upstream(demo: usize) -> (String, Arc<Mutex<Vec<u8>>>) {
             tokio::spawn(async move {
                 let mut piece = vec![0; 4_096];
                 while let Ok(count @ 1..) = near_in.read(&mut piece).await {
-                    heard.lock().unwrap().extend_from_slice(&piece[..count]);
+                    heard.lock().extend_from_slice(&piece[..count]);
                     far_out.write_all(&piece[..count]).await.unwrap();
                 }
             });
@@ -163,7 +164,7 @@ async fn resident_data_is_read_only_in_its_region() {
 
     echo(&cluster, 1, &edel).await;
     echo(&cluster, 2, &edel).await;
-    let heard = String::from_utf8_lossy(&heard.lock().unwrap()).into_owned();
+    let heard = String::from_utf8_lossy(&heard.lock()).into_owned();
     assert!(heard.contains(SECRET), "the upstream must get its secret");
     assert!(is_refused(&cluster, 3, &edel, "wrong_region").await);
 

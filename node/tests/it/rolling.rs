@@ -1,8 +1,9 @@
 //! Four client libraries keep one session each, and call without a pause, while every node is restarted.
 
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 
@@ -26,7 +27,7 @@ impl Caller {
         let (mut output, kept) = (BufReader::new(process.stdout.take().unwrap()).lines(), lines.clone());
         tokio::spawn(async move {
             while let Ok(Some(line)) = output.next_line().await {
-                kept.lock().unwrap().push(line);
+                kept.lock().push(line);
             }
         });
         Self { name, lines, process }
@@ -35,9 +36,9 @@ impl Caller {
     /// Waits for some more good calls. Returns the errors since the last time, and the node of the last call.
     async fn go_on(&mut self) -> (Vec<String>, usize) {
         let node = |line: &String| line.strip_prefix("ok ").map(|node| node.parse().unwrap());
-        let before = self.lines.lock().unwrap().len();
+        let before = self.lines.lock().len();
         eventually(self.name, async || {
-            let lines = self.lines.lock().unwrap();
+            let lines = self.lines.lock();
             assert!(
                 self.process.try_wait().unwrap().is_none(),
                 "{} has ended: {:?}",
@@ -47,7 +48,7 @@ impl Caller {
             lines[before..].iter().filter_map(node).count() >= 3
         })
         .await;
-        let lines = std::mem::take(&mut *self.lines.lock().unwrap());
+        let lines = std::mem::take(&mut *self.lines.lock());
         (
             lines.iter().filter(|line| node(line).is_none()).cloned().collect(),
             lines.iter().rev().find_map(node).unwrap(),
@@ -58,7 +59,7 @@ impl Caller {
 impl Drop for Caller {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+            let lines = self.lines.lock();
             let last = lines.iter().rev().take(5).rev().collect::<Vec<_>>();
             eprintln!("{} printed {} unchecked lines, ending with {last:#?}", self.name, lines.len());
         }

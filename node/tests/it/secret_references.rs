@@ -1,8 +1,9 @@
 //! Secret references against real Vault and moto: rotation, deletion, denial and an outage, as their receivers see them.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::http::{HeaderMap, Method, StatusCode};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -39,7 +40,7 @@ async fn http_server() -> (String, Seen) {
     let (url, all) = (format!("http://{}/mcp", listener.local_addr().unwrap()), seen.clone());
     let handler = move |headers: HeaderMap, body: String| {
         let credential = headers.get("authorization").map_or("", |value| value.to_str().unwrap());
-        all.lock().unwrap().push(credential.to_owned());
+        all.lock().push(credential.to_owned());
         let id = serde_json::from_str::<Value>(&body).unwrap()["id"].clone();
         let result = json!({
             "protocolVersion": "2025-06-18", "capabilities": {"tools": {}}, "serverInfo": {"name": "s", "version": "1"},
@@ -124,12 +125,12 @@ async fn unsaved_upstream_is_tested_with_its_reference(cluster: &Cluster, vault:
     for (path, expected) in
         [("globex/draft", ", but "), ("acme/absent", "is unavailable"), ("acme/draft", "lists 1 tool")]
     {
-        assert!(seen.lock().unwrap().is_empty());
+        assert!(seen.lock().is_empty());
         let form = format!("source={url}&token.0=${{vault:secret/mcp/{path}%23token}}");
         let answer = browser.post("/console/acme/add-server", &form, &[]).await;
         assert!(answer.text().contains(expected), "{}", answer.text());
     }
-    assert_eq!(seen.lock().unwrap()[0], format!("Bearer {}", SAMPLES[0]));
+    assert_eq!(seen.lock()[0], format!("Bearer {}", SAMPLES[0]));
 }
 
 async fn header_follows_vault(cluster: &Cluster, vault: &Vault) {
@@ -166,7 +167,7 @@ async fn header_follows_vault(cluster: &Cluster, vault: &Vault) {
     wait_for_answer(&mut client, "web__who", "headers.authorization is unavailable").await;
     vault.unseal();
     wait_for_answer(&mut client, "web__who", SAMPLES[2]).await;
-    assert!(seen.lock().unwrap().iter().all(|credential| credential.starts_with("Bearer sample")));
+    assert!(seen.lock().iter().all(|credential| credential.starts_with("Bearer sample")));
 }
 
 async fn process_follows_secrets_manager(cluster: &Cluster, endpoint: &str) {

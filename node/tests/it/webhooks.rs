@@ -1,11 +1,12 @@
 //! Budget levels are delivered to a webhook, signed, even if the receiver or the delivering node fails for a while.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket};
@@ -47,14 +48,14 @@ impl Receiver {
             if body.len() < headers["content-length"].parse().unwrap() {
                 continue;
             }
-            self.0.lock().unwrap().push((headers, body.to_owned()));
+            self.0.lock().push((headers, body.to_owned()));
             let answer = "HTTP/1.1 204 Taken\r\nconnection: close\r\n\r\n";
             return stream.write_all(answer.as_bytes()).await.ok();
         }
     }
 
     pub fn count(&self) -> usize {
-        self.0.lock().unwrap().len()
+        self.0.lock().len()
     }
 
     /// The levels of the budget `twenty` in the messages, in their order.
@@ -71,7 +72,7 @@ impl Receiver {
         let key = STANDARD.decode(secret.strip_prefix("whsec_").unwrap()).unwrap();
         let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
         let mut all = BTreeMap::new();
-        for (headers, body) in self.0.lock().unwrap().iter() {
+        for (headers, body) in self.0.lock().iter() {
             let id = &headers["webhook-id"];
             let signed = format!("{id}.{}.{body}", headers["webhook-timestamp"]);
             let given = STANDARD.decode(headers["webhook-signature"].strip_prefix("v1,").unwrap()).unwrap();

@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use only1mcp_domain::backoff::Backoff;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, sleep};
 
@@ -214,5 +215,5 @@ fn describe(name: &str, why: &str) -> String {
 }
 
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Wake, Waker};
 
+use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 
 use crate::supervisor::lock;

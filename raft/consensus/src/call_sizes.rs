@@ -1,11 +1,11 @@
 //! The tokens of the cluster's latest model calls, by which a request that continues one is held. Kept only in memory.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::row::{RowChange, RowValue};
+use parking_lot::Mutex;
 
 /// The calls in each of two generations.
 const GENERATION_CALLS: usize = 50_000;
@@ -30,15 +30,11 @@ impl CallSizes {
 
     /// Returns 0 for a call that ended without reported usage.
     pub fn get(&self, call: CallId) -> Option<u64> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .iter()
-            .find_map(|calls| calls.get(&call).copied())
+        self.0.lock().iter().find_map(|calls| calls.get(&call).copied())
     }
 
     fn insert(&self, call: CallId, tokens: u64) {
-        let mut generations = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut generations = self.0.lock();
         let [newer, older] = &mut *generations;
         if newer.len() >= GENERATION_CALLS {
             *older = std::mem::take(newer);

@@ -1,11 +1,10 @@
 //! Keeps a jump of this host's wall clock out of the log. A running node knows how much time has elapsed, so it dates its
 //! entries by its last plausible reading plus that time until the clock returns or the jump is accepted.
 
-use std::sync::{Mutex, PoisonError};
-
 use only1mcp_domain::State;
 use only1mcp_domain::limits::CLOCK_JUMP_MS;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::options::Clock;
@@ -39,7 +38,7 @@ impl ClockGuard {
         if only1mcp_domain::mutants::is(only1mcp_domain::mutants::Mutant::ClockJumpReported) {
             return observed_at;
         }
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.0.lock();
         let (wall, suspended_ms) = (TimestampMs(clock.now_ms()), clock.suspended_ms());
         let (start, accepted) =
             last.get_or_insert_with(|| (Instant::now(), Accepted::at(wall, suspended_ms)));

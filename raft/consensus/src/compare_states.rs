@@ -2,8 +2,8 @@
 //! the voters. A node whose state differs from the majority's stops, because none of its output can be trusted.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use only1mcp_cluster::idle;
@@ -12,6 +12,7 @@ use only1mcp_domain::apply::StateHasher;
 use only1mcp_domain::ids::{Digest, NodeId};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::{codec, peer};
+use parking_lot::Mutex;
 use tokio::task::yield_now;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
@@ -45,7 +46,7 @@ pub struct Digests {
 
 impl Digests {
     fn keep(&self, index: u64, digest: Digest) {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.kept.lock();
         kept.insert(index, digest);
         while kept.len() > DIGESTS_KEPT {
             kept.pop_first();
@@ -53,7 +54,7 @@ impl Digests {
     }
 
     fn kept(&self) -> DigestsByIndex {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.kept.lock().clone()
     }
 
     /// The last index at which a majority of the voters had this node's state; 0 before the first.

@@ -1,7 +1,7 @@
 //! Starts a member: opens its stores, starts Raft over them, and keeps the node out of elections while it must not
 //! vote.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -12,6 +12,7 @@ use only1mcp_domain::limits;
 use only1mcp_proto::peer;
 use only1mcp_proto::peer::peer_server::PeerServer;
 use openraft::{Config, SnapshotPolicy, StepDownPolicy};
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::compare_states;

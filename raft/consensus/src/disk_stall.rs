@@ -4,9 +4,9 @@
 //! Time is counted in samples, so a paused or starved process does not blame its disk.
 
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use only1mcp_storage::{PendingWrites, StoreKind};
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use crate::handle::{Handle, WeakHandle};
@@ -56,17 +56,13 @@ struct Samples {
 }
 
 impl StallDetector {
-    fn samples(&self) -> MutexGuard<'_, Samples> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Whether a write was overdue recently. This precedes a stall, so that disks that stall together cause no transfer.
     pub fn is_slow(&self) -> bool {
-        self.samples().overdue > 0
+        self.0.lock().overdue > 0
     }
 
     fn sample(&self, writes: &PendingWrites) -> Option<DiskStall> {
-        let mut samples = self.samples();
+        let mut samples = self.0.lock();
         let mut late = None;
         for (store, (id, age)) in StoreKind::ALL.into_iter().zip(&mut samples.oldest) {
             let before = std::mem::replace(id, writes.oldest(store));

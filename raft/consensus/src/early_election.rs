@@ -4,11 +4,12 @@
 //! whose peer port refuses connections is not slow, so its followers skip the timeout. They start with a pre-vote,
 //! which voters refuse during a lease, so a wrong guess cannot depose a leader that a quorum still hears.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::ids::NodeId;
 use openraft::async_runtime::WatchReceiver as _;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use crate::handle::{Handle, WeakHandle};
@@ -21,11 +22,11 @@ pub struct LeaderContact(Mutex<Option<Instant>>);
 
 impl LeaderContact {
     pub fn record(&self, now: Instant) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
+        *self.0.lock() = Some(now);
     }
 
     pub fn last(&self) -> Option<Instant> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 }
 

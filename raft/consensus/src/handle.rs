@@ -1,7 +1,7 @@
 //! The handle through which the rest of the node uses the cluster. Cloning it is cheap.
 
 use std::mem;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use only1mcp_cluster::{AppliedNote, Background, Scrub};
 use only1mcp_domain::State;
@@ -10,6 +10,7 @@ use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_proofs::SigningKey;
 use only1mcp_proto::peer::peer_client::PeerClient;
 use openraft::async_runtime::WatchReceiver as _;
+use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
@@ -374,7 +375,7 @@ impl Handle {
 
     /// Keeps the tasks that run alongside Raft, so that [`Handle::shutdown`] can end them.
     pub(crate) fn keep_tasks(&self, tasks: only1mcp_cluster::Tasks) {
-        *self.shared.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
+        *self.shared.tasks.lock() = tasks;
     }
 
     /// Stops Raft and makes the rows durable. Hand leadership over first. After it returns, this node writes nothing
@@ -383,7 +384,7 @@ impl Handle {
         if let Err(error) = self.raft().shutdown().await {
             tracing::warn!(%error, "raft did not shut down cleanly");
         }
-        let mut tasks = mem::take(&mut *self.shared.tasks.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut tasks = mem::take(&mut *self.shared.tasks.lock());
         tasks.shutdown().await;
         self.shared.trail.store()
     }

@@ -2,12 +2,12 @@
 //! would count in quorums, and must not become the leader.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use openraft::Instant as _;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::handle::Handle;
@@ -32,7 +32,7 @@ struct KeptUp {
 impl MemberStability {
     /// Records whether `node` keeps up at `now`, and returns how long it has done so.
     fn observe(&self, node: NodeId, keeps_up: bool, now: Instant) -> Duration {
-        let mut members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut members = self.members.lock();
         if !keeps_up {
             members.remove(&node);
             return Duration::ZERO;

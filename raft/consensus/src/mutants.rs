@@ -1,12 +1,12 @@
 //! Deliberate bugs in consensus for the simulator (feature `mutants`).
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_cluster::OnSync;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::mutants::{Mutant, is};
 use only1mcp_storage::{LogDamage, RaftLog};
+use parking_lot::Mutex;
 
 use crate::types::SnapshotMeta;
 
@@ -17,7 +17,7 @@ pub(crate) fn read_index(node: NodeId, found: Option<u64>) -> Option<u64> {
     if !is(Mutant::ReadIndexReused) {
         return found;
     }
-    let mut last_indexes = LAST_READ_INDEXES.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut last_indexes = LAST_READ_INDEXES.lock();
     match found {
         Some(index) => drop(last_indexes.insert(node, index)),
         None => return last_indexes.get(&node).copied(),

@@ -1,6 +1,6 @@
 //! Runs openraft's own storage test suite on the log store and the state machine, in memory and on files.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_storage::{
     FileRaftLog, FileSegments, Flushed, LogDamage, LogPosition, LogRecord, LogState, MemDisk, MemOptions,
@@ -8,6 +8,7 @@ use only1mcp_storage::{
 };
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
+use parking_lot::Mutex;
 
 use crate::options::Stores;
 use crate::published::Published;
@@ -42,7 +43,7 @@ impl ToleratesEarlyPurge {
 impl RaftLog for ToleratesEarlyPurge {
     fn state(&self) -> Result<LogState, only1mcp_storage::StorageError> {
         let state = self.log.state()?;
-        Ok(LogState { purged: state.purged.max(*self.purged.lock().unwrap()), ..state })
+        Ok(LogState { purged: state.purged.max(*self.purged.lock()), ..state })
     }
 
     fn save_vote(&self, vote: SavedVote) -> Result<(), only1mcp_storage::StorageError> {
@@ -72,7 +73,7 @@ impl RaftLog for ToleratesEarlyPurge {
     fn purge(&self, upto: LogPosition) -> Result<(), only1mcp_storage::StorageError> {
         let ends_later = self.log.state()?.last.is_some_and(|last| last.index > upto.index);
         if ends_later && self.log.read(0, upto.index + 1)?.is_empty() {
-            *self.purged.lock().unwrap() = Some(upto);
+            *self.purged.lock() = Some(upto);
             return Ok(());
         }
         self.log.purge(upto)

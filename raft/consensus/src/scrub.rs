@@ -4,11 +4,12 @@
 //! A corrupt segment is fetched again. Corrupt rows stop the node, which rebuilds them at startup. A corrupt log
 //! stops it permanently, because its voter id must be retired.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_cluster::{Scrub, idle};
 use only1mcp_storage::{FileKind, RaftLog, Row, SegmentCopy, StorageError, StoredFile};
+use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 
 use crate::handle::{Handle, WeakHandle};
@@ -43,12 +44,12 @@ impl ScrubState {
             rounds: self.rounds.load(Ordering::Relaxed),
             bytes: self.bytes.load(Ordering::Relaxed),
             faults: self.faults.load(Ordering::Relaxed),
-            part: *self.part.lock().unwrap_or_else(PoisonError::into_inner),
+            part: *self.part.lock(),
         }
     }
 
     fn enter(&self, part: &'static str) {
-        *self.part.lock().unwrap_or_else(PoisonError::into_inner) = part;
+        *self.part.lock() = part;
     }
 }
 

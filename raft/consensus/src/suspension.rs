@@ -1,9 +1,10 @@
 //! Detects host suspension. `Instant` does not advance meanwhile, but other nodes' leases expire, so acknowledgements
 //! from before a suspension are invalid after it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::options::Clock;
@@ -46,7 +47,7 @@ impl SuspendDetector {
         } else {
             suspended_ms
         };
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         if suspended_ms.abs_diff(last.suspended_ms) > READ_APART_MS {
             last.suspended_ms = suspended_ms;
             last.suspensions = last.suspensions.saturating_add(1);

@@ -6,10 +6,11 @@
 //!
 //! After damage to its log it is the entries that it acknowledged. That does not expire: `log_damage/` ends it.
 
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use only1mcp_storage::{LogDamage, LogState, RaftLog, StorageError};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -89,7 +90,7 @@ impl VoteGate {
 
     /// Makes the current damage durable. Blocks on the disk.
     pub fn store(&self) -> Result<(), StorageError> {
-        let _storing = self.storing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _storing = self.storing.lock();
         self.log.upgrade().ok_or(StorageError::Closed)?.set_damage(self.damage())
     }
 }

@@ -1,7 +1,7 @@
 //! An admitted call: when its response may leave the node (P2), and how its completion is recorded.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_cluster::{HeldLimits, Receipt, Refused, ReportedUsage};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
@@ -14,6 +14,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, timeout};
 
 use crate::allowance::Held;
@@ -103,7 +104,7 @@ impl Admitted {
 
     /// Returns the limits with which a request to a model must be sent.
     pub fn held_limits(&self) -> HeldLimits {
-        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let held = self.held.lock();
         held.plan.priced.request.as_ref().map(|request| request.limits).unwrap_or_default()
     }
 
@@ -137,7 +138,7 @@ impl Admitted {
     /// Records the tokens of what the client receives. `estimate` runs only if tokens are counted, and returns `None` for a
     /// result that is fetched later.
     pub fn count_result(&self, estimate: impl FnOnce() -> Option<u64>) {
-        if let Some(counting) = &mut self.held.lock().unwrap_or_else(PoisonError::into_inner).plan.counting {
+        if let Some(counting) = &mut self.held.lock().plan.counting {
             let tokens = estimate();
             (counting.tokens.result, counting.is_deferred) = (tokens.unwrap_or(0), tokens.is_none());
         }
@@ -151,7 +152,7 @@ impl Admitted {
     /// Records what [`Admitted::subject_finder`] found, for the call's completion.
     /// Returns false if the call has ended, or would name too many subjects.
     pub fn record_subjects(&self, found: DataAccess, is_answer: bool) -> bool {
-        let mut subjects = self.subjects.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut subjects = self.subjects.lock();
         !self.completed.load(Ordering::Acquire) && subjects.get_or_insert_default().add(found, is_answer)
     }
 
@@ -267,7 +268,7 @@ impl Admitted {
         result_bytes: u64,
         used: &ReportedUsage,
     ) -> Record {
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock();
         held.plan.settle_model(&self.enforcer, &self.admission, used);
         let (charges, cost) = held.charge(&self.admission, used);
         let tokens = held.tokens();
@@ -293,7 +294,7 @@ impl Admitted {
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.
         let newest = || self.enforcer.parts.cluster.state();
-        let returned = self.held.lock().unwrap_or_else(PoisonError::into_inner).end(newest);
+        let returned = self.held.lock().end(newest);
         returned.into_iter().for_each(|record| self.enforcer.intake.submit_required(record, true));
         record
     }
@@ -301,7 +302,7 @@ impl Admitted {
     fn data_of_result(&self, outcome: CallOutcome, has_answer: bool) -> Option<Box<DataAccess>> {
         let in_arguments = self.admission.rules.data.as_deref()?;
         let searched: Vec<_> = self.finder.iter().flat_map(|finder| finder.classes()).collect();
-        let found = self.subjects.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
+        let found = self.subjects.lock().take().unwrap_or_default();
         let mut data = found.finish(in_arguments, &searched, outcome, has_answer);
         if self.enforcer.view().state.feature_level() < limits::FEATURE_LEVEL_CONTENT {
             data.incomplete.clear();

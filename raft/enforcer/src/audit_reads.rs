@@ -3,12 +3,12 @@
 //! the end of the minute, and are lost if the node dies before. Each export and each watch is recorded.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::{AuditRead, AuditReadKind, Record};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -45,7 +45,7 @@ impl AuditReads {
             }
             AuditReadKind::Query | AuditReadKind::Verify | AuditReadKind::CostReport => {}
         }
-        let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.windows.lock();
         let reader = (
             read.tenant.clone(),
             read.everyone,
@@ -75,7 +75,7 @@ impl AuditReads {
     /// Returns the sums of the minutes that have ended by `now`. Each sum begins the reader's next minute, so two sums
     /// are at least a minute apart.
     pub(crate) fn flush(&self, now: Instant) -> Vec<Record> {
-        let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.windows.lock();
         let mut sums = Vec::new();
         windows.retain(|_, window| {
             if now.saturating_duration_since(window.opened) < MINUTE {
@@ -92,7 +92,7 @@ impl AuditReads {
 
     /// Returns all sums so far, for a node that stops.
     pub(crate) fn end(&self) -> Vec<Record> {
-        let windows = std::mem::take(&mut *self.windows.lock().unwrap_or_else(PoisonError::into_inner));
+        let windows = std::mem::take(&mut *self.windows.lock());
         windows.into_values().filter_map(|window| window.folded.map(record)).collect()
     }
 }

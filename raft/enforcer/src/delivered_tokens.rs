@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::activity::{Caller, Completion, ItemKind, Record};
@@ -12,6 +12,7 @@ use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::{ApiKeyId, CallId, Digest, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::allowance::WAIT_MAX;
@@ -42,7 +43,7 @@ pub(crate) struct PendingTokens(Mutex<BTreeMap<Key, Items>>);
 
 impl PendingTokens {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Key, Items>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn take(&self, key: &Key) -> Option<Items> {

@@ -2,11 +2,12 @@
 //! suspended time.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::{State, limits};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -117,7 +118,7 @@ impl Freshness {
     }
 
     fn queue(&self, tenant: &TenantId) -> Option<QueueSlot<'_>> {
-        let mut waiters = self.waiters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiters = self.waiters.lock();
         let count = waiters.entry(tenant.clone()).or_insert(0);
         if *count >= limits::STALE_WAITERS_PER_TENANT_MAX {
             return None;
@@ -135,7 +136,7 @@ struct QueueSlot<'a> {
 
 impl Drop for QueueSlot<'_> {
     fn drop(&mut self) {
-        let mut waiters = self.freshness.waiters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiters = self.freshness.waiters.lock();
         if let Some(count) = waiters.get_mut(&self.tenant) {
             *count = count.saturating_sub(1);
             if *count == 0 {

@@ -1,9 +1,9 @@
 //! Remembers which API keys were used within the current minute, so that a use is recorded at most once a minute.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::ids::ApiKeyId;
+use parking_lot::Mutex;
 
 /// Maximum number of keys remembered in one minute. Uses of further keys are recorded in the next.
 const KEYS_MAX: usize = 100_000;
@@ -17,7 +17,7 @@ impl UsedThisMinute {
     /// Whether this is the key's first use in the minute of `now_ms`.
     pub(crate) fn first_use(&self, key: &ApiKeyId, now_ms: u64) -> bool {
         let minute = now_ms / 60_000;
-        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut inner = self.inner.lock();
         if inner.0 != minute {
             *inner = (minute, BTreeSet::new());
         }

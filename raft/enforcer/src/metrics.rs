@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::decide::Reason;
+use parking_lot::Mutex;
 
 /// Counts in fixed buckets. The last bucket takes everything above the others.
 #[derive(Debug)]
@@ -101,7 +101,7 @@ impl Metrics {
     }
 
     pub(crate) fn denied(&self, reason: Reason) {
-        let mut denied = self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut denied = self.denied.lock();
         let count = denied.entry(reason).or_insert(0);
         *count = count.saturating_add(1);
     }
@@ -129,7 +129,7 @@ impl Metrics {
     pub fn snapshot(&self) -> MetricsSnapshot {
         MetricsSnapshot {
             allowed: self.allowed.load(Ordering::Relaxed),
-            denied: self.denied.lock().unwrap_or_else(PoisonError::into_inner).clone(),
+            denied: self.denied.lock().clone(),
             unauthenticated: self.unauthenticated.load(Ordering::Relaxed),
             batch_records: self.batch_records.snapshot(),
             commit_us: self.commit_us.snapshot(),

@@ -6,12 +6,13 @@
 //! passes as a whole, so one burst may exceed a node's share.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Quota;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
 /// How much time's worth of bytes may pass at once after a pause.
@@ -40,7 +41,7 @@ impl Paces {
     }
 
     fn enter(self: &Arc<Self>, tenant: &TenantId, took: Duration, now: Instant) -> Reservation {
-        let mut paces = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut paces = self.0.lock();
         if paces.len() >= REMEMBERED {
             paces.retain(|_, over| *over > now);
         }
@@ -78,7 +79,7 @@ impl Reservation {
 impl Drop for Reservation {
     fn drop(&mut self) {
         let Some(paces) = &self.paces else { return };
-        let mut paces = paces.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut paces = paces.0.lock();
         if let Some(over) = paces.get_mut(&self.tenant) {
             *over = over.checked_sub(self.took).unwrap_or(*over);
         }
@@ -173,8 +174,8 @@ mod tests {
         for n in 0..REMEMBERED {
             paces.enter(&tenant(&format!("t{n}")), STEP, now).complete();
         }
-        assert_eq!(paces.0.lock().unwrap().len(), REMEMBERED);
+        assert_eq!(paces.0.lock().len(), REMEMBERED);
         paces.enter(&tenant("one-more"), STEP, now + BURST).complete();
-        assert_eq!(paces.0.lock().unwrap().len(), 1);
+        assert_eq!(paces.0.lock().len(), 1);
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::{Caller, Record, Refusal, Unauthenticated};
 use only1mcp_domain::agent::AgentId;
@@ -12,6 +11,7 @@ use only1mcp_domain::ids::{DecisionId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 
 /// Maximum number of kinds of refusal distinguished within one second. Further ones are folded into one for each trail.
 const KINDS_MAX: usize = 10_000;
@@ -65,7 +65,7 @@ impl RefusalAggregator {
     /// asked for.
     pub(crate) fn refused(&self, refusal: Refusal, trail: TenantId) -> (DecisionId, Option<Record>) {
         let mut decision = refusal.decision;
-        let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut second = self.second.lock();
         let Caller { tenant, principal, agent, .. } = &refusal.caller;
         let account = refusal.limit.as_ref().map(|(account, _)| account.clone());
         let kind = (trail, tenant.clone(), principal.clone(), agent.clone(), refusal.reason, account);
@@ -105,7 +105,7 @@ impl RefusalAggregator {
         cause: Option<String>,
         now: TimestampMs,
     ) {
-        let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut second = self.second.lock();
         let has_capacity =
             second.unauthenticated.len() < PROVIDERS_MAX || second.unauthenticated.contains_key(&at);
         let failed = second.unauthenticated.entry(at.filter(|_| has_capacity)).or_default();
@@ -129,7 +129,7 @@ impl RefusalAggregator {
 
     /// Ends the second and returns the folded records.
     pub(crate) fn flush(&self) -> Vec<Record> {
-        let second = std::mem::take(&mut *self.second.lock().unwrap_or_else(PoisonError::into_inner));
+        let second = std::mem::take(&mut *self.second.lock());
         let folded = second.kinds.into_values().filter_map(|(_, folded)| folded);
         let mut records: Vec<Record> =
             folded.chain(second.others.into_values()).map(Record::Refusal).collect();

@@ -3,7 +3,7 @@
 //! change. Each call is still decided, priced and held individually.
 
 use std::hash::BuildHasher as _;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
@@ -14,6 +14,7 @@ use only1mcp_domain::model::Upstream;
 use only1mcp_domain::price::{Metering, PriceBook};
 use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::{State, limits};
+use parking_lot::RwLock;
 
 use crate::view::View;
 
@@ -136,14 +137,14 @@ impl View {
     pub fn route(&self, key: RouteKey<'_>) -> Arc<CompiledRoute> {
         let Routes { records, hasher, known } = &*self.routes;
         let hash = hasher.hash_one(key);
-        let found = known.read().unwrap_or_else(PoisonError::into_inner).routes.get(&hash).cloned();
+        let found = known.read().routes.get(&hash).cloned();
         if let Some(route) = found.filter(|route| route.key() == key) {
             return route;
         }
         let RouteKey { key, caller_tenant, principal, project, tenant, upstream, item } = key;
         let found = self.policy.find(CallerId { tenant: caller_tenant, principal, key }, tenant, item);
         let is_declared = records.declares_data(tenant, item);
-        let mut known = known.write().unwrap_or_else(PoisonError::into_inner);
+        let mut known = known.write();
         // Compiling takes microseconds, so a caller that fills the table costs others little. INVARIANT: P7
         let full = (known.routes.len() >= limits::ROUTES_MAX).then(|| std::mem::take(&mut *known));
         let route = Arc::new(CompiledRoute {

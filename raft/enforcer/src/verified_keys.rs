@@ -2,11 +2,10 @@
 //!
 //! Only the comparison with the stored hash is skipped. Whether the key exists, has expired or is revoked is checked each time.
 
-use std::sync::{Mutex, PoisonError};
-
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::secret;
+use parking_lot::Mutex;
 
 /// Two keys that share a slot displace each other, and are verified again.
 const SLOTS: usize = 16_384;
@@ -27,7 +26,7 @@ impl VerifiedKeys {
     }
 
     fn recall_or(&self, fingerprint: Digest, verify: impl FnOnce() -> bool) -> bool {
-        let slots = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let slots = || self.0.lock();
         let [low, high, ..] = fingerprint.0;
         let at = usize::from(u16::from_le_bytes([low, high])) % SLOTS;
         if slots().get(at) == Some(&Some(fingerprint)) {

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use aws_config::Region;
@@ -18,6 +18,7 @@ use aws_sdk_kms::Client;
 use aws_sdk_kms::config::Credentials;
 use futures_util::future::BoxFuture;
 use only1mcp_storage::Key32;
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::aws_access::{CREDENTIALS_TIMEOUT, http, loader};
@@ -168,10 +169,7 @@ impl AwsKms {
                     .await;
             match made.unwrap_or_else(|_| Err(CreateKeyError { error: timed_out(place), may_exist: true })) {
                 Ok(key) => {
-                    self.new
-                        .lock()
-                        .unwrap_or_else(PoisonError::into_inner)
-                        .insert(key.clone(), Instant::now());
+                    self.new.lock().insert(key.clone(), Instant::now());
                     return Ok(Some(key));
                 }
                 Err(lost @ CreateKeyError { may_exist: true, .. }) => return Err(lost),
@@ -182,7 +180,7 @@ impl AwsKms {
     }
 
     fn is_new(&self, key: &str) -> bool {
-        let mut new = self.new.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut new = self.new.lock();
         new.retain(|_, made| made.elapsed() < self.options.settles_in);
         new.contains_key(key)
     }

@@ -10,7 +10,6 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use aws_lc_rs::hmac;
@@ -19,6 +18,7 @@ use base64::engine::general_purpose::STANDARD;
 use futures_util::future::{BoxFuture, ready};
 use only1mcp_storage::Key32;
 use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
+use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize as _, Zeroizing};
 
@@ -155,7 +155,7 @@ impl KeyFile {
     pub fn under(path: &Path, id: &str) -> Result<Self, KeyError> {
         let file = Self::open(path)?;
         file.find(id)?;
-        file.keys.write().unwrap_or_else(PoisonError::into_inner).current = id.to_owned();
+        file.keys.write().current = id.to_owned();
         Ok(file)
     }
 
@@ -178,24 +178,20 @@ impl KeyFile {
         Ok(Self { path: path.to_path_buf(), keys })
     }
 
-    fn keys(&self) -> RwLockReadGuard<'_, Keys> {
-        self.keys.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Replaces the keys in memory by those of `other`.
     fn replace_keys(&self, other: Self) {
-        let theirs = other.keys.into_inner().unwrap_or_else(PoisonError::into_inner);
-        *self.keys.write().unwrap_or_else(PoisonError::into_inner) = theirs;
+        let theirs = other.keys.into_inner();
+        *self.keys.write() = theirs;
     }
 
     /// The id of the key that wraps.
     pub fn current(&self) -> String {
-        self.keys().current.clone()
+        self.keys.read().current.clone()
     }
 
     /// The ids of all keys, in the order of the file.
     pub fn ids(&self) -> Vec<String> {
-        self.keys().keys.iter().map(|(id, _)| id.clone()).collect()
+        self.keys.read().keys.iter().map(|(id, _)| id.clone()).collect()
     }
 
     /// Returns the id of the stored key that provides the key `id`: itself, or the nearest one from which it derives.
@@ -216,7 +212,7 @@ impl KeyFile {
 
     fn find(&self, id: &str) -> Result<Key32, KeyError> {
         let found = self.source_of(id).and_then(|source| {
-            let stored = self.keys().keys.iter().find(|(own, _)| *own == source)?.1.clone();
+            let stored = self.keys.read().keys.iter().find(|(own, _)| *own == source)?.1.clone();
             (lineage(&source).1..lineage(id).1).try_fold(stored, |key, _| renewed(&key))
         });
         found.ok_or_else(|| KeyError::Refused { provider: NAME, detail: format!("it holds no key {id}") })

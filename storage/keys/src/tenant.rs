@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{SubjectKeyId, TenantId};
 use only1mcp_domain::model::TenantKey;
 use only1mcp_storage::Key32;
+use parking_lot::Mutex;
 
 use crate::aws_kms::AwsKms;
 use crate::config::KeysConfig;
@@ -149,7 +150,7 @@ impl TenantKeys {
 
     /// Whether `keys.previous` is set, and [`Self::open`] has not yet succeeded without it. Sends no request.
     pub fn may_need_previous(&self, key: &TenantKey) -> bool {
-        let confirmed = self.confirmed.lock().unwrap_or_else(PoisonError::into_inner);
+        let confirmed = self.confirmed.lock();
         self.previous.is_some() && confirmed.get(&key.id) != Some(&key.bytes)
     }
 
@@ -158,7 +159,7 @@ impl TenantKeys {
     pub async fn open(&self, tenant: &TenantId, key: &TenantKey) -> Result<Key32, KeyError> {
         let opened = self.current.open(tenant, key).await;
         if opened.is_ok() {
-            self.confirmed.lock().unwrap_or_else(PoisonError::into_inner).insert(key.id, key.bytes.clone());
+            self.confirmed.lock().insert(key.id, key.bytes.clone());
         }
         let (Err(error), Some(previous)) = (&opened, &self.previous) else { return opened };
         let opened = previous.open(tenant, key).await.map_err(|other| KeyError::Refused {

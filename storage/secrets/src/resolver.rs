@@ -1,7 +1,7 @@
 //! Follows the references in the replicated state, reads their secrets in the background, and publishes the values.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use futures_util::StreamExt as _;
@@ -12,6 +12,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AnyRecord, Upstream};
 use only1mcp_domain::secret_reference::{HasSecrets as _, Manager, Reference};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, Instant, sleep_until, timeout};
 
@@ -77,7 +78,7 @@ impl Resolver {
     }
 
     pub fn count(&self, state: SecretState) -> usize {
-        self.tracker().count(state)
+        self.tracker.lock().count(state)
     }
 
     /// Runs until the state machine stops.
@@ -107,13 +108,9 @@ impl Resolver {
         }
     }
 
-    fn tracker(&self) -> MutexGuard<'_, Tracker> {
-        self.tracker.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Brings the published values up to date with the state, the finished reads and the time.
     fn update(&self) {
-        let tracker = &mut *self.tracker();
+        let tracker = &mut *self.tracker.lock();
         let (state, now) = (self.host.state(), Instant::now());
         if !tracker.uses.is_current(&state, &*self.host) {
             tracker.follow(Uses::find(&state, &*self.host));
@@ -145,7 +142,7 @@ impl Resolver {
 
     /// Returns the secrets to read now, and when to look again unless a read ends first.
     fn take_due(&self, running: &mut BTreeSet<SecretKey>) -> (Vec<SecretKey>, Instant) {
-        let (tracker, now) = (self.tracker(), Instant::now());
+        let (tracker, now) = (self.tracker.lock(), Instant::now());
         let due = tracker.entries.iter().filter(|(_, entry)| entry.due.is_none_or(|due| due <= now));
         // Values in use come first, so that a flood of new references cannot make them expire.
         let mut due: Vec<_> = due.map(|(key, entry)| (entry.held.is_none(), entry.due, key)).collect();
@@ -177,7 +174,7 @@ impl Resolver {
     async fn read(&self, key: SecretKey) -> SecretKey {
         let (tenant, _, path) = &key;
         let read = self.fetch(&key).await;
-        let tracker = &mut *self.tracker();
+        let tracker = &mut *self.tracker.lock();
         if let Some(entry) = tracker.entries.get_mut(&key)
             && entry.record(read, Instant::now(), &self.config)
         {
@@ -241,7 +238,7 @@ impl SecretsPort for Resolver {
         let prefix = |manager: Manager| {
             Some(format!("{}:{}/", manager.name(), self.config.prefix(tenant, manager).ok()?))
         };
-        let tracker = self.tracker();
+        let tracker = self.tracker.lock();
         let unreadable = tracker.uses.unreadable.iter().filter(|upstream| upstream.tenant == *tenant);
         SecretReport {
             prefixes: [Manager::Vault, Manager::Aws].into_iter().filter_map(prefix).collect(),

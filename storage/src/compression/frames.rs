@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
 
@@ -14,7 +14,7 @@ use super::format::{
 use crate::blob::BlobKind;
 use crate::encryption::{Encryptor, Kind, SEALED_BYTES, Stream, data_key_of};
 use crate::error::StorageError;
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::segment_format::{corrupt, head_bytes};
 use crate::segments::{SegmentCopy, Segments, len64};
 
@@ -22,7 +22,7 @@ use crate::segments::{SegmentCopy, Segments, len64};
 pub(super) struct FrameStore {
     pub files: Arc<dyn Segments>,
     pub encryptor: Option<Arc<Encryptor>>,
-    pub cache: Mutex<FrameCache>,
+    pub cache: PoisoningMutex<FrameCache>,
 }
 
 /// A compressed part that is being written.

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, MutexGuard};
 
 use only1mcp_domain::ids::Digest;
 
@@ -16,7 +16,7 @@ use super::reader::CompressedFile;
 use crate::encryption::{EncryptedSegments, Encryptor};
 use crate::error::StorageError;
 use crate::open_file::OpenFile;
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::segment_format::corrupt;
 use crate::segments::{CompressedFrame, SegmentCopy, Segments, missing_segment, wrong_offset};
 
@@ -35,8 +35,8 @@ pub struct CompressedSegments {
     enabled: AtomicBool,
     /// An address has one of these locks. It is held while a file changes and while its format is relied on, so that a
     /// rewrite neither confuses a reader nor brings back a removed or replaced file.
-    locks: [Mutex<OpenParts>; LOCKS],
-    tables: Mutex<BTreeMap<Digest, Arc<Table>>>,
+    locks: [PoisoningMutex<OpenParts>; LOCKS],
+    tables: PoisoningMutex<BTreeMap<Digest, Arc<Table>>>,
 }
 
 /// What a copy turned out to be.
@@ -54,11 +54,11 @@ impl CompressedSegments {
             None => Arc::clone(&files),
         };
         Self {
-            frames: FrameStore { files, encryptor, cache: Mutex::default() },
+            frames: FrameStore { files, encryptor, cache: PoisoningMutex::default() },
             uncompressed,
             enabled: AtomicBool::new(false),
-            locks: std::array::from_fn(|_| Mutex::default()),
-            tables: Mutex::default(),
+            locks: std::array::from_fn(|_| PoisoningMutex::default()),
+            tables: PoisoningMutex::default(),
         }
     }
 

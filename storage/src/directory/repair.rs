@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use zeroize::Zeroizing;
 
 use super::{CHECKPOINTS, DataDirectory, FORMAT, GENERATIONS, IDENTITY, KEY_RING, SIGNING_KEY};
@@ -30,7 +30,7 @@ pub(super) struct Copies(Mutex<Contents>);
 
 impl Copies {
     fn lock(&self) -> MutexGuard<'_, Contents> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::{hkdf, hmac};
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
+use parking_lot::{Mutex, RwLock};
 
 use super::keys::{EncryptionKeys, Key32};
 use crate::error::StorageError;
@@ -212,7 +213,7 @@ impl Encryptor {
 
     /// Returns the id of the data key that encrypts.
     pub fn current(&self) -> u32 {
-        self.keys.read().unwrap_or_else(PoisonError::into_inner).current
+        self.keys.read().current
     }
 
     /// Returns how much was encrypted under the current data key, as far as this process knows
@@ -235,7 +236,7 @@ impl Encryptor {
         let mut salt = [0; SALT_BYTES];
         (self.draw)(&mut salt)?;
         let stream = Arc::new(Stream::new((id, &key), salt, self.ring)?);
-        let mut keys = self.keys.write().unwrap_or_else(PoisonError::into_inner);
+        let mut keys = self.keys.write();
         self.track(&stream);
         keys.data.insert(id, key);
         keys.current = id;
@@ -248,7 +249,7 @@ impl Encryptor {
     pub(crate) fn stream(&self) -> Result<Arc<Stream>, StorageError> {
         let mut salt = [0; SALT_BYTES];
         (self.draw)(&mut salt)?;
-        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        let keys = self.keys.read();
         let current = keys.data.get(&keys.current).ok_or_else(|| no_key(keys.current))?;
         let stream = Arc::new(Stream::new((keys.current, current), salt, self.ring)?);
         // The keys are still locked, so no other key comes into use in between.
@@ -257,21 +258,21 @@ impl Encryptor {
     }
 
     fn track(&self, stream: &Arc<Stream>) {
-        let mut live_streams = self.live_streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut live_streams = self.live_streams.lock();
         live_streams.retain(|stream| stream.strong_count() > 0);
         live_streams.push(Arc::downgrade(stream));
     }
 
     /// Marks data that is about to be encrypted. Take it before encrypting, and keep it until the store has the data.
     pub(crate) fn hold(&self) -> Hold {
-        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        let keys = self.keys.read();
         Hold { stream: Arc::clone(&keys.stream) }
     }
 
     /// Returns the oldest data key with data that may still be on its way to a store. Everything encrypted under
     /// earlier keys is stored.
     pub fn oldest_key_in_use(&self) -> u32 {
-        let live_streams = self.live_streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let live_streams = self.live_streams.lock();
         let streams = live_streams.iter().filter_map(Weak::upgrade).map(|stream| stream.data_key);
         streams.min().unwrap_or(0)
     }
@@ -279,8 +280,8 @@ impl Encryptor {
     /// Wipes the data keys in `unused`, which no stored data needs. The current key always stays.
     pub fn forget(&self, unused: &BTreeSet<u32>) {
         // The locks are taken in the same order as for decrypting.
-        let mut derived_keys = self.derived_keys.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut keys = self.keys.write().unwrap_or_else(PoisonError::into_inner);
+        let mut derived_keys = self.derived_keys.lock();
+        let mut keys = self.keys.write();
         let current = keys.current;
         keys.data.retain(|id, _| *id == current || !unused.contains(id));
         derived_keys.retain(|(id, _), _| *id == current || !unused.contains(id));
@@ -332,7 +333,7 @@ impl Encryptor {
 
     /// Derives the key of a piece.
     fn key_of(&self, kind: Kind, head: &CiphertextHeader) -> Result<LessSafeKey, StorageError> {
-        let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
+        let keys = self.keys.read();
         let id = head.data_key;
         let unknown = || undecryptable(kind, format!("its data key {id} is not in this node's key ring"));
         derive(keys.data.get(&id).ok_or_else(unknown)?, &head.salt, &self.ring)
@@ -341,7 +342,7 @@ impl Encryptor {
     /// Returns the key of a piece, from the cache if possible.
     fn derived_key(&self, kind: Kind, head: &CiphertextHeader) -> Result<Arc<LessSafeKey>, StorageError> {
         let name = (head.data_key, head.salt);
-        let mut derived_keys = self.derived_keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut derived_keys = self.derived_keys.lock();
         if let Some(key) = derived_keys.get(&name) {
             return Ok(Arc::clone(key));
         }

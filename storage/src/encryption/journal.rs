@@ -1,8 +1,8 @@
 //! [`EncryptedJournal`]: a journal with encrypted records, each bound to its position.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use only1mcp_domain::limits::JOURNAL_RECORD_BYTES_MAX;
@@ -10,7 +10,7 @@ use only1mcp_domain::limits::JOURNAL_RECORD_BYTES_MAX;
 use super::encryptor::{Encryptor, Kind, data_key_of};
 use crate::error::StorageError;
 use crate::journal::{Journal, JournalPosition};
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::raft_log::Flushed;
 
 /// Encrypts the records of the journal `J`.
@@ -19,13 +19,13 @@ pub struct EncryptedJournal<J> {
     encryptor: Arc<Encryptor>,
     /// Held from reading the next position until the record is appended there, so that no other append comes in
     /// between. It holds the data key of the last record.
-    appending: Mutex<Option<u32>>,
+    appending: PoisoningMutex<Option<u32>>,
     closed: AtomicBool,
 }
 
 impl<J: Journal> EncryptedJournal<J> {
     pub fn new(inner: J, encryptor: Arc<Encryptor>) -> Self {
-        Self { inner, encryptor, appending: Mutex::default(), closed: AtomicBool::new(false) }
+        Self { inner, encryptor, appending: PoisoningMutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn check(&self) -> Result<(), StorageError> {

@@ -1,7 +1,7 @@
 //! [`EncryptedEngine`]: rows with encrypted values, and with hidden keys where those name persons.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use only1mcp_domain::limits::{ROW_BYTES_MAX, ROW_KEY_BYTES_MAX};
 use only1mcp_domain::row::Table;
@@ -9,7 +9,7 @@ use only1mcp_domain::row::Table;
 use super::encryptor::{CiphertextHeader, Encryptor, Kind, data_key_of};
 use crate::engine::{Engine, KeysInUse, Reencrypted, Row, Rows};
 use crate::error::StorageError;
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 
 /// Tables whose keys hold ids of principals, which may be email addresses. Their rows are stored in no meaningful
 /// order: see [`EncryptedEngine::scan`].
@@ -24,7 +24,7 @@ pub struct EncryptedEngine<E> {
     inner: E,
     encryptor: Arc<Encryptor>,
     /// Held while rows are written, so that a row that is re-encrypted does not replace a newer one.
-    writing: Mutex<()>,
+    writing: PoisoningMutex<()>,
     closed: AtomicBool,
 }
 
@@ -46,7 +46,7 @@ fn check_plain_row(key: &[u8], value: &[u8]) -> Result<(), StorageError> {
 
 impl<E: Engine> EncryptedEngine<E> {
     pub fn new(inner: E, encryptor: Arc<Encryptor>) -> Self {
-        Self { inner, encryptor, writing: Mutex::default(), closed: AtomicBool::new(false) }
+        Self { inner, encryptor, writing: PoisoningMutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn stored_key(&self, key: &[u8]) -> Vec<u8> {

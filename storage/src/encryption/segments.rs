@@ -6,13 +6,13 @@
 //! again.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
 
 use super::encryptor::{CiphertextHeader, Encryptor, Kind, SEALED_BYTES, Stream, data_key_of};
 use crate::error::StorageError;
-use crate::panic_safety::lock;
+use crate::panic_safety::{PoisoningMutex, lock};
 use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
 
 /// The maximum plain length of a frame. To read one byte, its whole frame is decrypted. Units: bytes.
@@ -26,11 +26,11 @@ pub struct EncryptedSegments<S> {
     inner: S,
     encryptor: Arc<Encryptor>,
     /// The parts that this process is writing.
-    parts: Mutex<BTreeMap<Digest, Part>>,
+    parts: PoisoningMutex<BTreeMap<Digest, Part>>,
     /// The frame positions of whole files.
-    frame_cache: Mutex<BTreeMap<Digest, Arc<Frames>>>,
+    frame_cache: PoisoningMutex<BTreeMap<Digest, Arc<Frames>>>,
     /// Held while a file is re-encrypted and while one is removed, so that a removed file does not come back.
-    replacing: Mutex<()>,
+    replacing: PoisoningMutex<()>,
 }
 
 /// A part that is being written.
@@ -100,9 +100,9 @@ impl<S: Segments> EncryptedSegments<S> {
         Self {
             inner,
             encryptor,
-            parts: Mutex::default(),
-            frame_cache: Mutex::default(),
-            replacing: Mutex::default(),
+            parts: PoisoningMutex::default(),
+            frame_cache: PoisoningMutex::default(),
+            replacing: PoisoningMutex::default(),
         }
     }
 

@@ -9,7 +9,8 @@
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::anchor::Anchor;
 use crate::error::StorageError;
@@ -54,17 +55,13 @@ impl Guard {
         Ok(Self { path, file, content: Mutex::new(content), anchor: None })
     }
 
-    fn content(&self) -> MutexGuard<'_, Guarded> {
-        self.content.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn get(&self) -> Guarded {
-        *self.content()
+        *self.content.lock()
     }
 
     /// Changes the file. It is durable on return, unless only `end` has grown, as it does with every group.
     pub fn update(&self, change: impl FnOnce(&mut Guarded)) -> Result<(), StorageError> {
-        let mut content = self.content();
+        let mut content = self.content.lock();
         let before = *content;
         change(&mut content);
         let after = *content;

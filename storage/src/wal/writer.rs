@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, MutexGuard, PoisonError};
 
 use super::buffer::{Buffer, Write};
 use super::files::{path_of, remove};
@@ -12,7 +12,7 @@ use super::guard::Guard;
 use super::record::END;
 use crate::error::StorageError;
 use crate::files::sync_directory;
-use crate::panic_safety::{call, lock};
+use crate::panic_safety::{PoisoningMutex, call, lock};
 use crate::pending_writes::StoreKind;
 use crate::preallocate::{AHEAD_BYTES, LARGE_GROUP_BYTES, write_zeros};
 use crate::raft_log::{Flushed, LogState};
@@ -23,7 +23,7 @@ pub(super) struct Shared {
     pub directory: PathBuf,
     pub guard: Guard,
     /// Never held during I/O.
-    queue: Mutex<Queue>,
+    queue: PoisoningMutex<Queue>,
     wake: Condvar,
 }
 
@@ -52,7 +52,7 @@ struct Group {
 impl Shared {
     pub fn new(directory: PathBuf, buffer: Buffer, guard: Guard) -> Arc<Self> {
         let queue = Queue { synced: buffer.end, stored: buffer.content.state, buffer, ..Queue::default() };
-        Arc::new(Self { directory, guard, queue: Mutex::new(queue), wake: Condvar::new() })
+        Arc::new(Self { directory, guard, queue: PoisoningMutex::new(queue), wake: Condvar::new() })
     }
 
     /// Errors: `Closed`.

@@ -1,6 +1,6 @@
 //! Tests of encrypting data again under the current data key, while the store is in use.
 
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use only1mcp_domain::ids::Digest;
@@ -9,6 +9,7 @@ use only1mcp_storage::{
     CiphertextHeader, EncryptedEngine, EncryptedSegments, Encryptor, Engine, FileSegments, Key32, MemDisk,
     MemOptions, SegmentCopy, Segments, StorageError,
 };
+use parking_lot::Mutex;
 
 use crate::support::{encryptor, keys};
 
@@ -136,7 +137,7 @@ impl Segments for Midway {
     }
 
     fn finish(&self, address: &Digest) -> Result<(), StorageError> {
-        let then = self.midway.lock().unwrap().take();
+        let then = self.midway.lock().take();
         then.into_iter().for_each(|then| then());
         self.inner.finish(address)
     }
@@ -168,7 +169,7 @@ fn segment_removed_while_resealing_does_not_come_back() {
     rotate(&encryptor);
     let (gone, goes) = mpsc::channel();
     let by_another = segments.clone();
-    *midway.midway.lock().unwrap() = Some(Box::new(move || {
+    *midway.midway.lock() = Some(Box::new(move || {
         let (begun, begins) = mpsc::channel();
         std::thread::spawn(move || {
             begun.send(()).unwrap();

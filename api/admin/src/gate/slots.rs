@@ -1,10 +1,11 @@
 //! Limits concurrent requests on a node, so that no tenant can take all slots.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::grpc::Permit;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
@@ -29,7 +30,7 @@ impl Slots {
     }
 
     fn of_tenant(&self, tenant: &TenantId) -> Arc<Semaphore> {
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tenants = self.tenants.lock();
         // Running and waiting requests hold a reference.
         tenants.retain(|_, slots| Arc::strong_count(slots) > 1);
         tenants.entry(tenant.clone()).or_insert_with(|| Arc::new(Semaphore::new(self.per_tenant))).clone()
@@ -52,6 +53,6 @@ mod tests {
         assert!(matches!(slots.acquire(&other, deadline()).await, Err(AdminError::Overloaded)));
         let (waited, ()) = tokio::join!(slots.acquire(&acme, deadline()), async move { drop(first) });
         assert!(waited.is_ok());
-        assert!(!slots.tenants.lock().unwrap().contains_key(&other));
+        assert!(!slots.tenants.lock().contains_key(&other));
     }
 }

@@ -3,7 +3,6 @@
 //! memory, and decrypts only the records that have changed.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use imbl::OrdMap;
 use only1mcp_cluster::{Opened, PersonalPort};
@@ -12,6 +11,7 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind, SlotPart};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 
 use crate::ports::ClientIdentity;
 
@@ -58,7 +58,7 @@ impl MailIndex {
         if !address.contains('@') || !state.tenants.contains_key(tenant) {
             return Vec::new();
         }
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tenants = self.tenants.lock();
         let index = tenants.entry(tenant.clone()).or_default();
         if !index.source.as_ref().is_some_and(|source| source.ptr_eq(&state.principals)) {
             *index = self.rebuild(personal, state, tenant, index);

@@ -1,7 +1,7 @@
 //! Runs the requests that ask for progress, and finds them for `GetProgress`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,6 +9,7 @@ use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::grpc::progress::{ID_HEADER, WAIT_HEADER, is_reported_at};
 use only1mcp_proto::grpc::{HandlerFn, Pending, Responses};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
@@ -40,14 +41,10 @@ fn owner(identity: &Identity) -> Owner {
 pub(crate) struct WatchedRequests(Mutex<BTreeMap<Owner, Vec<Weak<Tracker>>>>);
 
 impl WatchedRequests {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Owner, Vec<Weak<Tracker>>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds a request, if it asked for progress. Errors: `Overloaded`.
     pub(crate) fn add(&self, identity: &Identity, progress: &Progress) -> Result<(), AdminError> {
         let Some(new) = progress.tracker.as_ref().map(Arc::downgrade) else { return Ok(()) };
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|_, trackers| {
             trackers.retain(|tracker| tracker.strong_count() > 0 && !tracker.ptr_eq(&new));
             !trackers.is_empty()
@@ -74,13 +71,13 @@ impl WatchedRequests {
     }
 
     fn is_any_advancing(&self) -> bool {
-        let all = self.lock();
+        let all = self.0.lock();
         let mut reports = all.values().flatten().filter_map(|tracker| tracker.upgrade()?.report());
         reports.any(|progress| progress.stage() != QUEUED)
     }
 
     fn find(&self, identity: &Identity, id: &str) -> Option<pb::ReadProgress> {
-        let all = self.lock();
+        let all = self.0.lock();
         let own = all.get(&owner(identity))?.iter().filter_map(Weak::upgrade);
         own.filter(|tracker| tracker.id == id).find_map(|tracker| tracker.report())
     }

@@ -1,10 +1,11 @@
 //! The progress of one request, and the time that does not count against its limit.
 
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::HOUR_MS;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant, timeout_at};
 
 use super::Stage;
@@ -45,7 +46,7 @@ struct Steps {
 
 impl Tracker {
     fn steps(&self) -> MutexGuard<'_, Steps> {
-        self.steps.lock().unwrap_or_else(PoisonError::into_inner)
+        self.steps.lock()
     }
 
     pub(super) fn report(&self) -> Option<pb::ReadProgress> {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::num::NonZero;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{SQL_QUERIES_MAX, SQL_TENANT_QUERIES_MAX};
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::read_ahead::Readers;
@@ -63,7 +64,7 @@ impl SqlSlots {
     }
 
     fn of_tenant(&self, tenant: &TenantId) -> Arc<Semaphore> {
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tenants = self.tenants.lock();
         tenants.retain(|_, slots| Arc::strong_count(slots) > 1);
         tenants
             .entry(tenant.clone())

@@ -3,10 +3,11 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::TenantId;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, timeout};
 
@@ -58,26 +59,18 @@ pub struct LiveTraffic {
 }
 
 impl LiveTraffic {
-    fn lock(&self) -> MutexGuard<'_, (u64, ByTenant)> {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn begin(&self, hour: u64) {
         self.progress.send_replace(Progress { hour, audit_index: 0 });
-        *self.lock() = (hour, ByTenant::new());
-        self.sums().clear();
-    }
-
-    fn sums(&self) -> MutexGuard<'_, VecDeque<(SumKey, Arc<StoredSum>)>> {
-        self.sums.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.current.lock() = (hour, ByTenant::new());
+        self.sums.lock().clear();
     }
 
     pub(super) fn kept_sum(&self, key: &SumKey) -> Option<Arc<StoredSum>> {
-        self.sums().iter().find(|(kept, _)| kept == key).map(|(_, sum)| sum.clone())
+        self.sums.lock().iter().find(|(kept, _)| kept == key).map(|(_, sum)| sum.clone())
     }
 
     pub(super) fn keep_sum(&self, key: SumKey, sum: Arc<StoredSum>) {
-        let mut sums = self.sums();
+        let mut sums = self.sums.lock();
         sums.push_back((key, sum));
         if sums.len() > SUMS_KEPT_MAX {
             sums.pop_front();
@@ -85,16 +78,16 @@ impl LiveTraffic {
     }
 
     pub(super) fn add(&self, batch: Batch) {
-        batch.add_to(&mut self.lock().1);
+        batch.add_to(&mut self.current.lock().1);
     }
 
     pub(super) fn summaries(&self) -> ByTenant {
-        self.lock().1.clone()
+        self.current.lock().1.clone()
     }
 
     /// Returns `None` if another hour is being counted.
     pub(super) fn summary(&self, hour: u64, tenant: &TenantId) -> Option<Summary> {
-        let current = self.lock();
+        let current = self.current.lock();
         (current.0 == hour).then(|| current.1.get(tenant).cloned().unwrap_or_default())
     }
 

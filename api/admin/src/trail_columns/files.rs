@@ -1,7 +1,7 @@
 //! Names and opens the column files. A name holds its segment's address, which changes when payloads are dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_cluster::ChunkedFile;
 use only1mcp_cluster::derived::{FileKey, Scheduler};
@@ -9,6 +9,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_index::Span;
 use only1mcp_tables::trail::{REVISION, TrailColumns};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::ports::Ports;
 
@@ -35,12 +36,12 @@ pub struct ColumnsState {
 impl ColumnsState {
     /// The columns of parts of the open segment, by their first event.
     pub(super) fn open(&self) -> MutexGuard<'_, BTreeMap<u64, TrailColumns>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.open.lock()
     }
 
     /// The files that could not be read since the last plan.
     pub(super) fn damaged(&self) -> MutexGuard<'_, BTreeSet<FileKey>> {
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner)
+        self.damaged.lock()
     }
 
     fn report(&self, scheduler: &Scheduler, key: FileKey) {

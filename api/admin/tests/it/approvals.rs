@@ -202,7 +202,7 @@ async fn arguments_are_for_asker_and_approvers_and_strangers_learn_nothing() {
         ),
     ] {
         assert_eq!(code(&client(&world, who).decide_approval(request).await.unwrap_err()), refusal, "{who}");
-        assert_eq!(world.memory.refusals.lock().unwrap().pop().unwrap().method, "Approvals/DecideApproval");
+        assert_eq!(world.memory.refusals.lock().pop().unwrap().method, "Approvals/DecideApproval");
     }
     assert_eq!(code(&client(&world, &run_as).decide_approval(approval()).await.unwrap_err()), "FORBIDDEN");
     let unsaid = pb::DecideApprovalRequest { verdict: 0, ..approval() };

@@ -183,7 +183,7 @@ async fn every_reading_is_recorded_first() {
         (AuditReadKind::Export, text("root"), text("system"), true, text("index 3 to 7"), 5),
         (AuditReadKind::Watch, text("root"), text("acme"), false, text("from index 5 on"), 0),
     ];
-    let reads = std::mem::take(&mut *world.memory.audit_reads.lock().unwrap());
+    let reads = std::mem::take(&mut *world.memory.audit_reads.lock());
     assert_eq!(reads.iter().map(summary).collect::<Vec<_>>(), expected);
 
     // Nothing is read if the reading cannot be recorded.
@@ -200,5 +200,5 @@ async fn every_reading_is_recorded_first() {
     world.memory.records_full.store(false, std::sync::atomic::Ordering::SeqCst);
     let foreign = pb::ExportAuditRequest { tenant: "other".into(), ..Default::default() };
     assert!(world.audit(&admin).export_audit(foreign).await.is_err());
-    assert!(world.memory.audit_reads.lock().unwrap().is_empty());
+    assert!(world.memory.audit_reads.lock().is_empty());
 }

@@ -251,13 +251,13 @@ async fn query_for_an_export_is_authorized_and_recorded_as_one() {
     reader.query_audit(pb::QueryAuditRequest::default()).await.unwrap();
     assert_eq!(reader.query_audit(request.clone()).await.unwrap_err().code(), tonic::Code::PermissionDenied);
     world.audit(world.key("acme/admin")).query_audit(request).await.unwrap();
-    assert_eq!(world.memory.audit_reads.lock().unwrap().last().unwrap().kind, AuditReadKind::Export);
+    assert_eq!(world.memory.audit_reads.lock().last().unwrap().kind, AuditReadKind::Export);
 }
 
 #[tokio::test]
 async fn extended_read_back_max() {
     let world = World::new().await;
-    *world.memory.indexes.exists.lock().unwrap() = |_| false;
+    *world.memory.indexes.exists.lock() = |_| false;
     let mut journal = Journal::open(&world);
     journal.post(vec![admitted(2, "developer", "files__read"), admitted(1, "developer", "files__read")]);
     journal.post_unrelated(READ_BACK_MAX - 1);
@@ -293,7 +293,7 @@ async fn watch_with_outcome_filter_sends_only_failed_calls() {
     journal.post(vec![ended(2, CallOutcome::ToolError), ended(1, CallOutcome::ToolError)]);
     let response = timeout(Duration::from_secs(30), events.message()).await.unwrap().unwrap().unwrap();
     assert_eq!(response.record.unwrap().event.unwrap().call()[0], 1);
-    let asked = world.memory.audit_reads.lock().unwrap().last().unwrap().asked.clone();
+    let asked = world.memory.audit_reads.lock().last().unwrap().asked.clone();
     assert!(asked.ends_with("on principal=developer outcome=failure"), "{asked}");
     indexed.to_index = 5;
     assert!(world.audit(&admin).watch_audit(request(&indexed)).await.is_err());

@@ -126,7 +126,7 @@ fn check_trail(calls: &[(usize, usize, usize)], queries: &[(pb::AuditFilter, boo
             let mut results = Vec::new();
             let indexed: [fn(u64) -> bool; 3] = [|_| false, |_| true, |position| position % 2 == 0];
             for exists in indexed {
-                *world.memory.indexes.exists.lock().unwrap() = exists;
+                *world.memory.indexes.exists.lock() = exists;
                 results.push(query(&world, filter, *oldest_first, *page_size).await.0);
             }
             assert!(results.iter().all(|found| *found == results[0]), "{filter:?}: {results:?}");
@@ -152,7 +152,7 @@ async fn world_with_one_call() -> (World, [u64; 2]) {
 
 /// Returns the positions of the segments that were read since the last call.
 fn take_segments_read(world: &World) -> Vec<u64> {
-    std::mem::take(&mut *world.memory.indexes.segments_read.lock().unwrap()).into_iter().collect()
+    std::mem::take(&mut *world.memory.indexes.segments_read.lock()).into_iter().collect()
 }
 
 fn position(index: u64) -> u64 {

@@ -166,7 +166,7 @@ async fn resumed_export_is_one_signed_file() {
         let report = verify(Cursor::new(file), &asked).unwrap();
         assert_eq!((report.events, report.exported_by), (EVENTS, Some(1)));
     }
-    let recorded = world.memory.audit_reads.lock().unwrap()[1].clone();
+    let recorded = world.memory.audit_reads.lock()[1].clone();
     assert_eq!((recorded.asked.as_str(), recorded.events), ("index 2049 to 2500", 452));
 }
 

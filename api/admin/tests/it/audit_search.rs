@@ -1,11 +1,12 @@
 //! Tests that the trail's columns change which events a search reads, and never what it returns.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Arc, Mutex};
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_proto::admin as pb;
+use parking_lot::Mutex;
 use pb::self_service_client::SelfServiceClient;
 
 use crate::audit_calls::{Journal, admitted, ended};
@@ -92,13 +93,13 @@ async fn with_any_files<T: PartialEq + Debug>(
     read: impl AsyncFn() -> T,
 ) -> T {
     let stored = &world.memory.totals.stored;
-    let files = stored.lock().unwrap().clone();
+    let files = stored.lock().clone();
     let found = read().await;
     for kept in [files.clone().into_iter().step_by(2).collect(), Default::default()] {
-        *stored.lock().unwrap() = kept;
+        *stored.lock() = kept;
         assert_eq!(read().await, found, "{about:?}");
     }
-    *stored.lock().unwrap() = files;
+    *stored.lock() = files;
     found
 }
 
@@ -121,11 +122,11 @@ async fn extended_queries_return_the_same_with_and_without_columns() {
         let second = CONDITIONS[number * 7 % 9];
         for (join_calls, tenant) in [(false, "tenant=acme"), (true, "tenant=*")] {
             let oldest_first = (number % 2 == 0) == join_calls;
-            *world.memory.indexes.exists.lock().unwrap() = |_| false;
+            *world.memory.indexes.exists.lock() = |_| false;
             let one = pb::AuditFilter { join_calls, ..filter(&[tenant, condition]) };
             let found = with_any_files(&world, &one, async || query(&world, &one, oldest_first).await).await;
             assert!(!found.is_empty(), "{condition}");
-            *world.memory.indexes.exists.lock().unwrap() = |_| true;
+            *world.memory.indexes.exists.lock() = |_| true;
             let two = pb::AuditFilter { join_calls, ..filter(&[tenant, condition, second]) };
             with_any_files(&world, &two, async || query(&world, &two, !oldest_first).await).await;
         }
@@ -154,7 +155,7 @@ async fn outcomes_match_by_the_key_and_agent_of_their_call() {
 async fn extended_one_persons_records_are_the_same_with_and_without_columns() {
     let (world, _, key) = generated(700).await;
     for indexed in [(|_| true) as fn(u64) -> bool, |_| false] {
-        *world.memory.indexes.exists.lock().unwrap() = indexed;
+        *world.memory.indexes.exists.lock() = indexed;
         let events =
             with_any_files(&world, "export", async || export(&world, "ann").await.unwrap()["events"].take())
                 .await;
@@ -179,7 +180,7 @@ async fn segments_without_a_match_are_not_read_and_erased_text_is_not_found() {
     for condition in erasable {
         assert!(!query(&world, &filter(&[condition]), false).await.is_empty(), "{condition}");
     }
-    *keys.0.lock().unwrap() = "[erased]";
+    *keys.0.lock() = "[erased]";
     for condition in ["via=key:b", "session_id=77", "tool=mail__*", "agent=other"].into_iter().chain(erasable)
     {
         take_segments_read(&world);
@@ -192,7 +193,7 @@ async fn segments_without_a_match_are_not_read_and_erased_text_is_not_found() {
 async fn extended_the_search_for_an_admission_continues_after_skipped_events() {
     let world = World::new().await;
     world.memory.indexes.segment_events.store(7_000, SeqCst);
-    *world.memory.indexes.exists.lock().unwrap() = |_| false;
+    *world.memory.indexes.exists.lock() = |_| false;
     let mut journal = Journal::open(&world);
     journal.post(vec![admitted(1, "developer", "files__read")]);
     journal.post_unrelated(20_500);

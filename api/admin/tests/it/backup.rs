@@ -52,7 +52,7 @@ async fn segment_comes_in_chunks_and_reading_is_recorded() {
         }
         assert_eq!(found, chunks, "from {offset}");
     }
-    assert_eq!(world.memory.audit_reads.lock().unwrap().len(), 3);
+    assert_eq!(world.memory.audit_reads.lock().len(), 3);
     let other = pb::ReadSegmentRequest { first: 2, ..request(0) };
     let mut parts = client.read_segment(other).await.unwrap().into_inner();
     assert_eq!(parts.message().await.unwrap_err().code(), Code::InvalidArgument);

@@ -47,7 +47,7 @@ async fn report_groups_by_combinations_and_filters() {
     assert_eq!(rows(&report(&world, request.clone()).await.unwrap()), all);
     let search = pb::ReportCostsRequest { filter: only(By::Team, "search"), ..request };
     assert_eq!(rows(&report(&world, search).await.unwrap()), [all[2], all[4]]);
-    let read = world.memory.audit_reads.lock().unwrap().pop().unwrap();
+    let read = world.memory.audit_reads.lock().pop().unwrap();
     assert!(read.asked.ends_with("by=cost_center,team,tool where=team"), "{}", read.asked);
 }
 

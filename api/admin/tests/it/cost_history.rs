@@ -19,7 +19,7 @@ use crate::retention::set_level;
 use crate::world::{World, code};
 
 fn fail_reads(world: &World, failure: Option<AuditReadError>) {
-    *world.memory.cost_failure.lock().unwrap() = failure;
+    *world.memory.cost_failure.lock() = failure;
 }
 
 fn fetching() -> Option<AuditReadError> {
@@ -53,7 +53,7 @@ async fn expire_first_day(world: &World) {
 async fn report_fails_if_records_expire_while_it_runs() {
     let world = world().await;
     let entry = expiring_entry(&world).await;
-    *world.memory.during_cost_scan.lock().unwrap() = Some(entry);
+    *world.memory.during_cost_scan.lock() = Some(entry);
     let refused = report(&world, two_days()).await.unwrap_err();
     assert_eq!((refused.code(), code(&refused).as_str()), (Code::Aborted, "COSTS_EXPIRED"));
     assert_eq!(report(&world, two_days()).await.unwrap().total.unwrap().records, 4);
@@ -99,7 +99,7 @@ async fn background_task_retries_builds_and_deletes_totals() {
         tokio::time::resume();
     };
     let days = || {
-        let stored = world.memory.totals.stored.lock().unwrap();
+        let stored = world.memory.totals.stored.lock();
         let days =
             stored.keys().map(|key| u64::from(u32::from_be_bytes(*key.first_chunk().unwrap())) * DAY_MS);
         days.filter(|day| *day < u64::from(u32::MAX) * DAY_MS).collect::<Vec<_>>()

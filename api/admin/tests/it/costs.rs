@@ -190,7 +190,7 @@ async fn reading_costs_is_recorded_first() {
     report(&world, pb::ReportCostsRequest { tag: "team".into(), ..week(By::Tag) }).await.unwrap();
     let export = pb::ExportCostsRequest { from_ms: 5, to_ms: START, ..Default::default() };
     world.costs(world.key("acme/admin")).export_costs(export.clone()).await.unwrap();
-    let reads = std::mem::take(&mut *world.memory.audit_reads.lock().unwrap());
+    let reads = std::mem::take(&mut *world.memory.audit_reads.lock());
     let recorded = reads.iter().map(|read| {
         let reader = read.caller.principal.to_string();
         (read.kind, reader, read.tenant.to_string(), read.everyone, read.asked.clone(), read.events)

@@ -124,7 +124,7 @@ async fn viewer_reaches_only_the_listed_rpcs() {
         }
         assert_eq!(refused.code(), Code::PermissionDenied, "{method}: {refused}");
         assert!(["NO_PERMISSION", "CROSS_TENANT"].contains(&code(&refused).as_str()), "{method}: {refused}");
-        let recorded = world.memory.refusals.lock().unwrap().pop().expect("every refusal is recorded");
+        let recorded = world.memory.refusals.lock().pop().expect("every refusal is recorded");
         assert_eq!(recorded.method, method);
         assert!(refused.message().contains(&recorded.decision.to_string()), "{method} names its decision");
     }

@@ -92,10 +92,10 @@ async fn assert_refused(world: &World, key: &str, reason: &str, open: &[&str]) {
         if !is_refusal(&over_grpc) || over_json["reason"] != over_grpc {
             parsed.push(method.clone());
         }
-        world.memory.refusals.lock().unwrap().clear();
+        world.memory.refusals.lock().clear();
         match call_sample(world, key, &method).await {
             Err(refused) if is_refusal(&code(&refused)) => {
-                let recorded = world.memory.refusals.lock().unwrap().len();
+                let recorded = world.memory.refusals.lock().len();
                 if recorded != usize::from(refused.code() == Code::PermissionDenied) {
                     miscounted.push(method);
                 }

@@ -92,7 +92,7 @@ async fn writes_and_errors_behave_as_over_grpc() {
     assert_eq!((status, &error["reason"]), (409, &json!("REVISION_MISMATCH")));
     assert_eq!(error["metadata"]["found_revision"], first["result"]["logIndex"]);
     let (status, error) = http.call(Some(world.key("acme/viewer")), "Roles/ListRoles", "").await;
-    let recorded = world.memory.refusals.lock().unwrap().pop().unwrap();
+    let recorded = world.memory.refusals.lock().pop().unwrap();
     assert_eq!((status, &error["metadata"]["decision"]), (403, &json!(recorded.decision.to_string())));
 
     world.memory.cut_off.store(true, std::sync::atomic::Ordering::SeqCst);

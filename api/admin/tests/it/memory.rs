@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
@@ -27,6 +27,7 @@ use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -90,7 +91,7 @@ impl Memory {
     }
 
     pub fn apply(&self, entry: &Entry) -> Committed {
-        let mut inner = self.inner.lock().unwrap();
+        let mut inner = self.inner.lock();
         let mut state = State::clone(&inner.state);
         let log_index = state.last_applied + 1;
         let applied = state.apply(log_index, entry);
@@ -107,28 +108,28 @@ impl Memory {
     }
 
     pub fn state(&self) -> Arc<State> {
-        self.inner.lock().unwrap().state.clone()
+        self.inner.lock().state.clone()
     }
 
     pub fn events(&self) -> Vec<ChainedEvent> {
-        self.inner.lock().unwrap().events.clone()
+        self.inner.lock().events.clone()
     }
 
     /// Adds a cost record, as if a call had been settled.
     pub fn put_cost(&self, record: CostRecord) {
         let place = CostPosition::of(&record);
-        self.inner.lock().unwrap().costs.insert((record.tenant.clone(), place), record);
+        self.inner.lock().costs.insert((record.tenant.clone(), place), record);
     }
 
     /// Changes the state and the trail without an entry.
     pub fn change(&self, change: impl FnOnce(&mut State, &mut Vec<ChainedEvent>)) {
-        let inner = &mut *self.inner.lock().unwrap();
+        let inner = &mut *self.inner.lock();
         change(Arc::make_mut(&mut inner.state), &mut inner.events);
     }
 
     /// Changes a stored event, as an intruder would.
     pub fn tamper(&self, index: usize) {
-        let mut inner = self.inner.lock().unwrap();
+        let mut inner = self.inner.lock();
         let last = inner.events[index].bytes.len() - 1;
         inner.events[index].bytes[last] ^= 1;
     }
@@ -150,7 +151,7 @@ impl ClusterPort for Memory {
     }
 
     fn consistent(&self, consistency: Consistency, _: Instant) -> BoxFuture<'_, Result<View, ReadError>> {
-        self.consistencies.lock().unwrap().push(consistency);
+        self.consistencies.lock().push(consistency);
         let local = matches!(consistency, Consistency::Local { .. });
         let answer = if self.cut_off.load(Ordering::SeqCst) && !local {
             Err(ReadError::NotReady)
@@ -204,7 +205,7 @@ impl ClusterPort for Memory {
         limit: usize,
         reverse: bool,
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>> {
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let within = inner.events.iter().filter(|event| event.index >= from && event.index <= to).cloned();
         let events: Vec<_> =
             if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
@@ -217,13 +218,13 @@ impl ClusterPort for Memory {
         first: AuditIndex,
         _: Digest,
     ) -> Result<Option<Box<dyn only1mcp_cluster::SegmentPayloads>>, String> {
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let trail = IndexedTrail { indexes: &self.indexes, state: &inner.state, events: &inner.events };
         Ok(trail.payloads(first.0))
     }
 
     fn segments_lacking(&self) -> u64 {
-        u64::from(self.cost_failure.lock().unwrap().is_some())
+        u64::from(self.cost_failure.lock().is_some())
     }
 
     fn audit_segment(&self, index: u64) -> Option<only1mcp_admin::ports::AuditSegment> {
@@ -232,7 +233,7 @@ impl ClusterPort for Memory {
 
     fn audit_closed(&self) -> u64 {
         let size = self.indexes.segment_events.load(Ordering::SeqCst);
-        self.inner.lock().unwrap().events.len() as u64 / size * size
+        self.inner.lock().events.len() as u64 / size * size
     }
 
     fn audit_segment_changes(&self) -> u64 {
@@ -240,7 +241,7 @@ impl ClusterPort for Memory {
     }
 
     fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let trail = IndexedTrail { indexes: &self.indexes, state: &inner.state, events: &inner.events };
         only1mcp_index::seek(&trail, probe, left, reverse)
     }
@@ -261,13 +262,13 @@ impl ClusterPort for Memory {
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
-        if let Some(entry) = self.during_cost_scan.lock().unwrap().take() {
+        if let Some(entry) = self.during_cost_scan.lock().take() {
             self.apply(&entry);
         }
-        if let Some(failure) = self.cost_failure.lock().unwrap().clone() {
+        if let Some(failure) = self.cost_failure.lock().clone() {
             return async move { Err(failure) }.boxed();
         }
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let end = CostPosition { at: to, index: AuditIndex(0), part: 0 };
         let within = inner.costs.range((tenant.clone(), from)..(tenant.clone(), end.max(from)));
         let records = within.take(limit).map(|(_, record)| record.clone()).collect();
@@ -350,7 +351,7 @@ impl HostPort for Memory {
 
     fn record_refusal(&self, refusal: AdminRefusal) -> DecisionId {
         let decision = refusal.decision;
-        self.refusals.lock().unwrap().push(refusal);
+        self.refusals.lock().push(refusal);
         decision
     }
 
@@ -362,7 +363,7 @@ impl HostPort for Memory {
         if self.records_full.load(Ordering::SeqCst) {
             return false;
         }
-        self.audit_reads.lock().unwrap().push(read);
+        self.audit_reads.lock().push(read);
         true
     }
 
@@ -473,7 +474,7 @@ impl BackupPort for Memory {
         use only1mcp_proto::snapshot::{Header, Row, Rows, Trailer, frame::Part};
         use sha3::{Digest as _, Sha3_256};
 
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let state = inner.state.clone();
         assert!(state.last_applied >= index);
         let mut rows: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();

@@ -1,8 +1,8 @@
 //! Divides the events of the in-memory cluster into segments, each with a real index.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
 use only1mcp_admin::ports::AuditSegment;
 use only1mcp_cluster::SegmentPayloads;
@@ -10,6 +10,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_index::{IndexBuilder, Indexes, Segment, SegmentIndex, Span};
+use parking_lot::Mutex;
 
 pub const SEGMENT_EVENTS: u64 = 40;
 
@@ -56,7 +57,7 @@ impl MemoryIndexes {
 
     pub fn note_read(&self, events: &[ChainedEvent]) {
         let size = self.segment_events.load(Ordering::SeqCst);
-        self.segments_read.lock().unwrap().extend(events.iter().map(|event| (event.index.0 - 1) / size));
+        self.segments_read.lock().extend(events.iter().map(|event| (event.index.0 - 1) / size));
     }
 }
 
@@ -110,8 +111,8 @@ impl Indexes for IndexedTrail<'_> {
         let size = self.indexes.segment_events.load(Ordering::SeqCst);
         let position = index.checked_sub(1).filter(|_| index <= self.closed())? / size;
         let span = Span { from: position * size + 1, to: (position + 1) * size };
-        let index = self.indexes.exists.lock().unwrap()(position).then(|| {
-            let mut built = self.indexes.built.lock().unwrap();
+        let index = self.indexes.exists.lock()(position).then(|| {
+            let mut built = self.indexes.built.lock();
             built.entry((position, self.state.dropped.len())).or_insert_with(|| self.build(span)).clone()
         });
         // An index has the recorded times, so a node ignores it if a rewind may have corrected them.

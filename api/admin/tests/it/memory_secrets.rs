@@ -1,7 +1,7 @@
 //! The real resolver of secret references, over the in-memory cluster and a secret manager in memory.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::ClusterPort;
@@ -11,6 +11,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Upstream;
 use only1mcp_domain::secret_reference::Manager;
 use only1mcp_secrets::{Failure, Resolver, ResolverHost, Secret, SecretSource};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -34,7 +35,7 @@ impl MemorySecrets {
 
 impl SecretSource for MemorySecrets {
     fn read<'a>(&'a self, _: Manager, path: &'a str) -> BoxFuture<'a, Result<Secret, Failure>> {
-        let value = self.values.lock().unwrap().get(path).cloned();
+        let value = self.values.lock().get(path).cloned();
         Box::pin(async {
             Secret::new("1".to_owned(), value.ok_or(Failure::new(SecretState::Missing, "none"))?)
         })

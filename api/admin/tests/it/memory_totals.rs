@@ -1,13 +1,13 @@
 //! Derived files in memory.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use only1mcp_admin::ports::{ChunkedFile, TotalsKey, TotalsPort};
 use only1mcp_cluster::derived::Files;
+use parking_lot::Mutex;
 use prost::Message;
 
 #[derive(Message)]
@@ -29,7 +29,7 @@ impl MemoryTotals {
         work: impl FnOnce(&mut BTreeMap<TotalsKey, Vec<u8>>) -> T,
     ) -> BoxFuture<'_, Result<T, String>> {
         let works = !self.broken.load(Ordering::SeqCst);
-        ready(works.then(|| work(&mut self.stored.lock().unwrap())).ok_or("I/O error".to_owned())).boxed()
+        ready(works.then(|| work(&mut self.stored.lock())).ok_or("I/O error".to_owned())).boxed()
     }
 }
 

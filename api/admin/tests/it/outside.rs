@@ -73,7 +73,7 @@ async fn stale_node_answers_no_question() {
     assert_eq!(ask().await, (200, Ok(None)));
     world.memory.stale.store(true, Ordering::SeqCst);
     // Time is hurried on, because the node first waits for a fresh state.
-    let looks = || world.memory.consistencies.lock().unwrap().len();
+    let looks = || world.memory.consistencies.lock().len();
     let before = looks();
     let hurry = async {
         while looks() < before + 6 {

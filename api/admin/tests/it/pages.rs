@@ -121,7 +121,7 @@ async fn reads_have_the_requested_consistency() {
     list(None).await.unwrap();
     list(Some(level(Level::Lease))).await.unwrap();
     list(Some(level(Level::Local))).await.unwrap();
-    let requested = world.memory.consistencies.lock().unwrap().clone();
+    let requested = world.memory.consistencies.lock().clone();
     // A LOCAL read without a staleness bound gets that of the cluster's settings.
     let local = Consistency::Local { staleness_ms_max: 2_000, revision_min: 0 };
     assert_eq!(requested[requested.len() - 3..], [Consistency::Linearizable, Consistency::Lease, local]);

@@ -267,7 +267,7 @@ async fn rehearsal_reports_only_decisions_that_the_change_alters() {
         );
     }
     assert_eq!(before, world.memory.state());
-    let reads = world.memory.audit_reads.lock().unwrap();
+    let reads = world.memory.audit_reads.lock();
     assert_eq!((reads.len(), reads[0].asked.as_str()), (cases.len(), "policy rehearse from_ms=0"));
 }
 
@@ -329,7 +329,7 @@ async fn rehearsal_reads_its_period_and_counts_folded_refusals() {
     let (lines, summary) = rehearse_in(&world, key, period(NOW_MS, NOW_MS + 1), change).await.unwrap();
     assert_eq!(lines, ["ann  39 item", "ann files__write 1"]);
     assert_eq!((summary.decisions, summary.altered, summary.undecidable, summary.unchanged), (47, 1, 39, 7));
-    let segments_read = world.memory.indexes.segments_read.lock().unwrap().len();
+    let segments_read = world.memory.indexes.segments_read.lock().len();
     assert!(segments_read <= 3, "{segments_read} segments were read for two refusals");
     for outside in [period(NOW_MS + 1, 0), period(0, NOW_MS)] {
         assert_eq!(rehearse_in(&world, key, outside, change).await.unwrap().1.decisions, 0);

@@ -87,7 +87,7 @@ async fn scoped_key_cannot_export_its_owners_data() {
     };
     let scoped = world.principals(world.key("acme/admin")).create_key(request).await.unwrap().into_inner();
     assert_eq!(code(&own_export(&world, &scoped.key).await.unwrap_err()), "NOT_OWNER");
-    assert_eq!(world.memory.refusals.lock().unwrap().pop().unwrap().method, "SelfService/ExportOwnData");
+    assert_eq!(world.memory.refusals.lock().pop().unwrap().method, "SelfService/ExportOwnData");
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use crate::world::{World, code, key_id};
 const LACKING: &str = "AUDIT_SEGMENT_LACKING";
 
 fn fail_reads(world: &World, code: Option<&'static str>) {
-    *world.memory.cost_failure.lock().unwrap() =
+    *world.memory.cost_failure.lock() =
         code.map(|code| AuditReadError::Fetching { code, detail: "not here".into() });
 }
 

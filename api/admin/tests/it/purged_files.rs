@@ -32,7 +32,7 @@ async fn files(world: &World) -> BTreeSet<TotalsKey> {
     tokio::time::pause();
     tokio::time::sleep(Duration::from_mins(3)).await;
     tokio::time::resume();
-    world.memory.totals.stored.lock().unwrap().keys().copied().collect()
+    world.memory.totals.stored.lock().keys().copied().collect()
 }
 
 #[tokio::test]
@@ -74,7 +74,7 @@ async fn purge_removes_stored_call_summaries_and_the_current_hour() {
     journal.post(vec![admitted(2, "developer", "files__read")]);
     tokio::spawn(only1mcp_admin::maintain_call_summaries(world.ports.clone()));
     let is_stored = |text: &str| {
-        let stored = world.memory.totals.stored.lock().unwrap();
+        let stored = world.memory.totals.stored.lock();
         stored.values().any(|payload| String::from_utf8_lossy(payload).contains(text))
     };
     let before = files(&world).await;

@@ -426,5 +426,5 @@ async fn kinds_and_records_say_what_the_caller_may_do() {
         let got = got.unwrap().into_inner();
         assert_eq!((got.may_change, got.may_delete), expected, "{key} {id}");
     }
-    assert!(world.memory.refusals.lock().unwrap().is_empty());
+    assert!(world.memory.refusals.lock().is_empty());
 }

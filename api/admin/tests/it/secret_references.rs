@@ -43,7 +43,7 @@ sinks:
 async fn world() -> World {
     let world = World::new().await;
     set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE);
-    world.secrets.values.lock().unwrap().extend([
+    world.secrets.values.lock().extend([
         ("acme/token".into(), "sample-value\n".into()),
         ("acme/pem".into(), "-----BEGIN PRIVATE KEY-----\nsample-value".into()),
         ("acme/whsec".into(), format!("whsec_{}=", "A".repeat(43))),

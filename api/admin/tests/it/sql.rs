@@ -131,7 +131,7 @@ async fn each_table_and_column_needs_its_permission() {
         (reader.as_str(), "upstreams owner", Some("ServerView")),
     ] {
         let result = run(&world, key, &format!("scan {scan} 0 end")).await;
-        let recorded = world.memory.refusals.lock().unwrap().pop().map(|refusal| refusal.permission.text());
+        let recorded = world.memory.refusals.lock().pop().map(|refusal| refusal.permission.text());
         assert_eq!((result.is_ok(), recorded.as_deref()), (missing.is_none(), missing), "{scan}: {result:?}");
     }
 }
@@ -185,7 +185,7 @@ async fn every_query_is_audited_before_it_reads() {
         ("SELECT 1", AuditReadKind::Query),
     ] {
         run(&world, key, query).await.unwrap();
-        let reads = std::mem::take(&mut *world.memory.audit_reads.lock().unwrap());
+        let reads = std::mem::take(&mut *world.memory.audit_reads.lock());
         let reads: Vec<_> = reads.into_iter().map(|read| (read.kind, read.asked)).collect();
         assert_eq!(reads, [(kind, format!("sql: {query}"))]);
     }

@@ -112,12 +112,12 @@ async fn summaries_count_each_event_once_and_are_rebuilt_when_lost() {
 
     // Every second file is lost, and then all. Each request has another period, because a node keeps recent sums.
     let mut is_kept = false;
-    world.memory.totals.stored.lock().unwrap().retain(|_, _| {
+    world.memory.totals.stored.lock().retain(|_, _| {
         is_kept = !is_kept;
         is_kept
     });
     assert_eq!(complete(&world, "acme", 6).await.principals, week.principals);
-    world.memory.totals.stored.lock().unwrap().clear();
+    world.memory.totals.stored.lock().clear();
     assert!(ask(&world, "acme", 5, 0).await.unwrap().missing_hours > 0);
     assert_eq!(complete(&world, "acme", 5).await.principals, week.principals);
 
@@ -140,7 +140,7 @@ async fn summaries_end_with_the_retention_of_their_events() {
     post_at(&mut journal, 31 * DAY_MS, vec![admitted(6, "admin", "files__read")]);
     let month = complete(&world, "acme", 30).await;
     assert_eq!((counts(month.period), month.previous), ((2, 12, 1), None));
-    let stored = world.memory.totals.stored.lock().unwrap();
+    let stored = world.memory.totals.stored.lock();
     let oldest_day = stored.keys().map(|key| u32::from_be_bytes(*key.first_chunk().unwrap())).min();
     assert_eq!(oldest_day.map(u64::from), Some(NOW_MS / DAY_MS + 2));
 }
@@ -153,5 +153,5 @@ async fn days_and_top_max_are_bounded() {
     for (days, top_max) in [(31, 0), (1, 1_001)] {
         assert_eq!(code(&ask(&world, "acme", days, top_max).await.unwrap_err()), "INVALID");
     }
-    assert_eq!(world.memory.audit_reads.lock().unwrap().len(), 1, "a summary is a reading of the trail");
+    assert_eq!(world.memory.audit_reads.lock().len(), 1, "a summary is a reading of the trail");
 }

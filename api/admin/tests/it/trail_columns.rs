@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use only1mcp_cluster::{Encrypting, NoEncryption, Opened, PersonalPort, WrappedGenerationKey};
@@ -18,6 +18,7 @@ use only1mcp_domain::model::{
     AppliedDrop, ClockRewind, EncryptedSlot, PayloadDrop, Rewinds, SlotPart, Tags, Upstream,
 };
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Channel, Server};
 
@@ -51,7 +52,7 @@ async fn world(seed: u64) -> World {
 pub async fn maintain(world: &World, files: usize) {
     let task = tokio::spawn(only1mcp_admin::maintain_audit_columns(world.ports.clone()));
     let is_done = || {
-        let stored = world.memory.totals.stored.lock().unwrap();
+        let stored = world.memory.totals.stored.lock();
         stored.len() == files && stored.values().all(|file| !file.is_empty())
     };
     let wait = async {
@@ -64,18 +65,11 @@ pub async fn maintain(world: &World, files: usize) {
 }
 
 fn files_hold(world: &World, text: &str) -> bool {
-    world
-        .memory
-        .totals
-        .stored
-        .lock()
-        .unwrap()
-        .values()
-        .any(|file| String::from_utf8_lossy(file).contains(text))
+    world.memory.totals.stored.lock().values().any(|file| String::from_utf8_lossy(file).contains(text))
 }
 
 pub fn take_segments_read(world: &World) -> BTreeSet<u64> {
-    std::mem::take(&mut *world.memory.indexes.segments_read.lock().unwrap())
+    std::mem::take(&mut *world.memory.indexes.segments_read.lock())
 }
 
 fn stored_names(table: &str) -> Vec<&'static str> {
@@ -126,7 +120,7 @@ async fn extended_every_column_and_condition_with_all_some_and_no_files() {
         let world = world(seed).await;
         maintain(&world, SEGMENTS).await;
         let mut positions = 0..;
-        world.memory.totals.stored.lock().unwrap().retain(|_, _| positions.next().unwrap() % 2 < kept);
+        world.memory.totals.stored.lock().retain(|_, _| positions.next().unwrap() % 2 < kept);
         let tables = expected_rows(&world);
         for table in &tables {
             let (names, row) = (stored_names(table.0), &table.1[table.1.len() / 2]);
@@ -139,7 +133,7 @@ async fn extended_every_column_and_condition_with_all_some_and_no_files() {
         let wide = [stored_names("audit_log"), ONLY_IN_EVENTS.into()].concat();
         compare(&world, &tables[1], &wide, ALWAYS, None).await;
         for has_index in [(|_| true) as fn(u64) -> bool, |_| false] {
-            *world.memory.indexes.exists.lock().unwrap() = has_index;
+            *world.memory.indexes.exists.lock() = has_index;
             for (from, to) in [(0, 81), (81, 120), (100, 104), (150, 330), (330, 900), (900, 990), (200, 100)]
             {
                 compare_all(&world, time_of(from)..time_of(to)).await;
@@ -216,8 +210,8 @@ async fn extended_archived_segments_keep_their_files_and_get_no_new_ones() {
     let world = world(7).await;
     maintain(&world, SEGMENTS).await;
     world.memory.indexes.archived.store(4, SeqCst);
-    world.memory.totals.stored.lock().unwrap().pop_first();
-    world.memory.totals.stored.lock().unwrap().values_mut().next_back().unwrap().clear();
+    world.memory.totals.stored.lock().pop_first();
+    world.memory.totals.stored.lock().values_mut().next_back().unwrap().clear();
     compare_all(&world, ALWAYS).await;
     assert_eq!(take_segments_read(&world), [0, 7, 8].into());
     maintain(&world, SEGMENTS - 1).await;
@@ -252,7 +246,7 @@ pub struct Keys(pub Mutex<&'static str>);
 
 impl PersonalPort for Keys {
     fn open_erasable(&self, _: &State, _: &TenantId, _: Erasable<'_>) -> String {
-        self.0.lock().unwrap().to_string()
+        self.0.lock().to_string()
     }
 
     fn seal(&self, _: &mut Caller) {}
@@ -298,7 +292,7 @@ async fn extended_erasure_and_residency_apply_to_existing_files() {
     maintain(&world, SEGMENTS).await;
     assert!(files_hold(&world, SECRET) && !files_hold(&world, "diary"));
     for shown in ["diary", "[sealed:eu]", "[erased]"] {
-        *keys.0.lock().unwrap() = shown;
+        *keys.0.lock() = shown;
         compare_all(&world, ALWAYS).await;
         let [calls, ..] = expected_rows(&world);
         assert!(calls.1.iter().any(|row| row["tool_name"] == shown && row["agent_session"].ends_with(shown)));

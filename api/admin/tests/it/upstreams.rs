@@ -169,12 +169,12 @@ async fn unsaved_trial_needs_what_a_write_needs_and_is_recorded() {
     assert_eq!(attempt(world.key("acme/viewer"), files()).await, Err(Code::PermissionDenied));
     assert_eq!(attempt(admin, stdio("acme", "files")).await, Err(Code::PermissionDenied));
     assert_eq!(attempt(admin, upstream("system", "files")).await, Err(Code::InvalidArgument));
-    assert!(world.memory.audit_reads.lock().unwrap().is_empty());
+    assert!(world.memory.audit_reads.lock().is_empty());
 
     assert_eq!(attempt(admin, files()).await.unwrap(), ["read"]);
     assert!(attempt(&world.root_key, stdio("acme", "files")).await.is_ok());
     assert!(world.memory.state().upstreams.is_empty());
-    let asked = world.memory.audit_reads.lock().unwrap()[0].asked.clone();
+    let asked = world.memory.audit_reads.lock()[0].asked.clone();
     assert!(asked.starts_with("test of unsaved upstream files: http"), "{asked}");
 
     // A stored secret goes only to its own URL.

@@ -2,8 +2,9 @@
 //! Source: Microsoft, "Message storage and concurrent connection throttling".
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, timeout};
 
@@ -24,7 +25,7 @@ pub(crate) async fn take(account: Account, wait_max: Duration) -> Result<OwnedSe
 }
 
 fn slots_of(account: Account) -> Arc<Semaphore> {
-    let mut all = IN_USE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut all = IN_USE.lock();
     if let Some(slots) = all.get(&account).and_then(Weak::upgrade) {
         return slots;
     }

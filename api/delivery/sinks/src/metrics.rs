@@ -1,7 +1,9 @@
 //! Metrics of this node's deliveries, summed over all webhooks, or over all sinks.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
 
 /// Marks a singleton job that has nothing to deliver.
 const IDLE: u64 = u64::MAX;
@@ -62,14 +64,14 @@ impl Metrics {
     /// Counts one more job, until the returned status is dropped.
     pub(crate) fn hold(&self) -> Arc<JobStatus> {
         let status = Arc::new(JobStatus { failing: AtomicBool::new(false), done_to: AtomicU64::new(IDLE) });
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock();
         held.retain(|status| status.strong_count() > 0);
         held.push(Arc::downgrade(&status));
         status
     }
 
     pub(crate) fn snapshot(&self, head: u64) -> MetricsSnapshot {
-        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let held = self.held.lock();
         let held: Vec<Arc<JobStatus>> = held.iter().filter_map(Weak::upgrade).collect();
         let done_to = held.iter().map(|status| status.done_to.load(Ordering::Relaxed)).min();
         let failing = held.iter().filter(|status| status.failing.load(Ordering::Relaxed)).count();

@@ -2,12 +2,13 @@
 //! what was posted since. Closing a month never uses them.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 
 use crate::tally::Tally;
 use crate::terms::Terms;
@@ -60,23 +61,19 @@ pub struct PreviewCache {
 }
 
 impl PreviewCache {
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Preview>> {
-        self.previews.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns the sums for this key with their end and their last event, unless they end after `until`.
     pub(crate) fn find(
         &self,
         key: &PreviewKey,
         until: TimestampMs,
     ) -> Option<(Arc<Tally>, TimestampMs, AuditIndex)> {
-        let previews = self.lock();
+        let previews = self.previews.lock();
         let found = previews.iter().find(|one| one.key == *key && one.until <= until)?;
         Some((found.tally.clone(), found.until, found.newest))
     }
 
     pub(crate) fn keep(&self, key: PreviewKey, until: TimestampMs, newest: AuditIndex, tally: Arc<Tally>) {
-        let mut previews = self.lock();
+        let mut previews = self.previews.lock();
         previews.retain(|old| old.key != key);
         previews.push_front(Preview { key, until, newest, tally });
         previews.truncate(MONTHS_MAX);

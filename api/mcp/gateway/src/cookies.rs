@@ -5,13 +5,13 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use cookie::Cookie;
 use cookie::time::OffsetDateTime;
 use http::header::{COOKIE, SET_COOKIE};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue};
+use parking_lot::Mutex;
 
 /// The oldest cookies are dropped beyond either bound.
 const COOKIES_MAX: usize = 50;
@@ -85,7 +85,7 @@ impl CookieJar {
 
     fn set(&self, text: &str, hosts: &[&str]) {
         let Some(new) = StoredCookie::parse(text, hosts).filter(|_| !self.is_shared()) else { return };
-        let mut cookies = self.lock();
+        let mut cookies = self.cookies.lock();
         cookies.retain(|old| old.is_live() && (&old.name, &old.path) != (&new.name, &new.path));
         cookies.extend(Some(new).filter(StoredCookie::is_live));
         while cookies.len() > COOKIES_MAX
@@ -102,7 +102,9 @@ impl CookieJar {
             return;
         }
         let mut header = request.get(COOKIE).map(|own| own.as_bytes().to_vec()).unwrap_or_default();
-        for cookie in self.lock().iter().rev().filter(|cookie| cookie.is_live() && cookie.covers(path)) {
+        for cookie in
+            self.cookies.lock().iter().rev().filter(|cookie| cookie.is_live() && cookie.covers(path))
+        {
             let start = format!("{}=", cookie.name);
             if !header.split(|byte| *byte == b';').any(|pair| pair.trim_ascii().starts_with(start.as_bytes()))
             {
@@ -120,15 +122,11 @@ impl CookieJar {
     /// they lead to a session. INVARIANT: P7
     pub(crate) fn share(&self, has_session: bool) {
         self.is_shared.store(true, SeqCst);
-        self.lock().retain(|_| has_session);
+        self.cookies.lock().retain(|_| has_session);
     }
 
     pub(crate) fn is_shared(&self) -> bool {
         self.is_shared.load(SeqCst)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<StoredCookie>> {
-        self.cookies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

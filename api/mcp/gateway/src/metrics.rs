@@ -4,12 +4,12 @@ mod by_name;
 mod models;
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Finding;
+use parking_lot::{Mutex, MutexGuard};
 
 pub(crate) use by_name::Names;
 pub use by_name::{CallsByName, TenantCalls, ToolCalls, UpstreamCalls};
@@ -71,7 +71,7 @@ pub struct MetricsSnapshot {
 
 impl Metrics {
     pub(crate) fn by_name(&self) -> MutexGuard<'_, CallsByName> {
-        self.by_name.lock().unwrap_or_else(PoisonError::into_inner)
+        self.by_name.lock()
     }
 
     pub(crate) fn not_admitted(&self, tenant: &str, reason: Reason) {

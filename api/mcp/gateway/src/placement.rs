@@ -1,11 +1,12 @@
 //! The placement of tenants, recomputed when tenants or members change. INVARIANT: P7
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::placement::TenantPlacement;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::ports::ClusterView;
@@ -21,7 +22,7 @@ pub(crate) struct ProxyPermits(Mutex<BTreeMap<TenantId, Arc<Semaphore>>>);
 
 impl ProxyPermits {
     pub(crate) fn acquire(&self, tenant: TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut permits = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut permits = self.0.lock();
         permits
             .entry(tenant)
             .or_insert_with(|| Arc::new(Semaphore::new(PROXIED_MAX)))
@@ -46,7 +47,7 @@ impl Placement {
     pub(crate) fn places(&self) -> ByTenant {
         let state = self.cluster.state();
         {
-            let (of, places) = &*self.cached.read().unwrap_or_else(PoisonError::into_inner);
+            let (of, places) = &*self.cached.read();
             if of.tenants.ptr_eq(&state.tenants)
                 && of.nodes.ptr_eq(&state.nodes)
                 && of.feature_level() == state.feature_level()
@@ -56,8 +57,7 @@ impl Placement {
         }
         let (tenants, nodes, cluster) = (state.tenants.clone(), state.nodes.clone(), state.cluster.clone());
         let places = Arc::new(state.places());
-        *self.cached.write().unwrap_or_else(PoisonError::into_inner) =
-            (State { cluster, tenants, nodes, ..State::default() }, places.clone());
+        *self.cached.write() = (State { cluster, tenants, nodes, ..State::default() }, places.clone());
         places
     }
 

@@ -1,13 +1,14 @@
 //! The span and the metrics of an attempt. They hold no content and name no person.
 //! Source: OpenTelemetry's semantic conventions for GenAI.
 
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 
 use only1mcp_domain::agent_session::is_uuid;
 use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::model::ModelPreset;
 use only1mcp_gateway::{ModelUsage, Span};
 use only1mcp_model_wire::{AnswerSummary, Endpoint, SseEvent, TokenUsage, UsageReader};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::attempt::Ended;
@@ -44,7 +45,7 @@ impl Observer {
 
     pub(crate) fn read(&self, json: &[u8]) {
         if self.span.is_some() {
-            self.summary.lock().unwrap_or_else(PoisonError::into_inner).read(json);
+            self.summary.lock().read(json);
         }
     }
 
@@ -67,7 +68,7 @@ impl Exchange {
         ended: &Ended,
     ) {
         let Some(span) = &observer.span else { return };
-        let summary = observer.summary.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let summary = observer.summary.into_inner();
         let operation = match self.endpoint {
             Endpoint::Chat | Endpoint::Responses | Endpoint::Messages => "chat",
             Endpoint::Embeddings => "embeddings",

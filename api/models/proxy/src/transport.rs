@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -13,6 +12,7 @@ use only1mcp_domain::model::{Upstream, UpstreamTls};
 use only1mcp_gateway::GatewayHandle;
 use only1mcp_outbound::{Attempt, Cause, Outbound, OutboundError};
 use only1mcp_pipeline::SendPermit;
+use parking_lot::Mutex;
 
 use crate::ports::Transport;
 
@@ -33,7 +33,7 @@ impl HttpTransport {
 
     fn client(&self, provider: &Upstream) -> Result<Outbound<Body>, Cause> {
         let key = (provider.tenant.clone(), provider.id.clone());
-        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = self.clients.lock();
         if let Some(client) = clients.get(&key).filter(|client| client.tls == provider.handling.tls) {
             return Ok(client.outbound.clone());
         }

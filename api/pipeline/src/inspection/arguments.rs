@@ -1,6 +1,6 @@
 //! Inspects a call's arguments before it is admitted. The step refuses nothing itself: its report goes into the decision.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::ActiveRule;
@@ -9,6 +9,7 @@ use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_inspection::{Examination, Exemptions, FoundPlaceholders};
+use parking_lot::Mutex;
 
 use super::checkers::CallCheckers;
 use super::examine::CallInspection;

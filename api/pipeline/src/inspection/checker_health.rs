@@ -1,11 +1,11 @@
 //! Remembers whether each checker's last check on this node succeeded.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_checkers::CheckError;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::Checker;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::checker_support::REPORT_TTL;
@@ -30,14 +30,14 @@ impl CheckerHealth {
             return;
         }
         let last = LastCheck { checker: checker.clone(), at: Instant::now(), succeeded: error.is_none() };
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         if all.insert((checker.tenant.clone(), checker.id.clone()), last).is_none() {
             all.retain(|_, last| last.at.elapsed() < REPORT_TTL);
         }
     }
 
     pub(super) fn works(&self, checker: &Checker) -> Option<bool> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         let last = all.get(&(checker.tenant.clone(), checker.id.clone()))?;
         let checked = Checker {
             fail_open: checker.fail_open,

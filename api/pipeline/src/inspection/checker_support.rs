@@ -1,11 +1,12 @@
 //! Remembers which of a checker's entities its analyzer lacks.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_checkers::{SupportGap, support_request};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::Checker;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::{Duration, Instant};
 
@@ -63,7 +64,7 @@ impl SupportCache {
     }
 
     pub(super) fn last_gap(&self, checker: &Checker) -> Option<SupportGap> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         let known = all.get(&(checker.tenant.clone(), checker.id.clone()))?;
         known.gap.get().filter(|_| known.is_about(checker) && known.started.elapsed() < REPORT_TTL)?.clone()
     }
@@ -71,7 +72,7 @@ impl SupportCache {
     /// Returns the current lookup, or stores a new one if it is stale or `gap` has an answer.
     fn lookup(&self, checker: &Checker, gap: OnceCell<Option<SupportGap>>) -> Arc<Lookup> {
         let key = (checker.tenant.clone(), checker.id.clone());
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         if let Some(known) =
             all.get(&key).filter(|known| !gap.initialized() && known.is_fresh() && known.is_about(checker))
         {

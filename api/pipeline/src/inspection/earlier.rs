@@ -2,13 +2,14 @@
 //! after the answer that follows it, and an upstream may still work on an abandoned call.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_content::pointer::scalars_in_message;
 use only1mcp_domain::data_access::SubjectFinder;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::Place;
 use only1mcp_inspection::Scanner;
+use parking_lot::Mutex;
 
 use super::examine::CallInspection;
 use super::subjects::find_subjects;
@@ -25,7 +26,7 @@ pub struct EarlierRules {
 impl EarlierRules {
     pub fn keep(&self, call: &CallHandle) {
         if let Some(finder) = call.port.subject_finder() {
-            let mut all = self.finders.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.finders.lock();
             if !all.iter().any(|known| known.includes(finder)) {
                 all.push(finder.clone());
             }
@@ -34,7 +35,7 @@ impl EarlierRules {
         let guards =
             |scanner: &&Arc<Scanner>| scanner.rule.enforces() && scanner.rule.inspects(Place::Progress);
         for scanner in inspection.scanners.iter().filter(guards) {
-            let mut all = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.rules.lock();
             let known = all.get(&scanner.rule.id).and_then(|known| known.scanners.first());
             if known.is_none_or(|known| !Arc::ptr_eq(known, scanner)) {
                 all.insert(scanner.rule.id.clone(), Arc::new(inspection.with_only(scanner)));
@@ -50,7 +51,7 @@ impl EarlierRules {
         running: &[CallHandle],
         contents: impl FnOnce() -> Vec<String>,
     ) -> bool {
-        let mut earlier = self.finders.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut earlier = self.finders.lock().clone();
         if earlier.is_empty() {
             return true;
         }
@@ -75,7 +76,7 @@ impl EarlierRules {
     /// Returns the rules that none of the `running` inspections has.
     pub fn besides(&self, running: &[&CallInspection]) -> Vec<Arc<CallInspection>> {
         let is_running = |id: &RecordId| running.iter().any(|one| one.rules().any(|rule| rule.id == *id));
-        let all = self.rules.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.rules.lock();
         all.iter().filter(|(id, _)| !is_running(id)).map(|(_, inspection)| inspection.clone()).collect()
     }
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock};
 
 use bytestring::ByteString;
 use only1mcp_domain::ids::{Digest, TenantId};
 use only1mcp_domain::inspection::{ArgumentReport, Finding, Objection};
 use only1mcp_domain::model::{InspectionRule, Place};
 use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::checkers::CallCheckers;
@@ -60,7 +61,7 @@ impl CallInspection {
 
     /// What the rules found in everything that the upstream has sent, for the call's completion.
     pub fn answer_findings(&self) -> Vec<Finding> {
-        self.answer_findings.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.answer_findings.lock().clone()
     }
 
     /// Whether a rule has changed the arguments.
@@ -70,13 +71,13 @@ impl CallInspection {
 
     pub(crate) fn changed_arguments(&self) -> Option<(ByteString, Digest)> {
         let (arguments, digest) = self.changed.as_ref()?;
-        Some((arguments.lock().unwrap_or_else(PoisonError::into_inner).clone(), *digest))
+        Some((arguments.lock().clone(), *digest))
     }
 
     /// Empties the changed arguments of a call that was sent.
     pub(crate) fn free_arguments(&self) {
         if let Some((arguments, _)) = &self.changed {
-            *arguments.lock().unwrap_or_else(PoisonError::into_inner) = ByteString::new();
+            *arguments.lock() = ByteString::new();
         }
     }
 
@@ -182,7 +183,7 @@ impl CallInspection {
 
     /// Adds findings in something that the upstream sent.
     pub(super) fn keep(&self, findings: Vec<Finding>) {
-        let mut kept = self.answer_findings.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.answer_findings.lock();
         for finding in findings {
             match kept.iter_mut().find(|known| known.is_like(&finding)) {
                 Some(known) => known.count = known.count.saturating_add(finding.count),

@@ -1,6 +1,6 @@
 //! Bounds the memory that a node uses to inspect the large bodies of model calls. INVARIANT: P7
 
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,6 +8,7 @@ use bytestring::ByteString;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Objection;
 use only1mcp_domain::model::{InspectionRule, Place};
+use parking_lot::Mutex;
 
 use super::examine::{CallInspection, SCAN_IN_PLACE_BYTES_MAX};
 use crate::shares::{Bound, Share, Shares};
@@ -59,13 +60,13 @@ impl CallInspection {
         let mut share = memory.node.working.open(self.tenant.to_string(), Bound::Fair(WORKING_BYTES_MAX));
         Box::pin(grow(&mut share, working_bytes(json), rule)).await?;
         let share = Arc::new(share);
-        *memory.reserved.lock().unwrap_or_else(PoisonError::into_inner) = Arc::downgrade(&share);
+        *memory.reserved.lock() = Arc::downgrade(&share);
         Ok(Some(share))
     }
 
     /// Work on another thread keeps this, because it continues if the call is abandoned.
     pub(super) fn reservation(&self) -> Option<Arc<Share>> {
-        self.memory.as_ref()?.reserved.lock().unwrap_or_else(PoisonError::into_inner).upgrade()
+        self.memory.as_ref()?.reserved.lock().upgrade()
     }
 
     /// Counts masked arguments against the tenant's share until their last slice is dropped.

@@ -1,9 +1,10 @@
 //! The inspection of a message that names no call, such as a server's log before its first one.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::model::Place;
+use parking_lot::Mutex;
 
 use super::arguments::exemptions;
 use super::checkers::CallCheckers;

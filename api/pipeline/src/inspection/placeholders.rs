@@ -1,12 +1,13 @@
 //! Keeps placeholders from reaching tools, in the tenants that mask or did so recently.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bytestring::ByteString;
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_inspection::{FoundPlaceholders, Placeholders};
+use parking_lot::RwLock;
 use tokio::time::{Duration, Instant};
 
 use super::examine::{SCAN_IN_PLACE_BYTES_MAX, on_other_thread};
@@ -23,7 +24,7 @@ pub(crate) struct RecentMasking(RwLock<BTreeMap<TenantId, [Option<Instant>; 3]>>
 impl RecentMasking {
     fn record(&self, tenant: &TenantId, current: Placeholders) {
         if !current.is_empty() {
-            let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.0.write();
             let [rules, kinds, masks] = all.entry(tenant.clone()).or_default();
             *rules = current.of_rules.then(Instant::now).or(*rules);
             *kinds = current.of_any_kind.then(Instant::now).or(*kinds);
@@ -32,7 +33,7 @@ impl RecentMasking {
     }
 
     fn add_to(&self, tenant: &TenantId, current: Placeholders) -> Placeholders {
-        let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.read();
         let [rules, kinds, masks] = all.get(tenant).copied().unwrap_or_default();
         Placeholders {
             of_rules: current.of_rules || is_recent(rules),
@@ -42,7 +43,7 @@ impl RecentMasking {
     }
 
     fn remove_old(&self, exists: impl Fn(&TenantId) -> bool) {
-        let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.write();
         all.retain(|tenant, seen| exists(tenant) && seen.iter().copied().any(is_recent));
     }
 }
@@ -124,6 +125,6 @@ mod tests {
         tokio::time::advance(Duration::from_secs(1)).await;
         assert_eq!(recent.add_to(&tenant, none), none);
         recent.remove_old(|_| true);
-        assert!(recent.0.read().unwrap().is_empty());
+        assert!(recent.0.read().is_empty());
     }
 }

@@ -1,11 +1,12 @@
 //! Compiles inspection rules, and compiles them again when the secrets that they search for are rotated.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::model::{Detector, InspectionRule, Upstream};
 use only1mcp_inspection::Scanner;
+use parking_lot::Mutex;
 
 use super::examine::on_other_thread;
 use crate::Pipeline;
@@ -32,7 +33,7 @@ impl Prepared {
     }
 
     fn compile(&self, rule: &InspectionRule, upstreams: &[Arc<Upstream>], generation: u64) -> Arc<Scanner> {
-        let _alone = self.compiling.lock().unwrap_or_else(PoisonError::into_inner);
+        let _alone = self.compiling.lock();
         self.get(generation).unwrap_or_else(|| {
             let scanner = Arc::new(Scanner::new(rule, upstreams));
             let has_secrets =

@@ -1,8 +1,8 @@
 //! A test double of the pipeline's ports. It logs each step, and can refuse or stall any one of them.
 
 use std::future::pending;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -21,6 +21,7 @@ use only1mcp_domain::price::Metering;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_pipeline::ports::*;
 use only1mcp_pipeline::{CallInspection, Pipeline};
+use parking_lot::Mutex;
 
 pub const ITEM: &str = "up__ask";
 pub const SEAL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,11 +51,11 @@ impl Node {
     }
 
     pub fn log(&self, line: String) {
-        self.log.lock().unwrap().push(line);
+        self.log.lock().push(line);
     }
 
     pub fn steps(&self) -> Vec<String> {
-        self.log.lock().unwrap().clone()
+        self.log.lock().clone()
     }
 
     pub fn logged(&self, text: &str) -> bool {
@@ -62,7 +63,7 @@ impl Node {
     }
 
     pub fn only_completion(&self) -> CallCompletion {
-        let all = self.completions.lock().unwrap();
+        let all = self.completions.lock();
         assert_eq!(all.len(), 1);
         all[0].clone()
     }
@@ -230,7 +231,7 @@ impl AdmittedCall for OpenCall {
 
     fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
         self.is_complete.store(true, Ordering::Relaxed);
-        self.node.completions.lock().unwrap().push(ending);
+        self.node.completions.lock().push(ending);
         Box::pin(self.node.step("settle"))
     }
 }

@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use ipnet::IpNet;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::NetworkRule;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, sleep};
 
 use crate::guard::Guard;
@@ -84,7 +85,7 @@ impl Activity {
     }
 
     fn summary(&self) -> MutexGuard<'_, Summary> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

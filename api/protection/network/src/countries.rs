@@ -2,12 +2,13 @@
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use arc_swap::ArcSwap;
 use maxminddb::{LookupResult, MaxMindDbError, PathElement, Reader, WithinOptions};
 use only1mcp_tls::tls::RELOAD_EVERY_MS;
+use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 
 /// A database in which none of this many networks has a country is of another kind.
@@ -100,7 +101,7 @@ impl Countries {
 
     /// Reads the file if it has changed since the last attempt. After an error the previous database stays in use.
     pub fn reload(&self) -> Result<(), CountriesError> {
-        let mut last_read = self.last_read.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_read = self.last_read.lock();
         let current = stamp(&self.path);
         if std::mem::replace(&mut *last_read, current) != current {
             self.database.store(Arc::new(read(&self.path)?));

@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use only1mcp_domain::State;
 use only1mcp_domain::ids::RecordId;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::activity::Action;
@@ -106,7 +107,7 @@ impl Guard {
             return known;
         }
         // The state is read again under the lock, so that an older one never replaces a newer one.
-        let _updating = self.updating.lock().unwrap_or_else(PoisonError::into_inner);
+        let _updating = self.updating.lock();
         let updated = Arc::new(self.rules.load().updated(&state().plain.network_rules));
         self.rules.store(Arc::clone(&updated));
         updated

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use axum::body::{Body, Bytes};
 use http_body::{Frame, SizeHint};
 use ipnet::IpNet;
+use parking_lot::Mutex;
 
 #[derive(Clone, Default, Debug)]
 pub(crate) struct OpenConnections(Arc<Mutex<HashMap<IpNet, u32>>>);
@@ -23,7 +24,7 @@ pub(crate) struct Permit {
 impl OpenConnections {
     /// Returns a permit, and the number of connections of the address with this one.
     pub(crate) fn acquire(&self, source: IpNet) -> (Permit, u32) {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.lock();
         let count = counts.entry(source).or_default();
         *count = count.saturating_add(1);
         (Permit { open: self.clone(), source }, *count)
@@ -32,7 +33,7 @@ impl OpenConnections {
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut counts = self.open.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.open.0.lock();
         if let Entry::Occupied(mut count) = counts.entry(self.source) {
             *count.get_mut() = count.get().saturating_sub(1);
             if *count.get() == 0 {
@@ -86,6 +87,6 @@ mod tests {
         drop(first);
         assert_eq!(open.acquire(source).1, 2);
         drop(second);
-        assert!(open.0.lock().unwrap().is_empty());
+        assert!(open.0.lock().is_empty());
     }
 }

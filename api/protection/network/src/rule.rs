@@ -2,11 +2,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ipnet::IpNet;
 use only1mcp_domain::limits::{NETWORK_RULE_ADDRESSES_MAX, NETWORK_RULE_LIMITS_MAX};
 use only1mcp_domain::model::{NetworkRule, RequestRate};
+use parking_lot::Mutex;
 
 use crate::activity::Action;
 use crate::countries::Country;
@@ -96,7 +96,7 @@ impl Rule {
         if connection_rate.is_none() && close_above.is_none() {
             return false;
         }
-        let mut table = self.table();
+        let mut table = self.counters.lock();
         let counters = table.entry(client.source, now_ms);
         let is_closed = close_above.is_some_and(|threshold| counters.close.excess(threshold, now_ms) > 0);
         if is_closed {
@@ -111,7 +111,7 @@ impl Rule {
     pub(crate) fn check_thresholds(&self, client: &Client, now_ms: u64) -> Option<Verdict> {
         let NetworkRule { delay_above, refuse_above, close_above, .. } = self.record;
         delay_above.or(refuse_above).or(close_above)?;
-        let mut table = self.table();
+        let mut table = self.counters.lock();
         let counters = table.entry(client.source, now_ms);
         let delayed = count(&mut counters.delay, delay_above, now_ms).map(|(threshold, excess)| {
             // The time that the excess requests would take at the threshold's rate.
@@ -135,7 +135,7 @@ impl Rule {
         if limits.is_empty() {
             return None;
         }
-        let mut table = self.table();
+        let mut table = self.counters.lock();
         let windows = &mut table.entry(client.source, now_ms).limits;
         let waits =
             windows.iter_mut().zip(limits).filter_map(|(window, limit)| window.wait_ms(*limit, now_ms));
@@ -157,15 +157,11 @@ impl Rule {
     }
 
     pub(crate) fn addresses(&self) -> usize {
-        self.table().len()
+        self.counters.lock().len()
     }
 
     pub(crate) fn expire(&self, now_ms: u64) {
-        self.table().expire(now_ms);
-    }
-
-    fn table(&self) -> MutexGuard<'_, Table<Counters>> {
-        self.counters.lock().unwrap_or_else(PoisonError::into_inner)
+        self.counters.lock().expire(now_ms);
     }
 }
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::process::{Child, Command};
 
 use crate::watch::START_BYTES;
@@ -48,16 +49,16 @@ impl Children {
 
     /// Returns the memory that children may still take, which is unlimited unless it was measured.
     pub fn room_bytes(&self) -> u64 {
-        self.room_bytes.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(u64::MAX)
+        self.room_bytes.lock().unwrap_or(u64::MAX)
     }
 
     pub(crate) fn set_room(&self, bytes: u64) {
-        *self.room_bytes.lock().unwrap_or_else(PoisonError::into_inner) = Some(bytes);
+        *self.room_bytes.lock() = Some(bytes);
     }
 
     /// Waits for a start in progress. Until then, that child shares the node's memory and blocks one of its threads.
     pub(crate) fn started(&self) -> MutexGuard<'_, BTreeMap<u32, Weak<ChildStatus>>> {
-        let mut started = self.started.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut started = self.started.lock();
         started.retain(|_, status| status.strong_count() > 0);
         started
     }

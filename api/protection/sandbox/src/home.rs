@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use only1mcp_domain::State;
 use only1mcp_domain::model::{ClaimHome, HomeId};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::Layout;
 use crate::layout::DIRECTORY_NUMBER_MAX;
@@ -74,7 +75,7 @@ impl OpenHomes {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Weak<Home>>> {
-        let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.0.lock();
         open.retain(|_, home| home.strong_count() > 0);
         open
     }

@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::{fs, io};
 
 use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 use tokio::task::spawn_blocking;
 use tokio::time::{Duration, Instant};
@@ -86,7 +87,7 @@ impl Installations {
     }
 
     fn starts_in(&self, home: &Path) -> Arc<AsyncMutex<Starts>> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|_, starts| {
             Arc::get_mut(starts).is_none_or(|idle| idle.get_mut().is_within(REMEMBERED_PERIOD))
         });

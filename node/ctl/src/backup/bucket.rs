@@ -4,7 +4,7 @@
 //! `bucket_objects.rs` has the large files.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
@@ -14,6 +14,7 @@ use object_store::path::Path;
 use object_store::{ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
 use only1mcp_bucket::{BucketUrl, Timeouts, find_access, open_bucket};
 use only1mcp_storage::{FileSegments, Segments};
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 

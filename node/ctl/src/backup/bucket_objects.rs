@@ -2,12 +2,13 @@
 //! files.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures_util::StreamExt as _;
 use object_store::{ObjectStoreExt as _, WriteMultipart};
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{FileSegments, SegmentCopy, Segments, StorageError};
+use parking_lot::Mutex;
 
 use super::bucket::BucketState;
 use super::place::Part;
@@ -67,7 +68,7 @@ impl Objects {
     }
 
     fn keep(&self, address: Digest, bytes: u64) -> Result<(), StorageError> {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.kept.lock();
         let mut all = kept.iter().fold(bytes, |all, (_, bytes)| all.saturating_add(*bytes));
         while all > KEPT_BYTES
             && let Some((oldest, bytes)) = kept.pop_front()

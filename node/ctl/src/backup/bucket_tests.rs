@@ -1,13 +1,14 @@
 //! Tests against an S3 server, and against stores that differ from AWS.
 
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use object_store::RetryConfig;
 use object_store::aws::AmazonS3Builder;
 use only1mcp_keys::{KeyFile, KeysConfig};
 use only1mcp_storage::Segments;
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
@@ -125,7 +126,7 @@ async fn forward(
     let line = head.lines().next().unwrap_or_default().to_owned();
     let conditional = head.contains(CONDITION);
     let is_first = {
-        let mut requests = requests.lock().unwrap();
+        let mut requests = requests.lock();
         requests.push(line.clone());
         requests.iter().filter(|line| line.starts_with("put")).count() == 1
     };
@@ -307,7 +308,7 @@ async fn extended_failed_upload_leaves_no_parts() {
             files.append(&address, number * piece.len() as u64, &piece).unwrap();
         }
         assert_eq!(files.finish(&address).is_ok(), behavior == Behavior::Aws);
-        let aborted = requests.lock().unwrap().iter().filter(|line| line.starts_with("delete")).count();
+        let aborted = requests.lock().iter().filter(|line| line.starts_with("delete")).count();
         assert_eq!(aborted, usize::from(behavior != Behavior::Aws));
         let left = raw(moto.port, "GET /backups?uploads HTTP/1.1").await;
         assert!(left.contains(" 200 ") && !left.contains("<Upload>"), "{left}");

@@ -1,7 +1,6 @@
 //! A node as the source of a backup: a follower if there is one, to spare the leader.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
@@ -9,6 +8,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
 use only1mcp_storage::StoredFile;
+use parking_lot::Mutex;
 use tonic::Request;
 
 use super::copy::{Chunks, Origin, Replaced, Source};
@@ -127,7 +127,7 @@ impl Source for NodeSource {
             let ids = header.recordings.iter().flat_map(|files| &files.ids);
             let ids =
                 ids.map(|id| <[u8; 32]>::try_from(id.as_ref()).map(Digest)).collect::<Result<_, _>>()?;
-            *self.recording_ids.lock().unwrap_or_else(PoisonError::into_inner) = ids;
+            *self.recording_ids.lock() = ids;
             let id: Result<[u8; 32], _> = header.cluster_id.as_ref().try_into();
             let origin = Origin {
                 cluster_id: id.map(Digest).map_err(|_| anyhow::anyhow!("the cluster is not formed yet"))?,
@@ -145,7 +145,7 @@ impl Source for NodeSource {
     }
 
     fn recording_ids(&self) -> BoxFuture<'_, anyhow::Result<Vec<Digest>>> {
-        Box::pin(async { Ok(self.recording_ids.lock().unwrap_or_else(PoisonError::into_inner).clone()) })
+        Box::pin(async { Ok(self.recording_ids.lock().clone()) })
     }
 
     fn recording_file(&self, id: Digest) -> BoxFuture<'_, anyhow::Result<Bytes>> {

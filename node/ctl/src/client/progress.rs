@@ -1,7 +1,7 @@
 //! Lets a read of history finish on a node that is catching up, and shows its progress on standard error.
 
 use std::io::IsTerminal as _;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue, Request, Response};
@@ -9,6 +9,7 @@ use http_body_util::BodyExt as _;
 use only1mcp_client::progress::{POLL_INTERVAL, describe};
 use only1mcp_client::{AdminClient, Api};
 use only1mcp_proto::grpc::progress::{ID_HEADER, WAIT_HEADER, is_reported_at};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, sleep, sleep_until};
@@ -33,13 +34,9 @@ struct Screen {
     has_open_line: bool,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Returns whether a node's progress was shown a moment ago.
 pub(super) fn is_showing() -> bool {
-    lock(&SCREEN).shown.is_some_and(|at| at.elapsed() < LINE_INTERVAL + POLL_INTERVAL)
+    SCREEN.lock().shown.is_some_and(|at| at.elapsed() < LINE_INTERVAL + POLL_INTERVAL)
 }
 
 /// Sends a request. Without `--timeout`, the time of a read of history begins again whenever the node reports progress.
@@ -116,8 +113,8 @@ impl Watch {
 
     /// Makes room for the command's own output.
     fn on_data(&self) {
-        *lock(&self.shared.received) = Some(Instant::now());
-        if std::mem::take(&mut lock(&SCREEN).has_open_line) {
+        *self.shared.received.lock() = Some(Instant::now());
+        if std::mem::take(&mut SCREEN.lock().has_open_line) {
             eprint!("\u{1b}[K");
         }
     }
@@ -133,7 +130,7 @@ impl Drop for Watch {
 async fn poll(client: AdminClient, id: String, shared: Arc<Shared>) {
     let sent = Instant::now();
     // A stream that delivers shows progress by itself.
-    let is_quiet = || lock(&shared.received).is_none_or(|at| at.elapsed() > 2 * POLL_INTERVAL);
+    let is_quiet = || shared.received.lock().is_none_or(|at| at.elapsed() > 2 * POLL_INTERVAL);
     loop {
         sleep_until(*BEGAN + Duration::from_secs(BEGAN.elapsed().as_secs()) + POLL_INTERVAL).await;
         if is_quiet()
@@ -148,7 +145,7 @@ async fn poll(client: AdminClient, id: String, shared: Arc<Shared>) {
 
 /// A line that its request will soon clear could not be read, so short requests write lines that stay.
 fn show(text: &str, is_long_request: bool) {
-    let (mut screen, seconds) = (lock(&SCREEN), BEGAN.elapsed().as_secs());
+    let (mut screen, seconds) = (SCREEN.lock(), BEGAN.elapsed().as_secs());
     if is_long_request && std::io::stderr().is_terminal() {
         eprint!("{text} … {seconds} s\u{1b}[K\r");
         *screen = Screen { shown: Some(Instant::now()), has_open_line: true };

@@ -2,11 +2,11 @@
 //! outcome is unknown is sent again under the same command id, which is safe, until `--timeout` has passed.
 
 use std::future::Future;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
 use clap::Args;
 use only1mcp_proto::admin as pb;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tonic::{Code, Response, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
@@ -52,7 +52,7 @@ impl WriteArgs {
 
     fn conditional(self, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
         let id = self.command_id.unwrap_or_else(|| only1mcp_tls::host::HostEntropy.bytes());
-        *LATEST_COMMAND_ID.lock().unwrap_or_else(PoisonError::into_inner) = id;
+        *LATEST_COMMAND_ID.lock() = id;
         Some(pb::WriteOptions { command_id: id.to_vec().into(), if_revision, wait: self.wait })
     }
 }
@@ -79,7 +79,7 @@ fn unanswered(status: Status) -> Status {
     if !is_unanswered || status.get_error_details().error_info().is_some() {
         return status;
     }
-    let id = hex(&*LATEST_COMMAND_ID.lock().unwrap_or_else(PoisonError::into_inner));
+    let id = hex(&*LATEST_COMMAND_ID.lock());
     let details =
         ErrorDetails::with_error_info("OUTCOME_UNKNOWN", "only1mcp", [("command_id".to_owned(), id)]);
     let message =

@@ -1,7 +1,8 @@
 //! Tests of the demo with clients over both transports.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rmcp::model::{
     CallToolRequestParams, CallToolResult, ClientConfig, GetPromptRequestParams, ProgressNotificationParam,
     ReadResourceRequestParams,
@@ -28,7 +29,7 @@ impl ClientHandler for Listener {
         params: ProgressNotificationParam,
         _context: NotificationContext<RoleClient>,
     ) {
-        self.progress.lock().unwrap().push(params.progress);
+        self.progress.lock().push(params.progress);
     }
 
     fn get_info(&self) -> ClientConfig {
@@ -122,10 +123,10 @@ async fn progress_is_reported(session: &Session) {
     assert_eq!(text_of(&done), "4 steps done");
     // The last notification may be handled shortly after the answer.
     let deadline = Instant::now() + Duration::from_secs(2);
-    while session.listener.progress.lock().unwrap().len() < 4 && Instant::now() < deadline {
+    while session.listener.progress.lock().len() < 4 && Instant::now() < deadline {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    assert_eq!(*session.listener.progress.lock().unwrap(), [1.0, 2.0, 3.0, 4.0]);
+    assert_eq!(*session.listener.progress.lock(), [1.0, 2.0, 3.0, 4.0]);
 }
 
 async fn cancelled_call_does_not_block_the_session(session: &Session) {

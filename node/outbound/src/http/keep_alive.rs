@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use hyper::body::Incoming;
 use hyper::client::conn::TrySendError;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::rt::{Read, Write};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::RequestBody;
-use crate::lock;
 
 /// The calls of a batch are sent together and end together, and the next batch needs as many connections.
 pub(super) const IDLE_CONNECTIONS_MAX: usize = 256;
@@ -49,7 +49,7 @@ impl<B> Default for IdlePool<B> {
 impl<B> IdlePool<B> {
     /// Takes the newest connection, unless the server may be about to close it.
     pub(super) fn take(&self) -> Option<HttpConnection<B>> {
-        let (mut idle, now) = (lock(&self.0), Instant::now());
+        let (mut idle, now) = (self.0.lock(), Instant::now());
         let (oldest, newest) = (idle.connections.front()?.0, idle.connections.back()?.0);
         idle.observed_timeout = idle.observed_timeout.max(now - oldest);
         if now - newest > idle.observed_timeout.saturating_sub(TIMEOUT_MARGIN).max(IDLE_TIME_ASSUMED) {
@@ -59,11 +59,11 @@ impl<B> IdlePool<B> {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        lock(&self.0).connections.is_empty()
+        self.0.lock().connections.is_empty()
     }
 
     fn put(&self, connection: HttpConnection<B>) {
-        let connections = &mut lock(&self.0).connections;
+        let connections = &mut self.0.lock().connections;
         if connections.len() == IDLE_CONNECTIONS_MAX {
             connections.pop_front();
         }
@@ -72,7 +72,7 @@ impl<B> IdlePool<B> {
 
     /// Closes a connection that has been idle for `at_least`. Returns its idle time, which is zero while it is in use.
     fn close(&self, busy: &Arc<BusySender<B>>, at_least: Duration) -> Duration {
-        let mut idle = lock(&self.0);
+        let mut idle = self.0.lock();
         let mut connections = idle.connections.iter().enumerate();
         let Some((at, (since, _))) = connections.find(|(_, (_, other))| Arc::ptr_eq(&other.busy, busy))
         else {
@@ -113,7 +113,7 @@ impl<B: RequestBody> HttpConnection<B> {
         mut self,
         request: Request<B>,
     ) -> impl Future<Output = Result<Response<Incoming>, TrySendError<Request<B>>>> {
-        let mut busy = lock(&self.busy);
+        let mut busy = self.busy.lock();
         let response = self.sender.try_send_request(request);
         *busy = Some(self.sender);
         response
@@ -132,7 +132,7 @@ async fn drive<S, B: RequestBody>(
     let close = |at_least| pool.upgrade().map_or(Duration::ZERO, |pool| pool.close(&busy, at_least));
     poll_fn(|context| {
         // Held during the poll, because a request sent meanwhile could leave the sender marked as ready.
-        let mut sender = lock(&busy);
+        let mut sender = busy.lock();
         // An error reaches the request or the response body.
         if connection.as_mut().poll(context).is_ready() {
             return Poll::Ready(());

@@ -1,12 +1,13 @@
 //! The route to each origin, which is chosen once, and its idle connections.
 
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 use http::header::{Entry, HOST};
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{HeaderValue, Request, Uri};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tokio::runtime;
 
 use super::RequestBody;
@@ -14,7 +15,7 @@ use super::first_response::{Refusal, WatchedStream};
 use super::keep_alive::{HttpConnection, IdlePool};
 use crate::destination::Destination;
 use crate::proxy::{Protocol, Proxy};
-use crate::{Cause, Connector, Requester, lock};
+use crate::{Cause, Connector, Requester};
 
 /// A node has three runtimes. Any further ones share the last one's pools.
 const RUNTIMES_MAX: usize = 3;
@@ -110,7 +111,7 @@ impl<B: RequestBody> Origins<B> {
         let is_shared = *scheme == Scheme::HTTP || connector.settings().hosts.is_empty();
         let requester = if is_shared { &Requester::AnyTenant } else { requester };
         let key = (scheme.clone(), authority.clone(), requester.clone());
-        let mut table = lock(self.current());
+        let mut table = self.current().lock();
         if let Some(origin) = table.get(&key) {
             return Ok(origin.clone());
         }

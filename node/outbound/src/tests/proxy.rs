@@ -19,7 +19,7 @@ async fn plain_http_is_sent_in_absolute_form_with_the_current_password() {
     let client = Outbound::with(configured(json!({"proxy": proxy})));
     for credentials in ["YW5uOm9uZQ==", "YW5uOnR3bw=="] {
         get(&client, "http://user:hush@a.test?q").await.unwrap();
-        let head = heads.lock().unwrap().pop().unwrap();
+        let head = heads.lock().pop().unwrap();
         assert!(head.starts_with("GET http://a.test/?q HTTP/1.1\r\n") && !head.contains("hush"), "{head}");
         assert!(head.contains(&format!("proxy-authorization: Basic {credentials}\r\n")), "{head}");
         std::fs::write(&file, "two").unwrap();
@@ -27,7 +27,7 @@ async fn plain_http_is_sent_in_absolute_form_with_the_current_password() {
     }
     let (port, heads) = answering("127.0.0.2", &ok("")).await;
     get(&client, &format!("http://127.0.0.2:{port}")).await.unwrap();
-    assert_eq!(*heads.lock().unwrap(), [format!("GET / HTTP/1.1\r\nhost: 127.0.0.2:{port}\r\n\r\n")]);
+    assert_eq!(*heads.lock(), [format!("GET / HTTP/1.1\r\nhost: 127.0.0.2:{port}\r\n\r\n")]);
 }
 
 #[tokio::test]
@@ -39,7 +39,7 @@ async fn a_tunnel_keeps_the_greeting_of_the_server() {
         [Ok(true), Ok(false)]
     );
     assert_eq!(through(port).without_proxy().is_tunneled("mail.test", 25), Ok(false));
-    assert!(heads.lock().unwrap()[0].starts_with("CONNECT mail.test:25 HTTP/1.1\r\n"));
+    assert!(heads.lock()[0].starts_with("CONNECT mail.test:25 HTTP/1.1\r\n"));
 }
 
 #[tokio::test]
@@ -90,7 +90,7 @@ async fn untrusted_urls_do_not_reach_this_host_with_or_without_a_proxy() {
             get(&Outbound::with(connector.clone()), &url).await.unwrap();
         }
     }
-    assert_eq!(heads.lock().unwrap().len(), 5);
+    assert_eq!(heads.lock().len(), 5);
 }
 
 #[tokio::test]
@@ -106,7 +106,7 @@ async fn fetch_is_bounded_in_size_and_time() {
     let (port, heads) = answering("127.0.0.1", "").await;
     let url = format!("http://127.0.0.1:{port}");
     let skip_the_wait = async {
-        while heads.lock().unwrap().is_empty() {
+        while heads.lock().is_empty() {
             tokio::task::yield_now().await;
         }
         tokio::time::pause();

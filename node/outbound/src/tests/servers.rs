@@ -1,10 +1,11 @@
 //! Sample certificates, and servers with fixed answers.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::Request;
+use parking_lot::Mutex;
 use rcgen::{BasicConstraints, Certificate, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
@@ -42,7 +43,7 @@ async fn answer(stream: impl AsyncRead + AsyncWrite + Unpin, response: String, h
     let (mut stream, mut head) = (BufReader::new(stream), String::new());
     while stream.read_line(&mut head).await.ok()? > 0 {
         if head.ends_with("\r\n\r\n") {
-            heads.lock().unwrap().push(std::mem::take(&mut head));
+            heads.lock().push(std::mem::take(&mut head));
             stream.write_all(response.as_bytes()).await.ok()?;
         }
     }

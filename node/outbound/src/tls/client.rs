@@ -2,12 +2,13 @@
 //! resumption, and is never shared between identities.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use foldhash::HashMap;
+use parking_lot::Mutex;
 use rustls::client::{ResolvesClientCert, Resumption};
 use rustls::pki_types::ServerName;
 use rustls::sign::CertifiedKey;
@@ -20,7 +21,7 @@ use tokio_rustls::client::TlsStream;
 use super::verifier::{PROVIDER, Roots, Verifier};
 use crate::destination::{Destination, Host};
 use crate::reload::Reloaded;
-use crate::{Cause, ClientIdentity, OutboundError, Pin, Requester, Settings, TlsOptions, lock};
+use crate::{Cause, ClientIdentity, OutboundError, Pin, Requester, Settings, TlsOptions};
 
 /// A full cache is emptied, which costs each destination one full handshake.
 const CACHED_DESTINATIONS: usize = 256;
@@ -53,7 +54,7 @@ impl TlsClients {
             pins: [host.map(|host| host.pins.clone()).unwrap_or_default(), self.pins.clone()],
         };
         let identity = self.identity.clone().or_else(|| host?.identity_for(requester?).as_deref().cloned());
-        let (mut cached, key) = (lock(&self.cached), (to.clone(), identity.is_some()));
+        let (mut cached, key) = (self.cached.lock(), (to.clone(), identity.is_some()));
         if let Some(client) = cached.get(&key)
             && *client.verifier == verifier
             && client.offer.identity == identity

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::model::{SandboxMode, Upstream};
 use only1mcp_gateway::ports::Confinement;
 use only1mcp_outbound::{Settings, TRUST_VARIABLES, read_certificates};
 use only1mcp_sandbox::{Children, Home, Installations, Layout, OpenHomes};
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 /// How long the file of trusted CAs is used before its sources are read again.
@@ -87,7 +88,7 @@ impl Processes {
     /// Returns a file with the node's CAs, unless those are the system's. The original files may lie beside the node's
     /// keys, or contain one.
     fn trust_bundle(&self, settings: &Settings) -> Option<PathBuf> {
-        let mut written = self.trust_bundle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut written = self.trust_bundle.lock();
         if !written.as_ref().is_some_and(|(at, file)| at.elapsed() < TRUST_REFRESH && file.exists()) {
             let files: BTreeSet<PathBuf> =
                 TRUST_VARIABLES.iter().filter_map(std::env::var_os).map(PathBuf::from).collect();

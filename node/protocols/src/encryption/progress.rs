@@ -1,8 +1,8 @@
 //! The progress of re-encryption under the current data key.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::encryption::unused_keys::KeyUsage;
@@ -49,7 +49,7 @@ impl Progress {
 
     /// Returns the places that use the data key, as of the last check.
     pub fn named(&self, key: u32) -> Vec<String> {
-        let named = self.named.lock().unwrap_or_else(PoisonError::into_inner);
+        let named = self.named.lock();
         named.get(&key).into_iter().flatten().map(|place| (*place).to_owned()).collect()
     }
 }

@@ -4,8 +4,8 @@
 //! are purged. An interrupted round starts again and skips finished work. After a round, unused keys are dropped
 //! (`unused_keys.rs`). While old keys remain in use, the check repeats with backoff.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 use only1mcp_cluster::idle;
 use only1mcp_domain::backoff::Backoff;
@@ -95,7 +95,7 @@ impl Reencryptor {
         let looked = self.stored.find_key_uses(self.rotation.encryptor()).await?;
         let ids = self.rotation.ring().await.data_keys().into_iter().map(|(id, _, _)| id);
         let unused = looked.unused(ids);
-        *progress.named.lock().unwrap_or_else(PoisonError::into_inner) = looked.named;
+        *progress.named.lock() = looked.named;
         if unused.is_empty() {
             return Ok(());
         }

@@ -7,12 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_cluster::idle;
 use only1mcp_keys::{KeyFile, KeyRing, KeysConfig, Opened, RingError, Source};
 use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 use only1mcp_tls::host::HostClock;
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -67,11 +68,11 @@ pub struct KeyCounters {
 impl KeyCounters {
     fn update_keys(&self, ring: &KeyRing) {
         let made = ring.data_keys().into_iter().map(|(id, _, made_ms)| (id, made_ms)).collect();
-        *self.made_ms.lock().unwrap_or_else(PoisonError::into_inner) = made;
+        *self.made_ms.lock() = made;
     }
 
     pub fn made_ms(&self) -> BTreeMap<u32, u64> {
-        self.made_ms.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.made_ms.lock().clone()
     }
 }
 
@@ -234,14 +235,14 @@ impl Rotation {
         if kept.is_err() {
             self.sweep_from.store(0, Ordering::Relaxed);
         } else {
-            self.locked.lock().unwrap_or_else(PoisonError::into_inner).remove(&generation);
+            self.locked.lock().remove(&generation);
         }
         kept
     }
 
     /// Returns the generations that this node stores, but has not been able to open.
     pub fn locked_generations(&self) -> BTreeSet<u32> {
-        self.locked.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.locked.lock().clone()
     }
 
     /// Returns the generations that the key file opens as it is now; `None` if there is none that opens this node.
@@ -256,7 +257,7 @@ impl Rotation {
         let mut ring = self.ring.lock().await;
         let done = ring.forget_generations(&self.directory, self.source.provider.as_ref(), oldest).await;
         let stored = ring.generations();
-        self.locked.lock().unwrap_or_else(PoisonError::into_inner).retain(|one| stored.contains(one));
+        self.locked.lock().retain(|one| stored.contains(one));
         self.destroyed_at_ms.store(ring.destroyed_at_ms(), Ordering::Relaxed);
         self.has_keys_to_destroy.store(ring.has_keys_to_destroy(), Ordering::Relaxed);
         done

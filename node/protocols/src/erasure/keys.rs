@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
@@ -20,6 +20,7 @@ use only1mcp_keys::{
     Inner, KeyError, TenantKeys, generation_check, new_subject_key, seal_slot, unwrap_subject, wrap_subject,
 };
 use only1mcp_storage::Key32;
+use parking_lot::{Mutex, RwLock};
 
 use super::encryptable::Encryptable;
 use super::generations::is_first_generation_pending;
@@ -166,7 +167,7 @@ impl PersonalKeys {
     }
 
     pub(super) fn generation(&self, generation: u32) -> Option<Key32> {
-        let generations = self.generations.read().unwrap_or_else(PoisonError::into_inner);
+        let generations = self.generations.read();
         generations.get(&generation).cloned()
     }
 
@@ -197,7 +198,7 @@ impl PersonalKeys {
         let level = state.feature_level();
         let reports_destruction = level >= limits::FEATURE_LEVEL_GENERATION_KEYS;
         let destroyed_at = TimestampMs(if reports_destruction { self.store.destroyed_at_ms() } else { 0 });
-        let generations = self.generations.read().unwrap_or_else(PoisonError::into_inner);
+        let generations = self.generations.read();
         let (oldest, _) = generations.first_key_value()?;
         let (newest, key) = generations.last_key_value()?;
         // A key that was removed here can still be opened until the key that wrapped it is destroyed.
@@ -229,7 +230,7 @@ impl PersonalKeys {
     /// Stores a generation key. Durable on return.
     pub(super) async fn keep(&self, generation: u32, key: Key32) -> anyhow::Result<()> {
         self.store.keep(generation, &key).await?;
-        let mut generations = self.generations.write().unwrap_or_else(PoisonError::into_inner);
+        let mut generations = self.generations.write();
         generations.insert(generation, key);
         Ok(())
     }
@@ -237,7 +238,7 @@ impl PersonalKeys {
     /// Destroys the generation keys before `oldest`, first on disk and then in memory.
     pub(super) async fn forget(&self, oldest: u32) -> anyhow::Result<()> {
         self.store.forget(oldest).await?;
-        let mut generations = self.generations.write().unwrap_or_else(PoisonError::into_inner);
+        let mut generations = self.generations.write();
         generations.retain(|generation, _| *generation >= oldest);
         Ok(())
     }
@@ -281,7 +282,7 @@ impl PersonalKeys {
         read: impl FnOnce(SubjectKeyId, &mut UnwrappedKey) -> T,
     ) -> Option<T> {
         let wrapped = state.subjects.get(&(person.0.clone(), person.1.clone()))?.key.as_ref()?;
-        let mut known = self.subject_keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.subject_keys.lock();
         if let Some(unwrapped) = known.get_mut(&wrapped.id) {
             return Some(read(wrapped.id, unwrapped));
         }
@@ -299,7 +300,7 @@ impl PersonalKeys {
 
     /// Drops the keys of erased persons from memory.
     pub(super) fn forget_erased(&self, state: &State) {
-        let mut known = self.subject_keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.subject_keys.lock();
         known.retain(|id, _| state.lookup.subject_of(*id).is_some());
     }
 

@@ -6,7 +6,7 @@
 //! provider outage has no effect. Nodes elsewhere never request it.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use only1mcp_cluster::idle;
 use only1mcp_consensus::Handle;
@@ -17,6 +17,7 @@ use only1mcp_domain::limits::FEATURE_LEVEL_RESIDENCY;
 use only1mcp_domain::model::{HeaderSecret, SlotPart, Tenant, TenantKey, Transport, Upstream};
 use only1mcp_keys::{KeyError, TenantKeys, open_slot, seal_slot};
 use only1mcp_storage::Key32;
+use parking_lot::RwLock;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
 use super::keys::{EncryptError, PersonalKeys};
@@ -82,12 +83,12 @@ impl Residents {
         if tenant.data_region != self.region {
             return Residence::Elsewhere { region: tenant.data_region.clone() };
         }
-        let opened = self.opened.read().unwrap_or_else(PoisonError::into_inner);
+        let opened = self.opened.read();
         opened.get(&key.id).map_or(Residence::Locked, |found| Residence::InRegion(key.id, found.clone()))
     }
 
     fn keep(&self, id: SubjectKeyId, key: Key32) {
-        self.opened.write().unwrap_or_else(PoisonError::into_inner).insert(id, key);
+        self.opened.write().insert(id, key);
     }
 
     /// Opens the tenant's key if this node lacks it. The key may be so new that [`run`] has not opened it yet.
@@ -240,7 +241,7 @@ impl Residents {
         &self,
         state: &'s State,
     ) -> impl Iterator<Item = (&'s Tenant, &'s TenantKey)> + use<'s, '_> {
-        let lacks = |id| !self.opened.read().unwrap_or_else(PoisonError::into_inner).contains_key(id);
+        let lacks = |id| !self.opened.read().contains_key(id);
         self.regional_tenants(state).filter(move |(_, key)| lacks(&key.id))
     }
 }

@@ -5,12 +5,12 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::hash::sha256;
 use only1mcp_domain::ids::{Digest, McpSessionId};
 use only1mcp_domain::model::EncryptedSlot;
 use only1mcp_storage::Key32;
+use parking_lot::Mutex;
 
 /// The maximum number of sessions. When there are more, all are forgotten.
 const SESSIONS_MAX: usize = 16_384;
@@ -37,7 +37,7 @@ impl SessionContexts {
         (key, ip, user_agent): (&Key32, Option<IpAddr>, &str),
         encrypt: impl FnOnce() -> Option<EncryptedSlot>,
     ) -> Option<EncryptedSlot> {
-        let sessions = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let sessions = || self.0.lock();
         let wanted = fingerprint(key, ip, user_agent);
         if let Some((_, slot)) = sessions().get(&session).filter(|(known, _)| *known == wanted) {
             return Some(slot.clone());

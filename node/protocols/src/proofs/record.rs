@@ -1,10 +1,11 @@
 //! Stores the last checkpoint that this node signed and the newest one it knows, on its own disk, outside the
 //! replicated state.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_proofs::{Checkpoint, Note};
 use only1mcp_storage::{DataDirectory, StorageError};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -79,7 +80,7 @@ impl Record {
     }
 
     pub fn signed(&self) -> Option<Checkpoint> {
-        let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let file = self.file.lock();
         file.signed.as_deref().and_then(|text| Checkpoint::parse(text).ok())
     }
 
@@ -96,7 +97,7 @@ impl Record {
         checkpoint: &Checkpoint,
         sign: impl FnOnce(&str) -> String,
     ) -> Result<String, SignError> {
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.file.lock();
         let text = checkpoint.text();
         let last = file.signed.as_deref().and_then(|text| Checkpoint::parse(text).ok());
         if file.signed.as_deref() != Some(text.as_str()) {
@@ -114,7 +115,7 @@ impl Record {
     /// Stores a checkpoint that a majority signed, if it is newer than the stored one, or the same with more
     /// signatures.
     pub fn keep(&self, complete: Complete) -> Result<(), StorageError> {
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.file.lock();
         let better = self.newest.borrow().as_ref().is_none_or(|known| {
             let rank =
                 |c: &Complete| (c.checkpoint.origin.epoch, c.checkpoint.tree.size, c.note.signatures.len());

@@ -1,6 +1,6 @@
 //! Signs checkpoints for other nodes, and makes checkpoints while this node leads.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_consensus::{CheckpointHandler, Handle, Role};
@@ -10,6 +10,7 @@ use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proofs::{Checkpoint, Note, NoteSignature, Origin, SigningKey, count_signers};
 use only1mcp_proto::peer;
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, sleep, timeout};
 use tonic::Status;
 
@@ -60,7 +61,7 @@ impl Checkpoints {
         let newest = self.record.newest().borrow().as_ref().map(|known| known.checkpoint);
         let covered = newest.filter(|newest| newest.origin == origin).map_or(0, |newest| newest.tree.size);
         let events = *self.handle.tree().size().borrow();
-        let mut uncovered = self.uncovered.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut uncovered = self.uncovered.lock();
         uncovered.update(Instant::now(), events, covered)
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
 use bytes::Bytes;
@@ -15,6 +14,7 @@ use only1mcp_consensus::Tree;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_proofs::{NoteSignature, VerifierKey, base64};
+use parking_lot::Mutex;
 use tokio::time::Duration;
 
 use super::gather::{GatherTimeouts, gather};
@@ -120,7 +120,7 @@ impl Witnesses {
         complete: &Complete,
     ) -> anyhow::Result<NoteSignature> {
         let size = complete.checkpoint.tree.size;
-        let sizes = || self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let sizes = || self.sizes.lock();
         for _ in 0..ATTEMPTS {
             // A witness that is asked with size 0 answers with the size it has.
             let old = sizes().get(&witness.url).copied().filter(|old| *old <= size).unwrap_or(0);
@@ -252,7 +252,7 @@ mod tests {
         let alarms = Arc::new(Mutex::new(Vec::new()));
         let of = |configured: &[WitnessConfig]| {
             let (raised, outside) = (alarms.clone(), Outbound::new(Duration::from_secs(5), &[]));
-            let alarm = Box::new(move |what| raised.lock().unwrap().push(what));
+            let alarm = Box::new(move |what| raised.lock().push(what));
             Witnesses::new(witness_client(outside), configured, alarm).unwrap()
         };
         let names = async |witnesses: &Witnesses, complete: &Complete| -> Vec<String> {
@@ -264,7 +264,7 @@ mod tests {
         let both = of(&[first, second]);
         for _ in 0..2 {
             assert_eq!(names(&both, &checkpoint(2)).await, ["second"]);
-            let raised = alarms.lock().unwrap().clone();
+            let raised = alarms.lock().clone();
             assert!(
                 raised.len() == 1 && raised[0].contains("witness first has signed another past"),
                 "{raised:?}"

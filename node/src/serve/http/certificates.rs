@@ -1,7 +1,8 @@
 //! Tracks when this node's certificates expire, for `cluster status`, health, metrics, and warnings in the log.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 
 use crate::host::HostClock;
@@ -39,7 +40,7 @@ pub struct Certificates(Arc<Mutex<Vec<PortKeeper>>>, Arc<OnceLock<Arc<Domains>>>
 
 impl Certificates {
     pub fn add(&self, port: &'static str, cert_store: Arc<CertificateStore>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((port, cert_store));
+        self.0.lock().push((port, cert_store));
     }
 
     pub fn add_domains(&self, domains: Arc<Domains>) {
@@ -47,7 +48,7 @@ impl Certificates {
     }
 
     fn cert_stores(&self) -> Vec<PortKeeper> {
-        let mut cert_stores = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut cert_stores = self.0.lock().clone();
         let domains = self.1.get().into_iter().flat_map(|domains| domains.cert_stores());
         cert_stores.extend(
             domains

@@ -1,9 +1,10 @@
 //! Decides whether this node may take requests, and why not. The health endpoints and `status` use it.
 
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_enforcer::Enforcer;
 use only1mcp_node_protocols::phase::{Phase, SharedPhase};
+use parking_lot::RwLock;
 
 use crate::serve::http::certificates::Certificates;
 use crate::serve::next_start::NextStart;
@@ -16,11 +17,11 @@ struct Reasons(Arc<RwLock<Vec<Reason>>>);
 
 impl Reasons {
     fn add(&self, reason: Reason) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).push(reason);
+        self.0.write().push(reason);
     }
 
     fn current(&self) -> Vec<String> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).iter().filter_map(|reason| reason()).collect()
+        self.0.read().iter().filter_map(|reason| reason()).collect()
     }
 }
 

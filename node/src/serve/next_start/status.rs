@@ -1,10 +1,11 @@
 //! What the node last found out about its next start.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use only1mcp_node_protocols::erasure::PersonalKeys;
 use only1mcp_storage::DataDirectory;
+use parking_lot::{Mutex, MutexGuard};
 
 #[derive(Default)]
 pub struct Status {
@@ -22,7 +23,7 @@ pub struct NextStart(Arc<Mutex<Status>>);
 
 impl NextStart {
     pub fn lock(&self) -> MutexGuard<'_, Status> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Rewrites damaged startup files. The checks report those for which that fails.

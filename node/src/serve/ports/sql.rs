@@ -6,7 +6,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_admin::ports::{EngineExit, EngineProcess, SqlPort};
@@ -15,6 +15,7 @@ use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::limits::SQL_MEMORY_BYTES_MAX;
 use only1mcp_ports::Processes;
 use only1mcp_sandbox::ChildStatus;
+use parking_lot::Mutex;
 use rustix::process::Signal;
 use tokio::io::{AsyncReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -45,7 +46,7 @@ struct Workers {
 
 impl SqlPort for Workers {
     fn start(&self, time_limit: Duration) -> io::Result<EngineProcess> {
-        let spare = self.spare().take().filter(|_| self.has_room(SPARE_ROOM_BYTES));
+        let spare = self.spare.lock().take().filter(|_| self.has_room(SPARE_ROOM_BYTES));
         let worker = match spare {
             Some(spare) if spare.limit_cpu(time_limit).is_ok() => spare,
             _ => {
@@ -74,7 +75,7 @@ impl Workers {
 
     /// Returns false if the spare had died or cannot start. A query then starts its own process, and reports the cause.
     fn renew_spare(&self) -> bool {
-        let mut spare = self.spare();
+        let mut spare = self.spare.lock();
         let has_died = spare.take_if(|worker| !matches!(worker.child.try_wait(), Ok(None))).is_some();
         if !self.has_room(SPARE_ROOM_BYTES) {
             *spare = None;
@@ -83,10 +84,6 @@ impl Workers {
             *spare = Some(worker);
         }
         !has_died
-    }
-
-    fn spare(&self) -> MutexGuard<'_, Option<Worker>> {
-        self.spare.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn has_room(&self, bytes: u64) -> bool {

@@ -1,7 +1,7 @@
 //! Stores derived files as blobs beside the audit segments.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{TotalsKey, TotalsPort};
@@ -12,6 +12,7 @@ use only1mcp_node_protocols::encryption::unused_keys::blocking;
 use only1mcp_storage::blob::{BlobKind, read_blob, write_blob};
 use only1mcp_storage::chunked_blob::{ChunkedBlob, write_chunked_blob};
 use only1mcp_storage::{SegmentCopy, Segments, StorageError};
+use parking_lot::{Mutex, MutexGuard};
 
 const WRITE_LOCKS: usize = 32;
 
@@ -41,12 +42,7 @@ fn keys_among(addresses: &[Digest]) -> Vec<TotalsKey> {
 impl Store {
     fn lock(&self, key: &TotalsKey) -> Result<MutexGuard<'_, ()>, StorageError> {
         let number = key.iter().copied().map(usize::from).sum::<usize>() % WRITE_LOCKS;
-        Ok(self
-            .writing
-            .get(number)
-            .ok_or(StorageError::Closed)?
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner))
+        Ok(self.writing.get(number).ok_or(StorageError::Closed)?.lock())
     }
 
     /// A part would outlive the retention of its source, and keep its data key in use.

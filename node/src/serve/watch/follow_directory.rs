@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context as _;
 use only1mcp_admin::ports::SourceAddress;
@@ -14,6 +14,7 @@ use only1mcp_domain::ids::SourceId;
 use only1mcp_files::{Document, Sources};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::records_client::RecordsClient;
+use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 use tonic::service::Routes;
 use tonic::{Request, Status};
@@ -49,11 +50,11 @@ impl DirectoryStatus {
     }
 
     pub fn by_tenant(&self) -> Option<BTreeMap<String, u64>> {
-        self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.by_tenant.lock().clone()
     }
 
     fn set_by_tenant(&self, differences: Option<BTreeMap<String, u64>>) {
-        *self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner) = differences;
+        *self.by_tenant.lock() = differences;
     }
 }
 

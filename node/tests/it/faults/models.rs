@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::State;
@@ -12,6 +12,7 @@ use axum::routing::post;
 use axum::{Json, Router};
 use futures_util::future::join_all;
 use hyper::Method;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -51,7 +52,7 @@ async fn complete(State(provider): State<Arc<Provider>>, Json(request): Json<Val
     let delta =
         |tokens: usize| json!({"choices": [{"delta": {"content": "tok ".repeat(tokens)}}]}).to_string();
     let number = {
-        let mut bills = provider.bills.lock().unwrap();
+        let mut bills = provider.bills.lock();
         bills.push(INPUT_TOKENS);
         bills.len() - 1
     };
@@ -64,7 +65,7 @@ async fn complete(State(provider): State<Arc<Provider>>, Json(request): Json<Val
             pace.tick().await;
             let tokens = CHUNK_TOKENS.min(limit - generated);
             send(delta(tokens))?;
-            provider.bills.lock().unwrap()[number] += tokens;
+            provider.bills.lock()[number] += tokens;
         }
         let usage = json!({"prompt_tokens": INPUT_TOKENS, "completion_tokens": limit});
         send(json!({"choices": [], "usage": usage}).to_string())?;
@@ -123,7 +124,7 @@ fn faults_model_streams_do_not_overspend_during_a_partition() {
     run_scenario(76, async |world| {
         let (world, provider) = (&*world, Arc::new(Provider::default()));
         let key = set_up(world, provider.clone()).await;
-        let bills = || provider.bills.lock().unwrap().clone();
+        let bills = || provider.bills.lock().clone();
         let callers =
             (0..STREAMS).map(|caller| spend(world.url(caller % NODES + 1, "/v1/chat/completions"), &key));
         let partition = async {

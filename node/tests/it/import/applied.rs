@@ -1,8 +1,9 @@
 //! Each product's sample is imported and applied as the manual says, and its tools are called.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -40,7 +41,7 @@ async fn relay() -> Arc<Mutex<String>> {
             tokio::spawn(async move {
                 let mut buffer = vec![0; 65_536];
                 while let Ok(count @ 1..) = from.read(&mut buffer).await {
-                    kept.lock().unwrap().push_str(&text(&buffer[..count]));
+                    kept.lock().push_str(&text(&buffer[..count]));
                     let _ = to.write_all(&buffer[..count]).await;
                 }
             });
@@ -127,7 +128,7 @@ async fn every_import_is_applied_and_its_tools_are_called() {
         ("metaweb", &["authorization: Bearer hush-meta"]),
     ] {
         echoes(&mut client, upstream).await;
-        let sent = sent.lock().unwrap();
+        let sent = sent.lock();
         assert!(parts.iter().all(|part| sent.contains(part)), "{upstream}: {sent}");
     }
     for (upstream, line) in [
@@ -163,7 +164,7 @@ async fn every_import_is_applied_and_its_tools_are_called() {
     let made = cluster.ctl(1, &["key", "create", "--tenant", "acme", "--principal", "ada"]).await;
     let mut ada = cluster.client(1, made["key"].as_str().unwrap()).await;
     echoes(&mut ada, "lite-team").await;
-    assert!(sent.lock().unwrap().contains("authorization: Basic YWRhOmh1c2gtYmFzaWM="));
+    assert!(sent.lock().contains("authorization: Basic YWRhOmh1c2gtYmFzaWM="));
     echoes(&mut ada, "lite-few").await;
     is_refused(&mut ada, "lite-few__fail", "no_permission").await;
 

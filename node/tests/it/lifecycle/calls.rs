@@ -34,7 +34,7 @@ pub async fn erasure_reaches_texts_of_calls(site: &Site) {
     make_calls(site).await;
     for text in [&format!("2 x resources/read in acme {ITEM}"), "yusufOne, yusufTwo", "Incident: yusufTitle"]
     {
-        eventually(text, async || site.received.lock().unwrap().contains(text)).await;
+        eventually(text, async || site.received.lock().contains(text)).await;
     }
     site.ctl("delete deny secrets").await;
 

@@ -48,7 +48,7 @@ pub async fn erasure_reaches_free_text(site: &Site) {
     site.ctl("subject erase p1 --wait").await;
     let after = site.search(MARKER, "p1").await;
     assert!(after.is_empty(), "{after:#?}");
-    assert!(site.received.lock().unwrap().contains(&longest_reason()), "the notification is cut");
+    assert!(site.received.lock().contains(&longest_reason()), "the notification is cut");
 }
 
 fn longest_reason() -> String {
@@ -63,10 +63,8 @@ async fn state_reasons(site: &Site) {
     let break_glass = format!("break-glass --role rescue --reason {}", longest_reason());
     assert!(site.try_as(&key, &format!("{break_glass}.")).await.unwrap_err().contains("at most"));
     site.try_as(&key, &break_glass).await.unwrap();
-    eventually("the notification has the reason", async || {
-        site.received.lock().unwrap().contains("wilmaEmergency")
-    })
-    .await;
+    eventually("the notification has the reason", async || site.received.lock().contains("wilmaEmergency"))
+        .await;
     site.ctl("principal run-as p1 --reason wilmaTicket").await;
     site.ctl("subject hold p1 --reason wilmaCase").await;
     assert_eq!(site.ctl("subject show p1").await["hold"], "wilmaCase");

@@ -1,9 +1,10 @@
 //! A cluster with a receiver of notifications, and the search of its outputs.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::Router;
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::net::TcpListener;
 
@@ -38,7 +39,7 @@ impl Site {
         let received = Arc::<Mutex<String>>::default();
         let bodies = received.clone();
         let router = Router::new().fallback(move |body: String| {
-            bodies.lock().unwrap().push_str(&body);
+            bodies.lock().push_str(&body);
             std::future::ready("ok")
         });
         tokio::spawn(async { axum::serve(listener, router).await });

@@ -1,7 +1,8 @@
 //! Package managers and runtimes reach a server with a private CA through the node's proxy.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
 use rustls::pki_types::PrivateKeyDer;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -39,7 +40,7 @@ async fn origin(requests: Arc<Mutex<String>>) -> (String, String) {
             let Ok(mut stream) = acceptor.accept(stream).await else { continue };
             let mut request = Vec::with_capacity(8_192);
             let _ = stream.read_buf(&mut request).await;
-            requests.lock().unwrap().push_str(&String::from_utf8_lossy(&request));
+            requests.lock().push_str(&String::from_utf8_lossy(&request));
             let _ = stream
                 .write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
                 .await;
@@ -75,7 +76,7 @@ pub(super) async fn launchers_use_the_nodes_proxy_and_ca(cluster: &mut Cluster) 
     ] {
         let printed = trusted.run(&command).await;
         let expected = format!("GET /{}", command.split(' ').next().unwrap());
-        assert!(requests.lock().unwrap().contains(&expected), "{command}: {printed}");
+        assert!(requests.lock().contains(&expected), "{command}: {printed}");
     }
     assert!(squid.log().contains("CONNECT"));
     let address = proxy.rsplit_once('@').unwrap().1;

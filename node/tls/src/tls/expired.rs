@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use rustls::{AlertDescription, CertificateError};
 use tokio::time::{Duration, Instant};
 
@@ -28,7 +28,7 @@ impl ExpiredPeers {
     /// `PEERS_MAX` peers are kept already.
     pub(super) fn record(&self, peer: &str) {
         let now = Instant::now();
-        let mut peers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = self.0.lock();
         peers.retain(|_, at| now.duration_since(*at) < KEEP_DURATION);
         if peers.len() >= PEERS_MAX || peers.contains_key(peer) {
             return;
@@ -44,7 +44,7 @@ impl ExpiredPeers {
     /// Returns the peers of the last minute.
     pub fn recent(&self) -> Vec<String> {
         let now = Instant::now();
-        let peers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let peers = self.0.lock();
         peers
             .iter()
             .filter(|(_, at)| now.duration_since(**at) < KEEP_DURATION)

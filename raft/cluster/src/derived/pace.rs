@@ -6,9 +6,10 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Poll, ready};
 
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, Sleep, sleep_until};
 
 use super::scheduler::Host;

@@ -1,8 +1,9 @@
 //! [`Scheduler`]: what the kinds of one node share with each other, and with the queries that read and write their files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::Duration;
 

@@ -4,12 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{pending, ready};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use only1mcp_cluster::derived::{
     Answer, Built, Counts, Disk, FileKey, Files, Host, Kind, KindInfo, KindStatus, NoRoom, Plan, Scheduler,
     Value,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, advance, sleep};
 
@@ -54,16 +55,16 @@ struct World {
 
 impl Host for Shared {
     fn cpus(&self) -> u32 {
-        self.0.lock().unwrap().cpus
+        self.0.lock().cpus
     }
 
     fn busy(&self) -> Duration {
-        let machine = self.0.lock().unwrap();
+        let machine = self.0.lock();
         machine.loaded_at.map(|at| at.elapsed() * machine.cpus).unwrap_or_default()
     }
 
     fn disk(&self) -> Disk {
-        let machine = self.0.lock().unwrap();
+        let machine = self.0.lock();
         let disk = machine.disk.unwrap_or(Disk::UNLIMITED);
         Disk { free_bytes: disk.free_bytes - machine.files.values().sum::<u64>(), ..disk }
     }
@@ -95,7 +96,7 @@ impl World {
     }
 
     fn machine(&self) -> MutexGuard<'_, Machine> {
-        self.shared.0.lock().unwrap()
+        self.shared.0.lock()
     }
 
     fn keep<const KIND: u8>(&self) -> JoinHandle<()> {

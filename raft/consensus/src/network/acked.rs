@@ -2,7 +2,8 @@
 //! peer lacks entries it acknowledged. But the peer is the damaged one, so the leader must keep running.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::types::RaftVote;
 
@@ -21,7 +22,7 @@ pub struct AckedLogs {
 
 impl AckedLogs {
     fn with<T>(&self, peer: u64, vote: &RaftVote, run: impl FnOnce(&mut Acked) -> T) -> T {
-        let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = self.peers.lock();
         let fresh = || Acked { vote: *vote, index: None, reported: false };
         let acked = peers.entry(peer).or_insert_with(fresh);
         if acked.vote != *vote {
@@ -41,7 +42,7 @@ impl AckedLogs {
 
     /// Discards what the peer acknowledged, so that it is asked again.
     pub fn forget(&self, peer: u64) {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner).remove(&peer);
+        self.peers.lock().remove(&peer);
     }
 
     /// Returns true the first time it is called in a leadership, so that the loss is logged once.

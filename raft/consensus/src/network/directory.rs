@@ -3,11 +3,12 @@
 //! An address that `discovery.rs` has found overrides theirs until that changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use openraft::async_runtime::WatchReceiver as _;
+use parking_lot::{Mutex, MutexGuard, RwLock};
 
 use super::connector::PeerTarget;
 use crate::options::Seed;
@@ -57,7 +58,7 @@ impl Directory {
     }
 
     pub fn discovered(&self) -> MutexGuard<'_, Discovered> {
-        self.discovered.lock().unwrap_or_else(PoisonError::into_inner)
+        self.discovered.lock()
     }
 
     /// Uses the address `actual` for `node`, until its recorded address changes.
@@ -101,7 +102,7 @@ impl Directory {
         if let Some(Member { name, peer_address }) = self.in_membership(node) {
             return Standing::Known { name, peer_address };
         }
-        let seeds = self.seeds.read().unwrap_or_else(PoisonError::into_inner);
+        let seeds = self.seeds.read();
         match seeds.get(&node) {
             Some(seed) => {
                 Standing::Known { name: seed.name.clone(), peer_address: seed.peer_address.clone() }
@@ -120,7 +121,7 @@ impl Directory {
     }
 
     pub fn add_vouched(&self, seed: Seed) {
-        self.seeds.write().unwrap_or_else(PoisonError::into_inner).insert(seed.node, seed);
+        self.seeds.write().insert(seed.node, seed);
     }
 
     /// Returns where to connect for `node`. `fallback` is its entry in Raft's membership.
@@ -150,7 +151,7 @@ impl Directory {
     /// Returns all known members that are not removed, without `except`.
     pub fn members(&self, except: NodeId) -> Vec<PeerTarget> {
         let state = self.published.state();
-        let seeds = self.seeds.read().unwrap_or_else(PoisonError::into_inner);
+        let seeds = self.seeds.read();
         let mut ids: Vec<NodeId> = state.nodes.keys().chain(seeds.keys()).copied().collect();
         drop(seeds);
         if let Some(metrics) = self.metrics.get() {

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -13,6 +13,7 @@ use only1mcp_cluster::Background;
 use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer::peer_client::PeerClient;
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tonic::Status;
@@ -81,7 +82,7 @@ impl Links {
     }
 
     pub fn client(&self, target: &PeerTarget, lane: Lane) -> PeerClient<Channel> {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.open.lock();
         // A changed name or address of a node makes a new key, so the old connection is dropped here.
         open.retain(|(held, held_lane), _| held == target || *held_lane != lane || held.node != target.node);
         let link = open
@@ -101,7 +102,7 @@ impl Links {
     /// after a partition its stream may be stuck permanently, while a new one would work.
     pub fn report(&self, target: &PeerTarget, lane: Lane, overdue: bool) {
         let key = (target.clone(), lane);
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.open.lock();
         let Some(link) = open.get_mut(&key) else { return };
         link.overdue = if overdue { link.overdue.saturating_add(1) } else { 0 };
         if link.overdue >= OVERDUE_MAX {
@@ -154,12 +155,12 @@ async fn connect_once(
     within: Duration,
 ) -> io::Result<Box<dyn PeerIo>> {
     let now = Instant::now();
-    if backoff.lock().unwrap_or_else(PoisonError::into_inner).is_active(now) {
+    if backoff.lock().is_active(now) {
         return Err(io::Error::other("waiting before the next attempt"));
     }
     let attempt = tokio::time::timeout(within, connector.connect(target.clone())).await;
     let result = attempt.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-    backoff.lock().unwrap_or_else(PoisonError::into_inner).record(result.is_ok(), Instant::now());
+    backoff.lock().record(result.is_ok(), Instant::now());
     result
 }
 

@@ -3,7 +3,8 @@
 //! shortest promise behind it.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 #[derive(Default)]
 pub struct Promises {
@@ -13,13 +14,13 @@ pub struct Promises {
 impl Promises {
     /// Records a peer's promise. Must be called before Raft counts the acknowledgement.
     pub fn record(&self, peer: u64, promise_ms: u64) {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, promise_ms);
+        self.peers.lock().insert(peer, promise_ms);
     }
 
     /// Returns the shortest promise among `voters` and `own_ms`. A voter that never acknowledged anything promised
     /// nothing, and no lease rests on it.
     pub fn shortest_ms(&self, own_ms: u64, voters: impl Iterator<Item = u64>) -> u64 {
-        let peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let peers = self.peers.lock();
         voters.filter_map(|voter| peers.get(&voter).copied()).fold(own_ms, u64::min)
     }
 }

@@ -4,7 +4,7 @@
 
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::{Stream, stream};
 use only1mcp_cluster::Background;
@@ -13,6 +13,7 @@ use only1mcp_storage::{LogState, RaftLog, StorageError};
 use openraft::entry::RaftEntry as _;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend, storage};
+use parking_lot::Mutex;
 
 use super::durable::Durable;
 use super::rows;
@@ -75,10 +76,6 @@ impl LogStore {
         Self { background, ..self }
     }
 
-    fn tail(&self) -> MutexGuard<'_, Tail> {
-        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     async fn on_disk<T: Send + 'static>(
         &self,
         work: impl FnOnce(&dyn RaftLog) -> Result<T, StorageError> + Send + 'static,
@@ -96,7 +93,7 @@ impl LogStore {
         if from >= to {
             return Ok(Vec::new());
         }
-        if let Some(entries) = self.tail().read(from, to, count) {
+        if let Some(entries) = self.tail.lock().read(from, to, count) {
             return Ok(entries);
         }
         let records = self.on_disk(move |log| {
@@ -207,7 +204,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<RaftVote>, io::Error> {
-        if let Some(vote) = self.tail().vote {
+        if let Some(vote) = self.tail.lock().vote {
             return Ok(Some(vote));
         }
         Ok(self.state().await?.vote.map(convert::vote))
@@ -232,7 +229,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn save_vote(&mut self, vote: &RaftVote) -> Result<(), io::Error> {
         let saved = convert::saved_vote(vote);
         self.on_disk(move |log| log.save_vote(saved)).await?;
-        self.tail().vote = Some(*vote);
+        self.tail.lock().vote = Some(*vote);
         Ok(())
     }
 
@@ -286,7 +283,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
         };
         // The tail comes first, because the entries may be durable, and read, before the log returns.
-        entries.into_iter().for_each(|entry| self.tail().push(entry));
+        entries.into_iter().for_each(|entry| self.tail.lock().push(entry));
         // A refused append never reports, and the state machine would wait for it forever.
         self.log
             .append(records, Box::new(flushed))
@@ -305,14 +302,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         self.reported_early = self.reported_early.min(last.map(|last| last.index));
         self.durable.truncated(last.as_ref().map(|id| id.index));
-        self.tail().keep(|index| last.is_some_and(|last| index <= last.index));
+        self.tail.lock().keep(|index| last.is_some_and(|last| index <= last.index));
         self.on_disk(move |log| log.truncate_after(last.as_ref().map(convert::position))).await
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
         let store = self.clone();
-        self.tail().keep(|index| index > upto.index);
-        if self.tail().last().is_none() {
+        self.tail.lock().keep(|index| index > upto.index);
+        if self.tail.lock().last().is_none() {
             // The next entry may have to follow this purge.
             return self.background.run(move || store.purge_now(upto)).await;
         }

@@ -6,12 +6,13 @@
 //!
 //! The thread that syncs also notifies the calls of the entry, so that they are sent while the state is being published.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use only1mcp_cluster::OnSync;
 use openraft::EntryPayload;
+use parking_lot::Mutex;
 
 use crate::types::{RaftEntry, SnapshotMeta};
 
@@ -33,13 +34,9 @@ impl SoleMember {
         Self { node, next: Arc::new(AtomicU64::new(NO_ENTRY)), watched: Arc::default() }
     }
 
-    fn watched(&self) -> MutexGuard<'_, Option<(Bytes, OnSync)>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Runs `on_sync` once `entry` is on disk, if this node appends it as the only member.
     pub fn watch(&self, entry: Bytes, on_sync: OnSync) {
-        *self.watched() = Some((entry, on_sync));
+        *self.watched.lock() = Some((entry, on_sync));
     }
 
     /// Returns what to run after the sync of `entries`. INVARIANT: P2
@@ -49,7 +46,7 @@ impl SoleMember {
                 .iter()
                 .any(|entry| matches!(&entry.payload, EntryPayload::Normal(bytes) if bytes.0 == *watched))
         };
-        self.watched().take_if(is_among_them).map(|(_, on_sync)| on_sync)
+        self.watched.lock().take_if(is_among_them).map(|(_, on_sync)| on_sync)
     }
 
     /// Records that the entries up to `meta` are applied and on disk.

@@ -4,7 +4,7 @@
 //! fully read back before it is used. After a crash the work restarts, and an existing file is verified instead of
 //! rewritten.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_cluster::Background;
 use only1mcp_domain::State;
@@ -123,8 +123,7 @@ async fn close_segment(
     .await?;
     let plan = draft.finish()?;
     let name = plan.name;
-    *trail.unstored_index.lock().unwrap_or_else(PoisonError::into_inner) =
-        Some((name, index.finish().encode()));
+    *trail.unstored_index.lock() = Some((name, index.finish().encode()));
     let there = files.size(&name.address, SegmentCopy::Whole)?.is_some();
     if !there || super::check(files, name, after.hash, SegmentCopy::Whole).await.is_err() {
         let mut writer = SegmentWriter::begin(files, plan)?;

@@ -4,13 +4,14 @@
 //! rules nothing out, and is queued for `index_builder.rs`.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_index::{FormatError, Indexes, Probe, Segment, SegmentIndex, Span, Step};
 use only1mcp_storage::blob::{BlobKind, read_blob};
 use only1mcp_storage::{SegmentCopy, SegmentName, Segments, StorageError};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::manifest::Trail;
 use crate::handle::Handle;
@@ -110,11 +111,11 @@ pub(super) fn read_index_of(
 
 impl IndexState {
     pub(super) fn cache(&self) -> MutexGuard<'_, Cache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock()
     }
 
     pub(super) fn backlog(&self) -> MutexGuard<'_, Backlog> {
-        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+        self.backlog.lock()
     }
 
     /// Has the builder check the index of a segment, unless it is already going to.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::future::pending;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_cluster::derived::{Answer, Built, FileKey, Files, Kind, KindInfo, Plan, Value};
 use only1mcp_domain::ids::{AuditIndex, Digest};
@@ -208,8 +208,7 @@ fn location(trail: &Trail, name: &SegmentName) -> Option<Location> {
 /// Returns the index that was built when the segment was closed. Otherwise reads the file of exactly this name, so that
 /// the index cannot mix two versions of the segment.
 async fn encoded_index(trail: &Trail, name: &SegmentName) -> Result<Vec<u8>, StorageError> {
-    let built =
-        trail.unstored_index.lock().unwrap_or_else(PoisonError::into_inner).take_if(|(of, _)| of == name);
+    let built = trail.unstored_index.lock().take_if(|(of, _)| of == name);
     if let Some((_, index)) = built {
         return Ok(index);
     }

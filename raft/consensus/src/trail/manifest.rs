@@ -1,7 +1,7 @@
 //! [`Trail`]: the segments of this node, and the changes to their list. Each change is durable before it is visible.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::{AuditIndex, Digest};
@@ -9,6 +9,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{
     Engine, FileKind, RetiredFile, SegmentEntry, SegmentName, Segments, StorageError, StoredFile,
 };
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{Notify, watch};
 
 use super::archive::{ArchiveOptions, ArchiveState};
@@ -93,11 +94,11 @@ impl Trail {
     }
 
     pub(super) fn read(&self) -> RwLockReadGuard<'_, Catalog> {
-        self.catalog.read().unwrap_or_else(PoisonError::into_inner)
+        self.catalog.read()
     }
 
     pub(super) fn write(&self) -> RwLockWriteGuard<'_, Catalog> {
-        self.catalog.write().unwrap_or_else(PoisonError::into_inner)
+        self.catalog.write()
     }
 
     /// Returns the chain's head at the end of the last segment.

@@ -2,13 +2,13 @@
 //! write stores events as rows, until their segment is closed.
 
 use std::collections::BTreeMap;
-use std::sync::{MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::{RowKey, RowValue};
 use only1mcp_proto::codec;
 use only1mcp_storage::{SegmentEntry, StorageError};
+use parking_lot::MutexGuard;
 
 use super::error::TrailError;
 use super::manifest::Trail;
@@ -19,11 +19,11 @@ use crate::types::{LogId, SnapshotMeta};
 
 impl Trail {
     pub(super) fn unstored(&self) -> MutexGuard<'_, Unstored> {
-        self.unstored.lock().unwrap_or_else(PoisonError::into_inner)
+        self.unstored.lock()
     }
 
     pub(super) fn storing(&self) -> MutexGuard<'_, ()> {
-        self.storing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.storing.lock()
     }
 
     /// Continues from rows that are at `meta` and `head`.

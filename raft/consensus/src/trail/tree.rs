@@ -2,12 +2,13 @@
 //! reads at most three tiles of events. Everything is derived from the events, so whatever is missing is computed again.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_cluster::{AuditReadError, idle};
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes, TreeHead};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::StorageError;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{Duration, sleep};
@@ -101,10 +102,6 @@ impl Tree {
         Ok(Self { trail, kept: Mutex::new(kept), size })
     }
 
-    fn kept(&self) -> MutexGuard<'_, Tiles> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Watches the number of events in the tree.
     pub fn size(&self) -> watch::Receiver<u64> {
         self.size.subscribe()
@@ -112,12 +109,12 @@ impl Tree {
 
     /// Adds more events to the tree. Returns false when there are none.
     fn add_events(&self) -> Result<bool, TrailError> {
-        let next = AuditIndex(self.kept().size().saturating_add(1));
+        let next = AuditIndex(self.kept.lock().size().saturating_add(1));
         if self.adopt_roots(next)? {
             return Ok(true);
         }
         let (events, _) = self.trail.shared_events(next, self.trail.within_segment(next, EVENTS_PER_READ))?;
-        let mut kept = self.kept();
+        let mut kept = self.kept.lock();
         for event in events.iter().flat_map(|events| events.iter()) {
             if event.index.0 != kept.size().saturating_add(1) {
                 continue;
@@ -143,7 +140,7 @@ impl Tree {
             return Ok(false);
         }
         let closed = self.trail.closed().index;
-        let mut kept = self.kept();
+        let mut kept = self.kept.lock();
         if !kept.roots.load(self.trail.engine(), closed)? {
             return Ok(false);
         }
@@ -156,7 +153,7 @@ impl Tree {
     /// and its own task reports errors.
     pub(super) fn add_unsealed(&self, head: AuditIndex) {
         let open_range = self.trail.closed().index.0..head.0;
-        let size = || self.kept().size();
+        let size = || self.kept.lock().size();
         while open_range.contains(&size()) && self.add_events().unwrap_or(false) {}
     }
 
@@ -165,7 +162,7 @@ impl Tree {
         size: u64,
         prove: impl FnOnce(&mut NodeReader<'_>) -> Result<T, TrailError>,
     ) -> Result<T, TreeError> {
-        let mut kept = self.kept();
+        let mut kept = self.kept.lock();
         let have = kept.size();
         if size > have {
             return Err(TreeError::Behind { asked: size, have });

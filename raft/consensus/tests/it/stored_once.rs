@@ -1,7 +1,7 @@
 //! Tests that events wait in memory for their segment, and that consensus does not wait for the row store.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use only1mcp_cluster::Background;
@@ -9,6 +9,7 @@ use only1mcp_domain::command::Via;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::RowKey;
 use only1mcp_storage::{Engine, MemEngine, RaftLog as _, Row, Rows, StorageError};
+use parking_lot::Mutex;
 
 use crate::fixture::principal;
 use crate::retention::until;
@@ -43,7 +44,7 @@ impl Watched {
 impl Engine for Watched {
     fn write(&self, rows: Rows, durable: bool) -> Result<(), StorageError> {
         let put = rows.iter().filter(|(_, value)| value.is_some());
-        self.events.lock().unwrap().extend(put.filter_map(|(key, _)| RowKey(key.clone()).audit_index()));
+        self.events.lock().extend(put.filter_map(|(key, _)| RowKey(key.clone()).audit_index()));
         self.disk().write(rows, durable)
     }
 
@@ -97,10 +98,10 @@ async fn events_skip_the_rows_and_a_start_fills_the_open_segment_from_the_log() 
     let rows = Watched::of(&mut world);
     world.form().await;
     let (handle, formed) = (world.handle(1), world.handle(1).state().chain.index);
-    until("the cluster's first rows are stored", || rows.events.lock().unwrap().contains(&formed)).await;
+    until("the cluster's first rows are stored", || rows.events.lock().contains(&formed)).await;
     events(&mut world, 57 - formed.0 as usize).await;
     until("all is sealed and purged", || handle.audit_segments().0 == 5 && handle.status().purged > 40).await;
-    assert_eq!(rows.events.lock().unwrap().iter().max(), Some(&formed));
+    assert_eq!(rows.events.lock().iter().max(), Some(&formed));
     assert!(world.disks[&1].log().state().unwrap().purged.is_some());
     let (before, index) = (handle.audit_events(AuditIndex(1), 99).unwrap(), handle.state().last_applied);
     assert_eq!(before.len(), 57);

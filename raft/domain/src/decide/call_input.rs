@@ -1,8 +1,8 @@
 //! What is kept of a call's input, so that the call can be decided again when its content is read later.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::decide::guard::Failures;
@@ -66,7 +66,7 @@ impl ConditionResults {
     pub fn record(text: &str, decide: impl FnOnce(Arguments<'_>)) -> Self {
         let results = Mutex::default();
         decide(Arguments::new(text).with_memo(Memo::Record(&results)));
-        results.into_inner().unwrap_or_else(PoisonError::into_inner)
+        results.into_inner()
     }
 }
 
@@ -86,7 +86,7 @@ impl Memo<'_> {
             },
             Self::Record(results) => {
                 let failures = test();
-                let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut results = results.lock();
                 results.held.extend(failures.is_empty().then_some(key));
                 results.failed.extend((failures == Failures::ARGUMENT).then_some(key));
                 failures

@@ -2,10 +2,11 @@
 //!
 //! Calls run on other threads than the batcher. The batcher publishes its wake-up condition to avoid needless wake-ups.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::activity::Record;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use super::batches::QUEUE_MAX;
@@ -63,7 +64,7 @@ struct Shared {
 
 impl Shared {
     fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     fn wake_if_wanted(&self, mut queue: MutexGuard<'_, Queue>) {

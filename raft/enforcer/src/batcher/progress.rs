@@ -1,9 +1,10 @@
 //! Reports how far a record has come to the call that waits for it. A `watch` channel would do the same at several times
 //! the cost.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::activity::RecordApplied;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 /// The progress of a record.
@@ -33,7 +34,7 @@ struct Shared {
 
 impl Shared {
     fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 }
 

@@ -26,13 +26,14 @@ mod table;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Hold, Record, Return};
 use only1mcp_domain::ids::{CallId, NodeId};
 use only1mcp_domain::ledger::{AccountKey, Limit, Period};
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -53,17 +54,13 @@ impl LocalAllowances {
         Self { table: Mutex::new(AllowanceTable::new(node, metrics)) }
     }
 
-    fn lock(&self) -> MutexGuard<'_, AllowanceTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Runs the table on the newest state and delivers its results. Returns the records to send.
     fn decide<S: Deref<Target = State>>(
         &self,
         newest: impl FnOnce() -> S,
         decision: impl FnOnce(&mut AllowanceTable, StateAt<'_>, &mut Decisions),
     ) -> Vec<Record> {
-        let mut table = self.lock();
+        let mut table = self.table.lock();
         // INVARIANT: P1 (a state read earlier could still show an amount as lent that a newly applied batch has posted)
         let state = newest();
         let now = StateAt { state: &state, at: Instant::now() };
@@ -77,18 +74,18 @@ impl LocalAllowances {
 
     /// Allows spending what the state shows as lent to this node.
     pub(crate) fn open(&self) {
-        self.lock().open();
+        self.table.lock().open();
     }
 
     /// Admits a call, before its periods are chosen. Returns its time, which is never earlier than what was reported as
     /// settled. Units: log time.
     pub(crate) fn enter(&self, call: CallId, now: TimestampMs) -> TimestampMs {
-        self.lock().enter(call, now)
+        self.table.lock().enter(call, now)
     }
 
     /// Returns a time before which no open call was admitted, and none will be.
     pub(crate) fn settled_through(&self, log_time: TimestampMs) -> TimestampMs {
-        self.lock().settled_through(log_time)
+        self.table.lock().settled_through(log_time)
     }
 
     /// Holds all of `needs`, now or when it is the call's turn. Returns the records to send for that.
@@ -130,7 +127,7 @@ impl LocalAllowances {
 
     /// Returns `None` unless the request is queued.
     pub(crate) fn queued(&self, state: &State, call: CallId) -> Option<Queued> {
-        self.lock().queued(state, call)
+        self.table.lock().queued(state, call)
     }
 
     /// Removes a request from the queue, if it is there. Returns the records to send.
@@ -140,17 +137,17 @@ impl LocalAllowances {
 
     /// Removes a call that no longer waits. What still arrives for it is free for others.
     pub(crate) fn withdraw(&self, call: CallId) {
-        self.lock().withdraw(call);
+        self.table.lock().withdraw(call);
     }
 
     /// Releases what a call holds that was not made.
     pub(crate) fn release(&self, call: CallId, permits: &[Hold]) {
-        self.lock().release(call, permits);
+        self.table.lock().release(call, permits);
     }
 
     /// Returns what is held for open calls, or returned and not applied yet.
     pub(crate) fn committed(&self) -> BTreeMap<AccountKey, i128> {
-        self.lock().committed.clone()
+        self.table.lock().committed.clone()
     }
 
     /// Frees the permits of a call that ended. Returns the records to send for that.
@@ -176,7 +173,7 @@ impl LocalAllowances {
 
     /// Returns what a waiting call lacks; `None` if it no longer waits because it has a result.
     fn shortage_of(&self, state: &State, call: CallId) -> Option<Shortage> {
-        self.lock().shortage_of(state, call)
+        self.table.lock().shortage_of(state, call)
     }
 
     /// Updates the local allowances after a batch was applied here, which `state` shows. Returns the records to send.

@@ -1,7 +1,7 @@
 //! Previews a call without a particular caller.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::decide::{Reason, RolePath};
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId, TenantId};
@@ -104,7 +104,7 @@ impl Preview {
             }
             found.into()
         };
-        let mut known = self.limited_callers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.limited_callers.lock();
         known.entry(tenant.clone()).or_insert_with(find).clone()
     }
 }

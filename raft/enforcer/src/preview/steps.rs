@@ -1,7 +1,7 @@
 //! Runs the steps of admission in the order of the pipeline.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::decide::{
@@ -12,6 +12,7 @@ use only1mcp_domain::ids::{PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::model::{CallPart, InspectionAction, InspectionRule, Quota, Tags, Upstream};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_domain::{State, limits};
+use parking_lot::Mutex;
 
 use super::any_caller::LimitedCaller;
 use super::checkers::IsFailing;

@@ -45,7 +45,7 @@ async fn late_opening_fences_no_successor() {
 async fn overtaken_process_opens_its_own_incarnation() {
     let mut world = started().await;
     let other = world.die_while_starting().await;
-    *world.cluster.before_opening.lock().unwrap() = Some(other.clone());
+    *world.cluster.before_opening.lock() = Some(other.clone());
     world.crash().await;
     let repeated = world.cluster.apply(&other);
     let Ok(Outcome::IncarnationOpened { incarnation, .. }) = repeated else { panic!("{repeated:?}") };

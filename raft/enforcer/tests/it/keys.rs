@@ -71,7 +71,7 @@ async fn revoked_key_is_recorded_once_a_minute_and_only_with_its_secret() {
         for (presented, expected) in [&guessed, &text, &text].into_iter().zip(expected) {
             (0..20).for_each(|_| assert!(world.enforcer.authenticate(presented, None).is_err()));
             sleep(Duration::from_secs(60)).await;
-            let records = world.cluster.records.lock().unwrap();
+            let records = world.cluster.records.lock();
             let is_of_key =
                 |record: &&Record| matches!(record, Record::Refusal(one) if one.kind == ItemKind::ApiKey);
             assert_eq!(records.iter().filter(is_of_key).count(), expected, "level {level}");

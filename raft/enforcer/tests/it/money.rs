@@ -201,7 +201,7 @@ async fn call_is_charged_by_usage() {
 
 /// Returns the cost records of completions, in order.
 pub fn costs(world: &World) -> Vec<Cost> {
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let cost = |record: &Record| match record {
         Record::Completion(completion) => completion.cost.as_deref().cloned(),
         _ => None,
@@ -229,9 +229,9 @@ async fn only_priced_calls_have_cost_records() {
     let admitted = free.admit().await.unwrap();
     end(&admitted, CallOutcome::Success, &output(3)).await;
     let ended = |record: &Record| matches!(record, Record::Completion(_));
-    free.wait_until("it is applied", |_| free.cluster.records.lock().unwrap().iter().any(ended)).await;
+    free.wait_until("it is applied", |_| free.cluster.records.lock().iter().any(ended)).await;
     assert!(costs(&free).is_empty());
-    let records = free.cluster.records.lock().unwrap();
+    let records = free.cluster.records.lock();
     assert!(records.iter().all(|record| !matches!(record, Record::Admission(a) if a.quote.is_some())));
 }
 
@@ -379,7 +379,7 @@ async fn call_left_open_by_a_crash_costs_its_hold() {
         .await;
     let unknown =
         |record: &Record| matches!(record, Record::Completion(c) if c.outcome == CallOutcome::Unknown);
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let Some(Record::Completion(completion)) = records.iter().find(|record| unknown(record)) else {
         panic!("no record of its end: {records:#?}")
     };
@@ -434,7 +434,7 @@ async fn admission_names_no_owner_below_its_feature_level() {
         state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_ANALYTICS - 1;
     });
     world.admit().await.unwrap().sealed().await.unwrap();
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let owners = records.iter().filter_map(|record| match record {
         Record::Admission(admission) => Some(admission.owner.clone()),
         _ => None,
@@ -541,7 +541,7 @@ async fn call_left_open_by_a_crash_keeps_its_session_from_the_feature_level() {
         world.cut_off();
         world.crash().await;
         let session = || {
-            world.cluster.records.lock().unwrap().iter().find_map(|record| match record {
+            world.cluster.records.lock().iter().find_map(|record| match record {
                 Record::Completion(completion) => Some(completion.cost.as_ref()?.agent_session.clone()),
                 _ => None,
             })

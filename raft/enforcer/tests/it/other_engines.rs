@@ -114,7 +114,7 @@ async fn call_that_was_given_up_is_no_refusal_of_the_next() {
     assert_eq!(call(&world, &known, &facts).await, Ok(()));
     tokio::time::sleep(Duration::from_secs(5)).await;
     world.enforcer.wait_view(world.cluster.state().last_applied).await;
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     assert!(records.iter().any(|record| matches!(record, Record::Admission(_))));
     let by_policy =
         |record: &Record| matches!(record, Record::Refusal(refusal) if refusal.reason != Reason::Withdrawn);

@@ -12,7 +12,7 @@ use crate::world::{World, grant};
 
 /// Returns how many admissions and how many completions of the call were sent to the cluster.
 pub fn count_records(world: &World, call: CallId) -> (usize, usize) {
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let admitted = records.iter().filter(|record| matches!(record, Record::Admission(a) if a.call == call));
     let ended = records.iter().filter(|record| matches!(record, Record::Completion(c) if c.call == call));
     (admitted.count(), ended.count())
@@ -21,7 +21,7 @@ pub fn count_records(world: &World, call: CallId) -> (usize, usize) {
 /// Returns for each restart that the cluster was notified of, in order, whether the journal was complete.
 pub async fn restarts(world: &World, count: usize) -> Vec<bool> {
     let restarts = |world: &World| -> Vec<bool> {
-        let records = world.cluster.records.lock().unwrap();
+        let records = world.cluster.records.lock();
         let complete = |record: &Record| match record {
             Record::Restarted { complete } => Some(*complete),
             _ => None,
@@ -107,7 +107,7 @@ async fn key_notices_require_their_feature_level() {
         world.enforcer.notice(NoticeKind::Keys, "a new one".to_owned());
         world.enforcer.notice(NoticeKind::Alarm, "then".to_owned());
         let is_recorded = |kind: NoticeKind| {
-            let records = world.cluster.records.lock().unwrap();
+            let records = world.cluster.records.lock();
             records.iter().any(|record| matches!(record, Record::NodeNotice { kind: of, .. } if *of == kind))
         };
         world.wait_until("the second notice is recorded", |_| is_recorded(NoticeKind::Alarm)).await;

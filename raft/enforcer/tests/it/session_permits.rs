@@ -34,9 +34,7 @@ async fn session_limit_frees_a_place_when_one_ends() {
     assert!(refused.message.contains("connections_exceeded"), "{}", refused.message);
     let is_refusal = |record: &Record| matches!(record, Record::Refusal(refusal) if refusal.reason == Reason::ConnectionsExceeded);
     world
-        .wait_until("the refusal is recorded", |_| {
-            world.cluster.records.lock().unwrap().iter().any(is_refusal)
-        })
+        .wait_until("the refusal is recorded", |_| world.cluster.records.lock().iter().any(is_refusal))
         .await;
     drop(sessions.pop());
     sessions.push(open(&world).await.unwrap());
@@ -54,7 +52,7 @@ async fn unlimited_sessions_need_no_permit_and_zero_allows_none() {
     for _ in 0..50 {
         std::mem::forget(open(&unlimited).await.unwrap());
     }
-    assert!(unlimited.cluster.records.lock().unwrap().iter().all(|record| !matches!(record, Record::Ask(_))));
+    assert!(unlimited.cluster.records.lock().iter().all(|record| !matches!(record, Record::Ask(_))));
     let none = world(Quota::AtMost(0)).await;
     assert!(matches!(open(&none).await, Err(refused) if refused.reason == Reason::ConnectionsExceeded));
 }

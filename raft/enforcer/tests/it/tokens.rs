@@ -155,7 +155,7 @@ async fn lists_are_combined_and_name_their_largest_tools() {
         world.enforcer.count_delivered(World::facts(), DeliveredKind::Definitions, tools);
     }
     wait_for(&world, "budget/tokens", 34 * 35).await;
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let Some(Record::Delivered(list)) = records.iter().find(|one| matches!(one, Record::Delivered(_))) else {
         panic!("{records:?}")
     };
@@ -203,7 +203,7 @@ async fn lists_of_a_bounded_number_of_sessions_are_kept_apart() {
         world.enforcer.count_delivered(facts, DeliveredKind::Definitions, [(TOOL, 1)].into_iter());
     }
     wait_for(&world, QUOTA, 70).await;
-    let records = world.cluster.records.lock().unwrap();
+    let records = world.cluster.records.lock();
     let count = |is_named| {
         let matches = |record: &&Record| matches!(record, Record::Delivered(list) if list.caller.agent_session.is_empty() != is_named);
         records.iter().filter(matches).count()

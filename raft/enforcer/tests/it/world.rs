@@ -2,8 +2,8 @@
 //! restarts of the enforcer.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +20,7 @@ use only1mcp_domain::price::{Metering, PriceEntry};
 use only1mcp_domain::state::{Cluster as ClusterRecord, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::*;
+use parking_lot::Mutex;
 use tokio::sync::{broadcast, oneshot, watch};
 use tokio::time::Instant;
 
@@ -57,14 +58,14 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn apply(&self, entry: &Entry) -> Result<Outcome, Rejection> {
-        let mut current = self.state.lock().unwrap();
+        let mut current = self.state.lock();
         let mut state = State::clone(&current);
         let log_index = state.last_applied + 1;
         let applied = state.apply(log_index, entry);
         *current = Arc::new(state);
         let batch = match &entry.command {
             Command::Activity(batch) => {
-                self.records.lock().unwrap().extend(batch.records.iter().cloned());
+                self.records.lock().extend(batch.records.iter().cloned());
                 let (node, incarnation, sequence) = (batch.node, batch.incarnation, batch.sequence);
                 Some(BatchNote { node, incarnation, sequence, outcome: applied.outcome.clone() })
             }
@@ -82,7 +83,7 @@ impl Cluster {
 
     /// Changes the state as commands would.
     pub fn change(&self, change: impl FnOnce(&mut State)) {
-        let mut current = self.state.lock().unwrap();
+        let mut current = self.state.lock();
         let mut state = State::clone(&current);
         change(&mut state);
         state.last_applied += 1;
@@ -100,7 +101,7 @@ impl ClusterPort for Cluster {
     }
 
     fn state(&self) -> Arc<State> {
-        self.state.lock().unwrap().clone()
+        self.state.lock().clone()
     }
 
     fn applied(&self) -> watch::Receiver<u64> {
@@ -125,12 +126,12 @@ impl ClusterPort for Cluster {
                 return Err(ProposeError::NotReady);
             }
             if matches!(entry.command, Command::OpenIncarnation { .. }) {
-                let intercept = self.intercept.lock().unwrap().take();
+                let intercept = self.intercept.lock().take();
                 if let Some(intercept) = intercept {
                     intercept.send(entry).unwrap();
                     return std::future::pending().await;
                 }
-                if let Some(earlier) = self.before_opening.lock().unwrap().take() {
+                if let Some(earlier) = self.before_opening.lock().take() {
                     self.apply(&earlier).unwrap();
                 }
             }
@@ -182,12 +183,12 @@ pub type JournalCopy = (u64, BTreeMap<u64, Bytes>);
 
 impl JournalPort for Journal {
     fn append(&self, record: Bytes, flushed: Flushed) -> Option<u64> {
-        let mut inner = self.0.lock().unwrap();
+        let mut inner = self.0.lock();
         inner.0 += 1;
         let position = inner.0;
         inner.1.insert(position, record);
         drop(inner);
-        match self.1.lock().unwrap().as_mut() {
+        match self.1.lock().as_mut() {
             Some(waiting) => waiting.push(flushed),
             None => flushed(true),
         }
@@ -195,11 +196,11 @@ impl JournalPort for Journal {
     }
 
     fn read_all(&self) -> Result<Vec<JournalRecordAt>, String> {
-        Ok(self.0.lock().unwrap().1.iter().map(|(at, bytes)| (*at, bytes.clone())).collect())
+        Ok(self.0.lock().1.iter().map(|(at, bytes)| (*at, bytes.clone())).collect())
     }
 
     fn discard(&self, upto: u64) {
-        self.0.lock().unwrap().1.retain(|at, _| *at > upto);
+        self.0.lock().1.retain(|at, _| *at > upto);
     }
 
     fn is_whole(&self) -> bool {
@@ -276,21 +277,21 @@ impl World {
 
     /// Holds back all journal writes from now on.
     pub fn hold_disk(&self) {
-        *self.journal.1.lock().unwrap() = Some(Vec::new());
+        *self.journal.1.lock() = Some(Vec::new());
     }
 
     /// Returns the number of journal writes held back.
     pub fn waiting_for_disk(&self) -> usize {
-        self.journal.1.lock().unwrap().as_ref().map_or(0, Vec::len)
+        self.journal.1.lock().as_ref().map_or(0, Vec::len)
     }
 
     pub fn release_disk(&self) {
-        let waiting = self.journal.1.lock().unwrap().take();
+        let waiting = self.journal.1.lock().take();
         waiting.into_iter().flatten().for_each(|flushed| flushed(true));
     }
 
     pub fn copy_journal(&self) -> JournalCopy {
-        self.journal.0.lock().unwrap().clone()
+        self.journal.0.lock().clone()
     }
 
     /// Crashes and restarts the node with its journal.
@@ -303,7 +304,7 @@ impl World {
         self.running.abort();
         let _ = (&mut self.running).await;
         if let Some(copy) = copy {
-            *self.journal.0.lock().unwrap() = copy;
+            *self.journal.0.lock() = copy;
         }
         self.cluster.cut_off.store(false, Ordering::SeqCst);
         (self.enforcer, self.running) = start(&self.parts).await;
@@ -312,7 +313,7 @@ impl World {
     /// Starts a process that dies while its request to open an incarnation is in transit. Returns that request.
     pub async fn die_while_starting(&self) -> Entry {
         let (intercept, intercepted) = oneshot::channel();
-        *self.cluster.intercept.lock().unwrap() = Some(intercept);
+        *self.cluster.intercept.lock() = Some(intercept);
         tokio::select! {
             entry = intercepted => entry.unwrap(),
             _ = Service::start(self.parts.clone()) => panic!("it started without an incarnation"),

@@ -1,7 +1,8 @@
 //! Counts the recordings that were due and are not stored, for metrics and alarms.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 /// Why a recording was not stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -46,20 +47,20 @@ pub(crate) struct Gaps(Mutex<BTreeMap<Gap, Count>>);
 
 impl Gaps {
     pub(crate) fn add(&self, gap: Gap, recordings: u64) {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.lock();
         let count = counts.entry(gap).or_default();
         count.total += recordings;
         count.unreported += recordings;
     }
 
     pub(crate) fn totals(&self) -> Vec<(Gap, u64)> {
-        let counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let counts = self.0.lock();
         Gap::ALL.into_iter().map(|gap| (gap, counts.get(&gap).map_or(0, |count| count.total))).collect()
     }
 
     /// Describes the gaps since the last report; `None` if there were none.
     pub(crate) fn take_report(&self) -> Option<String> {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.0.lock();
         let new = counts.iter_mut().map(|(gap, count)| (gap.name(), std::mem::take(&mut count.unreported)));
         let causes: Vec<String> =
             new.filter(|(_, count)| *count > 0).map(|(name, count)| format!("{count} {name}")).collect();

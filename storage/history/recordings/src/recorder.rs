@@ -1,7 +1,7 @@
 //! Takes the content of calls without delaying them, and writes it in the background.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use only1mcp_cluster::{Background, RecordedText, idle, watched};
@@ -9,6 +9,7 @@ use only1mcp_domain::activity::Admission;
 use only1mcp_domain::model::CallPart;
 use only1mcp_proto::model::StoredRecording;
 use only1mcp_storage::Segments;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
@@ -183,7 +184,7 @@ impl Recorder {
 
     /// On return, each recording that was taken before is on disk or counted as a gap.
     pub(crate) fn flush(&self) {
-        let mut next_file = self.next_file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut next_file = self.next_file.lock();
         let waiting = self.queue.take();
         if waiting.is_empty() {
             return;

@@ -1,12 +1,13 @@
 //! A node's files of recordings. Every method may wait for the disk.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_domain::State;
 use only1mcp_proto::model::StoredRecording;
 use only1mcp_proto::peer::RecordingName;
 use only1mcp_storage::{SegmentCopy, Segments, StorageError};
+use parking_lot::Mutex;
 
 use crate::catalog::{Catalog, StoreUsage};
 use crate::expiry::{is_due, is_kept};
@@ -29,7 +30,7 @@ impl Store {
 
     /// Returns the usage as of the last operation.
     pub(crate) fn last_usage(&self) -> StoreUsage {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.usage.lock().clone()
     }
 
     /// The number of damaged files that this process has deleted.
@@ -101,10 +102,10 @@ impl Store {
         &self,
         work: impl FnOnce(&mut Catalog) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
-        let mut guard = self.catalog.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut guard = self.catalog.lock();
         let mut catalog = guard.take().map_or_else(|| self.load(), Ok)?;
         let outcome = work(&mut catalog);
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner).clone_from(catalog.usage());
+        self.usage.lock().clone_from(catalog.usage());
         *guard = Some(catalog);
         outcome
     }

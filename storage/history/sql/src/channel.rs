@@ -2,9 +2,9 @@
 
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use only1mcp_tables::protocol::{Event, FromEngine, NextBatch, Start, frame};
+use parking_lot::Mutex;
 
 pub(crate) struct Channel {
     input: Mutex<Box<dyn Read + Send>>,
@@ -29,7 +29,7 @@ impl Channel {
     }
 
     pub(crate) fn send(&self, event: Event) -> io::Result<()> {
-        let mut output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut output = self.output.lock();
         output.write_all(&frame(&FromEngine { event: Some(event) }))?;
         output.flush()
     }
@@ -44,7 +44,7 @@ impl Channel {
 
     /// The input is locked before the request is sent, so that no other thread takes the response.
     fn receive<M: prost::Message + Default>(&self, request: Option<Event>) -> io::Result<M> {
-        let mut input = self.input.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut input = self.input.lock();
         request.map_or(Ok(()), |request| self.send(request))?;
         let mut length = [0; 4];
         input.read_exact(&mut length)?;

@@ -2,10 +2,11 @@
 //! continues one of these and reads only what was posted since.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::key::TotalsKey;
 use crate::report::Report;
@@ -49,7 +50,7 @@ impl ReportCache {
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<CachedReport>> {
-        self.reports.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reports.lock()
     }
 
     /// Returns the longest report with this key that does not reach beyond `until`.

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{Mutex, PoisonError};
 
 use chrono::{
     DateTime, FixedOffset, LocalResult, NaiveDate, NaiveDateTime, NaiveTime, Offset, TimeZone, Utc,
 };
 use jiff::Timestamp;
 use jiff::tz::{self, AmbiguousOffset};
+use parking_lot::Mutex;
 
 /// A zone of the IANA database.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +42,7 @@ impl FromStr for Tz {
         // `Tz` must be `Copy`, so zones are never freed. The database's few hundred names bound the table.
         static LOADED: Mutex<BTreeMap<String, Tz>> = Mutex::new(BTreeMap::new());
         let key = name.to_ascii_lowercase();
-        let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut loaded = LOADED.lock();
         if let Some(zone) = loaded.get(&key) {
             return Ok(*zone);
         }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cryptoki::context::{CInitializeArgs, CInitializeFlags, Pkcs11};
 use cryptoki::error::{Error, RvError};
 use cryptoki::session::{Session, SessionState};
 use cryptoki::slot::{Slot, TokenInfo};
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
@@ -55,7 +56,7 @@ pub(super) async fn run<T: Send + 'static>(
 fn thread_of(library: &Path) -> Result<mpsc::Sender<Job>, KeyError> {
     let path =
         library.canonicalize().map_err(|error| unavailable(format!("{}: {error}", library.display())))?;
-    let mut threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut threads = THREADS.lock();
     if let Some(jobs) = threads.get(&path).filter(|jobs| !jobs.is_closed()) {
         return Ok(jobs.clone());
     }

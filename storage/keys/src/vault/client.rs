@@ -1,9 +1,10 @@
 //! Authenticated requests to Vault.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use http::Method;
+use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::config::VaultConfig;
@@ -30,7 +31,7 @@ impl fmt::Debug for VaultClient {
 impl VaultClient {
     /// Reads no file and sends no request.
     pub fn new(config: VaultConfig) -> Self {
-        let mut logins = LOGINS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logins = LOGINS.lock();
         let known = logins.iter().find(|(other, _)| *other == config).map(|(_, login)| login.clone());
         let login = known.unwrap_or_else(|| {
             let login = SharedLogin::default();

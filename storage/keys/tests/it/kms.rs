@@ -64,9 +64,9 @@ async fn answer_for_another_key_is_refused() {
     let others = provider(vec![proxy.place(REGION, &other)]).await;
     let wrapped = kms.generate(&context()).await.unwrap().wrapped;
     let theirs = others.generate(&context()).await.unwrap();
-    let generated = proxy.passed.lock().unwrap().last().unwrap().clone();
+    let generated = proxy.passed.lock().last().unwrap().clone();
     others.unwrap(&theirs.wrapped, &context()).await.unwrap();
-    let decrypted = proxy.passed.lock().unwrap().last().unwrap().clone();
+    let decrypted = proxy.passed.lock().last().unwrap().clone();
     proxy.set(Fault::Swaps(generated));
     assert!(matches!(kms.generate(&context()).await, Err(KeyError::Wrong { .. })));
     proxy.set(Fault::Swaps(decrypted));
@@ -78,7 +78,7 @@ async fn answer_for_another_key_is_refused() {
     let (ring, _) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let own = kms.generate(&context()).await.unwrap();
     kms.unwrap(&own.wrapped, &context()).await.unwrap();
-    let decrypted = proxy.passed.lock().unwrap().last().unwrap().clone();
+    let decrypted = proxy.passed.lock().last().unwrap().clone();
     proxy.set(Fault::Swaps(decrypted));
     let opened = ring.open(&kms).await;
     assert!(matches!(opened, Err(RingError::Key(KeyError::Wrong { .. }))), "{opened:?}");
@@ -98,7 +98,7 @@ async fn next_region_is_used_when_one_is_down() {
     let (here, there) = (moto.key(REGION).await, moto.key("eu-west-1").await);
     let kms = provider(vec![first.place(REGION, &here), second.place("eu-west-1", &there)]).await;
     let at_home = kms.generate(&context()).await.unwrap();
-    assert_eq!(*second.asked.lock().unwrap(), 0);
+    assert_eq!(*second.asked.lock(), 0);
     first.set(Fault::Drops);
     let made = kms.generate(&context()).await.unwrap();
     assert_eq!(made.wrapped.key, there);

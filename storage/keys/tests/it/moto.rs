@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use aws_sdk_kms::Client;
 use aws_sdk_kms::config::{BehaviorVersion, Credentials, Region};
 use only1mcp_keys::{AwsKms, AwsKmsOptions, KmsRegion};
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::sleep;
@@ -191,12 +192,12 @@ impl Proxy {
     }
 
     pub fn set(&self, fault: Fault) {
-        *self.fault.lock().unwrap() = fault;
+        *self.fault.lock() = fault;
     }
 
     /// Returns how often an operation was requested.
     pub fn count(&self, operation: &str) -> usize {
-        self.operations.lock().unwrap().iter().filter(|asked| *asked == operation).count()
+        self.operations.lock().iter().filter(|asked| *asked == operation).count()
     }
 
     pub fn place(&self, region: &str, key: &str) -> KmsRegion {
@@ -210,14 +211,14 @@ impl Proxy {
     /// Answers one request. The answer closes the connection.
     async fn serve(&self, mut stream: TcpStream, to: u16) -> Option<()> {
         let request = read_message(&mut stream).await?;
-        *self.asked.lock().unwrap() += 1;
+        *self.asked.lock() += 1;
         let operation = operation(&request);
-        self.operations.lock().unwrap().push(operation.clone());
+        self.operations.lock().push(operation.clone());
         if is_elsewhere(&request) {
             return answer(&mut stream, 400, br#"{"__type":"NotFoundException","message":"Invalid arn"}"#)
                 .await;
         }
-        let fault = self.fault.lock().unwrap().next(&operation);
+        let fault = self.fault.lock().next(&operation);
         let keeps_silent = matches!(fault, Fault::LosesAnswer);
         let body = match fault {
             Fault::Drops => return None,
@@ -241,7 +242,7 @@ impl Proxy {
                 if keeps_silent {
                     return None;
                 }
-                self.passed.lock().unwrap().push(body.clone());
+                self.passed.lock().push(body.clone());
                 body
             }
         };

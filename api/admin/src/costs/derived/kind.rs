@@ -1,7 +1,6 @@
 //! Tells the scheduler which days to build, and which files to delete.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use only1mcp_cluster::derived::{Answer, Built, FileKey, Files, Kind, KindInfo, Plan};
 use only1mcp_domain::command::Secret32;
@@ -11,6 +10,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
     CostHistory, DAY_MS, FileOwners, FileSet, HOUR_MS, has_totals_format, is_obsolete, round_down,
 };
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 use super::sets::DayCursor;
@@ -66,10 +66,6 @@ pub(super) struct Unit {
     is_search: bool,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl<C: DayCursor> CostKind<C> {
     pub(super) fn new(ports: Ports) -> Self {
         let start = (0, Instant::now());
@@ -91,7 +87,7 @@ impl<C: DayCursor> CostKind<C> {
         let (state, tenant, day) = (self.source.ports.cluster.view().state, &unit.tenant, unit.day);
         let history = CostHistory::new(&self.source, &state, tenant);
         let cursor = {
-            let (key, tenants) = &*lock(&self.tenants);
+            let (key, tenants) = &*self.tenants.lock();
             tenants.get(tenant).filter(|_| *key == state.derived_files_key()).map(|days| days.cursor(day))
         };
         let has_source = state.purge_of(tenant).is_none() && day >= self.first_day(&state);
@@ -102,7 +98,7 @@ impl<C: DayCursor> CostKind<C> {
             return Ok(Built::Done);
         }
         let has_more = Box::pin(cursor.advance(&history)).await?;
-        if let Some(days) = lock(&self.tenants).1.get_mut(tenant) {
+        if let Some(days) = self.tenants.lock().1.get_mut(tenant) {
             days.advance(day, cursor, (!has_more).then_some(history.now()));
         }
         Ok(if has_more { Built::More } else { Built::Done })
@@ -124,7 +120,7 @@ impl<C: DayCursor> Kind for CostKind<C> {
     fn version(&self) -> Self::Version {
         let state = self.source.ports.cluster.view().state;
         let (round, purged) =
-            (lock(&self.rounds).current(state.chain.index.0, Instant::now()), state.purged_tenants().count());
+            (self.rounds.lock().current(state.chain.index.0, Instant::now()), state.purged_tenants().count());
         (
             round,
             state.log_time.0 / HOUR_MS,
@@ -138,7 +134,7 @@ impl<C: DayCursor> Kind for CostKind<C> {
         let (state, mut plan) = (self.source.ports.cluster.view().state, Plan::default());
         let Some(owners) = FileOwners::of(&state, C::SET) else { return Ok(plan) };
         plan.obsolete.extend(stored.iter().filter(|key| owners.is_orphan(key) || is_obsolete(key, &state)));
-        let (key, mut known) = std::mem::take(&mut *lock(&self.tenants));
+        let (key, mut known) = std::mem::take(&mut *self.tenants.lock());
         if key != state.derived_files_key() {
             known.clear();
         }
@@ -177,7 +173,7 @@ impl<C: DayCursor> Kind for CostKind<C> {
             }
             tenants.insert(tenant.clone(), days);
         }
-        *lock(&self.tenants) = (state.derived_files_key(), tenants);
+        *self.tenants.lock() = (state.derived_files_key(), tenants);
         Ok(plan)
     }
 

@@ -2,11 +2,12 @@
 //! pool, so a tenant with slow receivers delays only itself. INVARIANT: P7
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use only1mcp_cluster::idle;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 pub(crate) struct RequestSlots {
@@ -50,7 +51,7 @@ impl RequestSlots {
     }
 
     fn tenant(&self, id: &TenantId) -> Arc<TenantSlots> {
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tenants = self.tenants.lock();
         if let Some(tenant) = tenants.get(id).and_then(Weak::upgrade) {
             return tenant;
         }
@@ -119,6 +120,6 @@ mod tests {
         for number in 0..100 {
             drop(try_take(&slots, number));
         }
-        assert_eq!(slots.tenants.lock().unwrap().len(), 1);
+        assert_eq!(slots.tenants.lock().len(), 1);
     }
 }

@@ -1,12 +1,13 @@
 //! A running sink: which events it selects, when they are due, and receiver state cached between attempts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::audit::{AuditEvent, Severity};
 use only1mcp_domain::model::{AlertStep, Sink, SinkType};
 use only1mcp_index::{Probe, Selector};
 use only1mcp_outbound::Outbound;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
 
 use super::backlog::Backlog;
@@ -64,7 +65,7 @@ impl Connector {
     }
 
     pub(super) fn memory(&self) -> MutexGuard<'_, ReceiverCache> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 
     pub(super) fn now_ms(&self) -> u64 {

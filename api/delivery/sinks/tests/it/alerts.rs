@@ -160,7 +160,7 @@ async fn lost_node_has_not_renewed_its_certificate() {
         (Some(90), 0, ["resolve system node-2 30", "resolve system node-2 1"]),
     ] {
         for (watched, reported) in both.iter_mut().zip(reported) {
-            *watched.memory.members.lock().unwrap() = vec![Member {
+            *watched.memory.members.lock() = vec![Member {
                 node: NodeId(2),
                 is_reachable: days.is_some(),
                 certificate_days_left: days,
@@ -228,12 +228,12 @@ async fn capacity_alert_fires_at_80_percent_of_its_own_tenant() {
     (0..60).for_each(|number| add(other_tenant(), number));
     (0..50).for_each(|number| add(tenant(), number));
     let full = vec![Usage::new("sessions", None, 9, 10)];
-    *memory.members.lock().unwrap() =
+    *memory.members.lock() =
         vec![Member { node: NodeId(2), is_reachable: true, certificate_days_left: None, capacity: full }];
     assert_eq!(watched.after(0).await, "");
     add(tenant(), 50);
     assert_eq!(watched.after(0).await, "raise acme alert_records 81");
-    *memory.is_unmeasured.lock().unwrap() = true;
+    *memory.is_unmeasured.lock() = true;
     assert_eq!(watched.after(0).await, "", "a node that has just started resolves nothing");
 }
 
@@ -247,7 +247,7 @@ async fn capacity_alert_of_a_node_outlasts_its_silence() {
         (Some(10), "resolve system sessions node-2 80"),
     ] {
         let capacity = Vec::from_iter(sessions.map(|used| Usage::new("sessions", None, used, 100)));
-        *watched.memory.members.lock().unwrap() = vec![Member {
+        *watched.memory.members.lock() = vec![Member {
             node: NodeId(2),
             is_reachable: sessions.is_some(),
             certificate_days_left: None,

@@ -1,10 +1,11 @@
 //! Notices by mail and SMS, against loopback servers that behave as Exchange Online and Twilio document.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Sender, Sink, SinkType};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -47,18 +48,18 @@ impl Exchange {
     }
 
     pub fn set_verdict(&self, verdict: impl FnMut(&str, &str) -> u16 + Send + 'static) {
-        *self.verdict.lock().unwrap() = Box::new(verdict);
+        *self.verdict.lock() = Box::new(verdict);
     }
 
     /// The subjects that a recipient got, in order.
     pub fn inbox(&self, name: &str) -> Vec<String> {
-        let (accepted, to) = (self.accepted.lock().unwrap(), format!(" {name}@example.com"));
+        let (accepted, to) = (self.accepted.lock(), format!(" {name}@example.com"));
         accepted.iter().filter_map(|mail| mail.strip_suffix(&to)).map(str::to_owned).collect()
     }
 
     /// The `Message-ID` of each attempt at one mail.
     pub fn ids(&self, subject: &str, name: &str) -> Vec<String> {
-        let attempts = self.attempts.lock().unwrap();
+        let attempts = self.attempts.lock();
         let own = attempts.iter().filter(|[other, to, _]| other == subject && to.starts_with(name));
         own.map(|[.., id]| id.clone()).collect()
     }
@@ -88,9 +89,9 @@ impl Exchange {
                         subject.extend(line.strip_prefix("Subject: "));
                         id.extend(line.strip_prefix("Message-ID: "));
                     }
-                    self.attempts.lock().unwrap().push([subject.clone(), to.clone(), id]);
-                    let code = self.verdict.lock().unwrap()(&to, &subject);
-                    self.accepted.lock().unwrap().extend((code == 250).then(|| format!("{subject} {to}")));
+                    self.attempts.lock().push([subject.clone(), to.clone(), id]);
+                    let code = self.verdict.lock()(&to, &subject);
+                    self.accepted.lock().extend((code == 250).then(|| format!("{subject} {to}")));
                     format!("{code} done")
                 }
                 _ => "250 ok".to_owned(),
@@ -151,7 +152,7 @@ async fn mail_logs_in_by_xoauth2_where_passwords_are_turned_off() {
     }
     memory.keep(good);
     memory.test_sink(&sink).await.unwrap();
-    assert_eq!(server.accepted.lock().unwrap().len(), 1);
+    assert_eq!(server.accepted.lock().len(), 1);
 }
 
 #[tokio::test]
@@ -171,7 +172,7 @@ async fn recipient_of_a_later_notice_still_gets_the_refused_one() {
     memory.keep(oauth_sender(&server).await);
     memory.fire(&["a", "b"]).await;
     memory.deliver(&sink).await;
-    let mut accepted = server.accepted.lock().unwrap().clone();
+    let mut accepted = server.accepted.lock().clone();
     accepted.sort();
     assert_eq!(
         accepted,

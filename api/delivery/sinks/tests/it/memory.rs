@@ -1,8 +1,8 @@
 //! An in-memory cluster of two nodes with one real domain state, and a budget for each tenant that tests can spend.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -21,6 +21,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_index::{IndexBuilder, Indexes, Probe, Segment, SegmentIndex, Span, Step};
 use only1mcp_sinks::Runner;
 use only1mcp_sinks::ports::JobPort;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -94,7 +95,7 @@ impl JobPort for Node {
     }
 
     fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String> {
-        let inner = self.cluster.inner.lock().unwrap();
+        let inner = self.cluster.inner.lock();
         let events: Vec<_> =
             inner.1.iter().skip(usize::try_from(from.0).unwrap() - 1).take(limit).cloned().collect();
         self.cluster.events_read.fetch_add(events.len() as u64, Ordering::SeqCst);
@@ -140,11 +141,11 @@ impl Indexes for Memory {
             index.checked_sub(1).filter(|_| index <= self.closed())? / SEGMENT_EVENTS * SEGMENT_EVENTS;
         let span = Span { from: before + 1, to: before + SEGMENT_EVENTS };
         let build = || {
-            let (mut builder, inner) = (IndexBuilder::new(span), self.inner.lock().unwrap());
+            let (mut builder, inner) = (IndexBuilder::new(span), self.inner.lock());
             inner.1[before as usize..span.to as usize].iter().for_each(|event| builder.add(&event.bytes));
             Arc::new(builder.finish())
         };
-        let index = self.indexes.lock().unwrap().entry(span.from).or_insert_with(build).clone();
+        let index = self.indexes.lock().entry(span.from).or_insert_with(build).clone();
         Some(Segment { span, index: Some(index) })
     }
 }
@@ -178,7 +179,7 @@ impl Memory {
             more.extend([RowValue::from(own), RowValue::from(budget)]);
         }
         let rows = state.rows().into_iter().filter_map(|row| row.value);
-        memory.inner.lock().unwrap().0 = Arc::new(State::from_rows(rows.chain(more)).unwrap());
+        memory.inner.lock().0 = Arc::new(State::from_rows(rows.chain(more)).unwrap());
         memory.submit(1, Command::OpenIncarnation { node: NodeId(1) }).unwrap();
         memory
     }
@@ -197,17 +198,17 @@ impl Memory {
             proposals_failed: AtomicU64::new(0),
         });
         let runner = Runner::new(node.clone(), self.clone()).with_supervisor(tasks);
-        self.runners.lock().unwrap().push(runner.clone());
+        self.runners.lock().push(runner.clone());
         tokio::spawn(runner.with_reports(Arc::new(crate::schedules::Reports)).run());
         node
     }
 
     pub fn runner(&self, at: usize) -> Runner {
-        self.runners.lock().unwrap()[at].clone()
+        self.runners.lock()[at].clone()
     }
 
     pub fn state(&self) -> Arc<State> {
-        self.inner.lock().unwrap().0.clone()
+        self.inner.lock().0.clone()
     }
 
     pub fn job(&self, id: &str) -> SingletonJob {
@@ -215,7 +216,7 @@ impl Memory {
     }
 
     pub fn submit(&self, node: u64, command: Command) -> Result<Outcome, Rejection> {
-        let mut inner = self.inner.lock().unwrap();
+        let mut inner = self.inner.lock();
         let mut state = State::clone(&inner.0);
         let log_index = state.last_applied + 1;
         let actor = Actor {
@@ -242,7 +243,7 @@ impl Memory {
         inner.0 = Arc::new(state);
         inner.1.extend(applied.audit);
         self.applied.send_replace(log_index);
-        self.runners.lock().unwrap().iter().for_each(|runner| runner.note(log_index, &applied.effects));
+        self.runners.lock().iter().for_each(|runner| runner.note(log_index, &applied.effects));
         drop(inner);
         applied.outcome
     }
@@ -313,7 +314,7 @@ impl Memory {
 
     /// Returns the audit events about a record, the oldest first.
     pub fn events_of(&self, id: &str) -> Vec<AuditEvent> {
-        let inner = self.inner.lock().unwrap();
+        let inner = self.inner.lock();
         let events = inner.1.iter().map(|sealed| decode(&sealed.bytes).unwrap());
         events.filter(|event| event.resource.id == id).collect()
     }
@@ -330,7 +331,7 @@ impl Memory {
     }
 
     pub fn by_root(&self, command: Command) {
-        let mut inner = self.inner.lock().unwrap();
+        let mut inner = self.inner.lock();
         let mut state = State::clone(&inner.0);
         let log_index = state.last_applied + 1;
         let actor = Actor {
@@ -358,7 +359,7 @@ impl Memory {
         inner.0 = Arc::new(state);
         inner.1.extend(applied.audit);
         self.applied.send_replace(log_index);
-        self.runners.lock().unwrap().iter().for_each(|runner| runner.note(log_index, &applied.effects));
+        self.runners.lock().iter().for_each(|runner| runner.note(log_index, &applied.effects));
     }
 
     /// Completes `calls` more calls. Each tenant's budget allows 100.

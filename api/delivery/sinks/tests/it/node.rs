@@ -158,7 +158,7 @@ impl NodePort for Memory {
             adjustment: None,
         });
         Box::pin(async move {
-            let own = self.cost_records.lock().unwrap().clone();
+            let own = self.cost_records.lock().clone();
             let all: Vec<_> = if own.is_empty() { all.collect() } else { own };
             Ok(all
                 .into_iter()
@@ -169,19 +169,19 @@ impl NodePort for Memory {
     }
 
     fn load_totals(&self, key: TotalsKey) -> BoxFuture<'_, Option<Vec<u8>>> {
-        Box::pin(async move { self.totals.lock().unwrap().get(&key).cloned() })
+        Box::pin(async move { self.totals.lock().get(&key).cloned() })
     }
 
     fn save_totals(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, ()> {
-        Box::pin(async move { drop(self.totals.lock().unwrap().insert(key, payload)) })
+        Box::pin(async move { drop(self.totals.lock().insert(key, payload)) })
     }
 
     fn members(&self) -> BoxFuture<'_, Vec<Member>> {
-        Box::pin(async { self.members.lock().unwrap().clone() })
+        Box::pin(async { self.members.lock().clone() })
     }
 
     fn capacity(&self) -> Arc<Report> {
-        if *self.is_unmeasured.lock().unwrap() {
+        if *self.is_unmeasured.lock() {
             return Arc::default();
         }
         let local = of_node(NodeFigures::default(), &mut DiskTrend::default(), 0);

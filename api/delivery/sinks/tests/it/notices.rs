@@ -1,10 +1,11 @@
 //! Notices that a receiver refuses, and the names of people in notices.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::{Incident, Principal, Sink, SinkType};
+use parking_lot::Mutex;
 use serde_json::json;
 
 use crate::memory::{Memory, eventually};
@@ -26,7 +27,7 @@ impl Pager {
         let receiver = Receiver::with(move |request| {
             let summary = request.json()["payload"]["summary"].as_str().unwrap().to_owned();
             let status = status(&summary);
-            log.lock().unwrap().extend((status == 202).then_some(summary));
+            log.lock().extend((status == 202).then_some(summary));
             Answer::Status(status)
         })
         .await;
@@ -35,7 +36,7 @@ impl Pager {
     }
 
     fn accepted(&self) -> Vec<String> {
-        self.accepted.lock().unwrap().clone()
+        self.accepted.lock().clone()
     }
 
     /// Returns the sink's last error.

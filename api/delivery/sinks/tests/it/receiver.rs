@@ -1,11 +1,12 @@
 //! A receiver for tests: a real HTTP server that gives scripted or computed answers and keeps the requests.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -120,12 +121,12 @@ impl Receiver {
     /// Starts a receiver that computes each answer from its request.
     pub async fn with(handler: impl FnMut(&ReceivedRequest) -> Answer + Send + 'static) -> Arc<Self> {
         let receiver = Self::start(&[]).await;
-        *receiver.handler.lock().unwrap() = Some(Box::new(handler));
+        *receiver.handler.lock() = Some(Box::new(handler));
         receiver
     }
 
     pub fn set_default_answer(&self, answer: Answer) {
-        *self.default_answer.lock().unwrap() = answer;
+        *self.default_answer.lock() = answer;
     }
 
     pub fn open_gate(&self) {
@@ -148,10 +149,9 @@ impl Receiver {
 
     async fn serve(self: Arc<Self>, mut stream: TcpStream) {
         while let Some(received) = read(&mut stream).await {
-            let answer = self.script.lock().unwrap().pop_front();
-            let answer =
-                answer.or_else(|| self.handler.lock().unwrap().as_mut().map(|handler| handler(&received)));
-            let answer = answer.unwrap_or_else(|| self.default_answer.lock().unwrap().clone());
+            let answer = self.script.lock().pop_front();
+            let answer = answer.or_else(|| self.handler.lock().as_mut().map(|handler| handler(&received)));
+            let answer = answer.unwrap_or_else(|| self.default_answer.lock().clone());
             self.received.send_modify(|all| all.push(received));
             let (mut more, mut body) = (String::new(), String::new());
             let status = match answer {

@@ -53,7 +53,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         agent: None,
         agent_session: String::new(),
     };
-    let mut records = memory.cost_records.lock().unwrap();
+    let mut records = memory.cost_records.lock();
     let at = TimestampMs(NOW_MS - days_ago * DAY_MS + records.len() as u64);
     records.push(CostRecord {
         tenant: tenant(),

@@ -1,7 +1,6 @@
 //! A tenant's cost records in memory, and the state from which its months are closed.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::FutureExt as _;
@@ -18,6 +17,7 @@ use only1mcp_domain::price::{Currency, ExchangeRate, Meter};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{CostHistory, DAY_MS, Source, TotalsError, TotalsKey};
+use parking_lot::Mutex;
 
 /// The starts of November and December 2026 and of January 2027, in UTC.
 pub const NOVEMBER: u64 = 20_758 * DAY_MS;
@@ -70,11 +70,11 @@ impl Source for World {
     }
 
     async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, Failure> {
-        Ok(self.totals.lock().unwrap().get(&key).cloned())
+        Ok(self.totals.lock().get(&key).cloned())
     }
 
     async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), Failure> {
-        self.totals.lock().unwrap().insert(key, payload);
+        self.totals.lock().insert(key, payload);
         Ok(())
     }
 }

@@ -1,7 +1,6 @@
 //! Cost records and stored totals in memory.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::ItemKind;
@@ -11,6 +10,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Source, TotalsError, TotalsKey};
+use parking_lot::Mutex;
 
 pub const USD: i128 = 1_000_000_000_000;
 /// 2027-03-01, a Monday.
@@ -47,11 +47,11 @@ impl Source for World {
     }
 
     async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, TotalsError> {
-        Ok(self.stored.lock().unwrap().get(&key).cloned())
+        Ok(self.stored.lock().get(&key).cloned())
     }
 
     async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), TotalsError> {
-        self.stored.lock().unwrap().insert(key, payload);
+        self.stored.lock().insert(key, payload);
         Ok(())
     }
 }

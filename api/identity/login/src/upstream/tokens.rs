@@ -1,7 +1,7 @@
 //! The entry point for upstream tokens, and the state that all flows share.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use http::header::{ACCEPT, USER_AGENT};
 use http::request::Builder;
@@ -10,6 +10,7 @@ use only1mcp_cluster::{NoToken, TokenRequest, UpstreamBinding};
 use only1mcp_domain::model::{Flow, OAuth, Upstream};
 use only1mcp_identity::{Fetch, OwnTokens};
 use only1mcp_outbound::{Requester, TlsOptions};
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::{Duration, Instant};
 use url::{Host, Url};
@@ -100,7 +101,7 @@ impl ProtectedResource<'_> {
         let client_key = self.upstream.handling.tls.as_ref().map_or("", |tls| &tls.client_key);
         let secrets = short(&[self.oauth.client_secret.as_str(), client_key].join("\n"));
         let key = format!("{} {} {secrets} {caller:?}", self.binding(), self.upstream.updated_at.0);
-        let mut renewals = self.all.renewals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut renewals = self.all.renewals.lock();
         if renewals.len() >= RENEWALS_MAX {
             renewals.retain(|_, renewal| Arc::strong_count(renewal) > 1);
         }

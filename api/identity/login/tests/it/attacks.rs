@@ -114,14 +114,14 @@ async fn providers_next_token_is_kept_when_its_user_information_fails() {
     let client = world.client("v").await;
     let mut given = world.exchange(&client, &world.code(&client).await).await;
     let answer = r#"{"access_token":"unknown","token_type":"Bearer","refresh_token":"rotated"}"#.to_owned();
-    *world.outside.lock().unwrap() = crate::world::Outside { answer, requests: Vec::new(), renews: true };
+    *world.outside.lock() = crate::world::Outside { answer, requests: Vec::new(), renews: true };
     for _ in 0..2 {
         let refresh = given.json()["refresh_token"].as_str().unwrap().to_owned();
         let form = [("grant_type", "refresh_token"), ("refresh_token", &refresh), ("client_id", &client.id)];
         given = world.post("token", "", &form).await;
         assert_eq!(given.status, StatusCode::OK, "{}", given.text);
     }
-    let requests = world.outside.lock().unwrap().requests.clone();
+    let requests = world.outside.lock().requests.clone();
     assert!(requests[1].contains("refresh_token=rotated"), "{requests:?}");
 }
 

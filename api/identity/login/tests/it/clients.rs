@@ -21,7 +21,7 @@ fn client(id: &str) -> Client {
 async fn document_describes_a_client() {
     const ID: &str = "https://editor.example/client.json";
     let (world, editor) = (World::new(), client(ID));
-    let answer = |text: String| world.outside.lock().unwrap().answer = text;
+    let answer = |text: String| world.outside.lock().answer = text;
     for (text, why) in
         [(document("https://other.example/c"), "not its own"), (format!("{:5121}", document(ID)), "5 KiB")]
     {
@@ -47,11 +47,7 @@ async fn document_describes_a_client() {
         .cluster
         .put(LoginPolicy { client_documents: [(pinned.to_owned(), document(pinned))].into(), ..policy() });
     assert_eq!(world.authorize(&client(pinned), &[]).await.status, StatusCode::OK);
-    assert_eq!(
-        world.outside.lock().unwrap().requests.len(),
-        3,
-        "the rest is remembered, pinned or never asked for"
-    );
+    assert_eq!(world.outside.lock().requests.len(), 3, "the rest is remembered, pinned or never asked for");
 }
 
 #[tokio::test]

@@ -140,14 +140,14 @@ async fn concurrent_requests_use_the_providers_refresh_token_once() {
     let world = World::new();
     let cookies = Cookies::of_ann(&world).await;
     let answer = r#"{"access_token":"unknown","token_type":"Bearer","refresh_token":"rotated"}"#.to_owned();
-    *world.outside.lock().unwrap() = Outside { answer, requests: Vec::new(), renews: true };
+    *world.outside.lock() = Outside { answer, requests: Vec::new(), renews: true };
     for (passes_ms, renewals) in [(ACCESS_TOKEN_MS - 1, 0), (1, 1), (ACCESS_TOKEN_MS, 2)] {
         world.pass_ms(passes_ms);
         let results = join_all((0..8).map(async |_| cookies.clone().request(&world, true).await)).await;
         assert!(results.iter().all(Result::is_ok), "{results:?}");
-        assert_eq!(world.outside.lock().unwrap().requests.len(), renewals);
+        assert_eq!(world.outside.lock().requests.len(), renewals);
     }
-    assert!(world.outside.lock().unwrap().requests[1].contains("refresh_token=rotated"));
+    assert!(world.outside.lock().requests[1].contains("refresh_token=rotated"));
 }
 
 #[tokio::test]

@@ -96,9 +96,9 @@ async fn text_messages_last_five_minutes_and_are_counted() {
         client_id: String::new(),
         scope: String::new(),
     });
-    world.outside.lock().unwrap().answer = r#"{"sid": "SM1", "status": "queued"}"#.to_owned();
+    world.outside.lock().answer = r#"{"sid": "SM1", "status": "queued"}"#.to_owned();
     let sent = || {
-        let request = world.outside.lock().unwrap().requests.pop().unwrap();
+        let request = world.outside.lock().requests.pop().unwrap();
         assert!(request.contains("To=%2B12025550123"), "{request}");
         request.split("Body=").nth(1).unwrap()[..6].to_owned()
     };
@@ -111,7 +111,7 @@ async fn text_messages_last_five_minutes_and_are_counted() {
     for _ in 0..FAILURES_MAX {
         before.clone().press("Add the number", &[("phone", "+12025550199")]).await;
     }
-    assert_eq!(world.outside.lock().unwrap().requests.drain(..).count(), 4, "the first one still counts");
+    assert_eq!(world.outside.lock().requests.drain(..).count(), 4, "the first one still counts");
     for (waited_ms, is_in) in [(5 * 60_000, false), (5 * 60_000 - 1, true)] {
         let (mut browser, mut other) = (world.typed(PASSWORD).await, world.typed(PASSWORD).await);
         browser.press("Send me", &[]).await;
@@ -128,7 +128,7 @@ async fn text_messages_last_five_minutes_and_are_counted() {
     for _ in 0..FAILURES_MAX + 2 {
         waiting.clone().press("Send me", &[]).await;
     }
-    assert_eq!(world.outside.lock().unwrap().requests.len(), FAILURES_MAX as usize);
+    assert_eq!(world.outside.lock().requests.len(), FAILURES_MAX as usize);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,7 @@
 //! An OpenID provider behind the `Fetch` port. Tests change its script to give it the behaviour of a product.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
@@ -13,6 +13,7 @@ use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Principal, Provider};
 use only1mcp_identity::Fetch;
 use only1mcp_login::LoginPort as _;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use url::Url;
 
@@ -169,7 +170,7 @@ pub struct Idp(Mutex<Script>);
 
 impl Fetch for Idp {
     fn send(&self, request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
-        Box::pin(std::future::ready(self.0.lock().unwrap().answer(&request)))
+        Box::pin(std::future::ready(self.0.lock().answer(&request)))
     }
 }
 
@@ -216,7 +217,7 @@ impl Setup {
     }
 
     pub fn script(&self) -> MutexGuard<'_, Script> {
-        self.idp.0.lock().unwrap()
+        self.idp.0.lock()
     }
 
     /// Chooses the provider on a page of the gateway, and follows the redirects from there.

@@ -1,7 +1,7 @@
 //! A cluster of one node in memory, and a browser with its cookies.
 
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
@@ -20,6 +20,7 @@ use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_identity::{Fetch, OwnTokens, Tokens};
 use only1mcp_login::{ConsoleLogins, HttpClients, LoginPort, Logins, PolicyView, ProposalError};
+use parking_lot::Mutex;
 use serde_json::Value;
 use tower::ServiceExt as _;
 
@@ -41,7 +42,7 @@ pub struct Cluster {
 
 impl Cluster {
     fn apply(&self, entry: &Entry) -> Result<Outcome, only1mcp_domain::Rejection> {
-        let mut state = self.state.lock().unwrap();
+        let mut state = self.state.lock();
         let index = state.last_applied + 1;
         state.apply(index, entry).outcome
     }
@@ -54,7 +55,7 @@ impl Cluster {
 
     /// Sets the clock back after a jump, and log time with it.
     pub fn rewind_ms(&self, ms: u64) {
-        *self.now_ms.lock().unwrap() -= ms;
+        *self.now_ms.lock() -= ms;
         self.command(records::node(1), Command::AdjustClock(only1mcp_domain::model::ClockAdjustment::Return));
     }
 
@@ -63,7 +64,7 @@ impl Cluster {
             actor,
             command_id: None,
             request_digest: only1mcp_domain::ids::Digest::default(),
-            observed_at: TimestampMs(*self.now_ms.lock().unwrap()),
+            observed_at: TimestampMs(*self.now_ms.lock()),
             command,
             signature: None,
             origin: None,
@@ -84,7 +85,7 @@ impl LoginPort for Cluster {
     }
 
     fn state(&self) -> (Arc<State>, TimestampMs) {
-        (Arc::new(self.state.lock().unwrap().clone()), TimestampMs(*self.now_ms.lock().unwrap()))
+        (Arc::new(self.state.lock().clone()), TimestampMs(*self.now_ms.lock()))
     }
 
     fn policy(&self) -> PolicyView {
@@ -107,7 +108,7 @@ impl LoginPort for Cluster {
             // Other requests go on while an entry is in the log.
             tokio::task::yield_now().await;
             self.apply(&entry)?;
-            Ok(self.state.lock().unwrap().last_applied)
+            Ok(self.state.lock().last_applied)
         })
     }
 
@@ -136,7 +137,7 @@ impl LoginPort for Cluster {
     }
 
     fn failed(&self, _: Option<&Provider>, _: Option<IpAddr>, cause: &str) {
-        self.causes.lock().unwrap().push(cause.to_owned());
+        self.causes.lock().push(cause.to_owned());
     }
 }
 
@@ -160,13 +161,13 @@ struct Company {
 impl Fetch for Company {
     fn send(&self, mut request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
         let is_renewal = String::from_utf8_lossy(request.body()).contains("grant_type=refresh_token");
-        let mut outside = self.outside.lock().unwrap();
+        let mut outside = self.outside.lock();
         if request.uri().port_u16() != Some(COMPANY_PORT) || (is_renewal && outside.renews) {
             outside.requests.push(String::from_utf8_lossy(request.body()).into_owned());
             return Box::pin(std::future::ready(Ok(Response::new(outside.answer.clone().into_bytes()))));
         }
         let company = self.router.clone();
-        if let Some(other) = self.mixed_up.lock().unwrap().as_ref().filter(|_| is_renewal) {
+        if let Some(other) = self.mixed_up.lock().as_ref().filter(|_| is_renewal) {
             *request.body_mut() = format!("grant_type=refresh_token&refresh_token={other}").into_bytes();
         }
         Box::pin(async move { Ok(ask(company, request.map(Body::from)).await) })
@@ -258,7 +259,7 @@ impl World {
 
     /// Takes the causes of failed logins, one per line.
     pub fn take_causes(&self) -> String {
-        std::mem::take(&mut *self.cluster.causes.lock().unwrap()).join("\n")
+        std::mem::take(&mut *self.cluster.causes.lock()).join("\n")
     }
 
     pub fn at(now_ms: u64) -> Self {
@@ -288,7 +289,7 @@ impl World {
     }
 
     pub fn pass_ms(&self, ms: u64) {
-        *self.cluster.now_ms.lock().unwrap() += ms;
+        *self.cluster.now_ms.lock() += ms;
         self.cluster.command(records::node(1), Command::Tick { node: NodeId(1) });
     }
 
@@ -297,7 +298,7 @@ impl World {
         let login = format!("http://127.0.0.1:{COMPANY_PORT}{PEOPLE_PATH}/login");
         let asked = [("person", "Bob"), ("client_id", "gateway"), ("redirect_uri", BACK)];
         let bob = self.get(url::Url::parse_with_params(&login, asked).unwrap().as_str(), "").await;
-        *self.mixed_up.lock().unwrap() = Some(bob.parameter("code"));
+        *self.mixed_up.lock() = Some(bob.parameter("code"));
     }
 
     pub async fn page(&self, request: Request<Body>) -> Page {

@@ -1,10 +1,10 @@
 //! A store in memory that counts what it is asked, so that tests see what a request would cost the cluster.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard};
 
 use futures_util::future::BoxFuture;
 use only1mcp_scim::{Group, Request, Stamp, Store, StoreError, User, serve};
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 
 pub const BASE: &str = "https://gateway.example/scim/v2";
@@ -111,7 +111,7 @@ impl Store for Memory {
 
 impl Memory {
     pub fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap()
+        self.0.lock()
     }
 
     /// Others get their turn first, as they do while a cluster commits.

@@ -2,9 +2,10 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{McpSessionId, NodeId};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
 
@@ -94,22 +95,18 @@ impl CopyTable {
 }
 
 impl SessionCopies {
-    fn lock(&self) -> MutexGuard<'_, CopyTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn get(&self, id: McpSessionId) -> Option<Arc<SessionCopy>> {
-        self.lock().get(id).cloned()
+        self.table.lock().get(id).cloned()
     }
 
     pub(super) fn next_number(&self) -> u64 {
-        let mut table = self.lock();
+        let mut table = self.table.lock();
         table.last += 1;
         table.last
     }
 
     pub(super) fn put(&self, copy: SessionCopy, bytes_max: usize) {
-        let (id, table) = (McpSessionId(copy.session), &mut *self.lock());
+        let (id, table) = (McpSessionId(copy.session), &mut *self.table.lock());
         if table.get(id).is_some_and(|known| known.version >= copy.version) {
             return;
         }
@@ -129,7 +126,7 @@ impl SessionCopies {
     /// Returns the copies after `number` until they reach `bytes`, and the number of the last one.
     pub(super) fn after(&self, mut number: u64, mut bytes: usize) -> (Vec<SessionCopy>, u64) {
         let mut copies = Vec::new();
-        for (next, copy) in self.lock().copies.range(number + 1..) {
+        for (next, copy) in self.table.lock().copies.range(number + 1..) {
             copies.push(SessionCopy::clone(copy));
             (number, bytes) = (*next, bytes.saturating_sub(copy.bytes()));
             if bytes == 0 {
@@ -141,7 +138,7 @@ impl SessionCopies {
 
     /// Returns the number of the copy that arrived last.
     pub(super) fn newest(&self) -> Option<u64> {
-        self.lock().copies.keys().next_back().copied()
+        self.table.lock().copies.keys().next_back().copied()
     }
 
     pub(crate) fn has_ended(&self, id: McpSessionId) -> bool {
@@ -150,12 +147,12 @@ impl SessionCopies {
 
     /// Returns the last known home of a session.
     pub(crate) fn home(&self, id: McpSessionId) -> Option<NodeId> {
-        let table = self.lock();
+        let table = self.table.lock();
         table.found.get(&id).copied().or_else(|| table.get(id).map(|copy| NodeId(copy.version.home)))
     }
 
     pub(crate) fn remember_home(&self, id: McpSessionId, home: NodeId) {
-        let found = &mut self.lock().found;
+        let found = &mut self.table.lock().found;
         if found.len() >= FOUND_HOMES_MAX {
             found.clear();
         }
@@ -163,11 +160,11 @@ impl SessionCopies {
     }
 
     pub(crate) fn remove(&self, id: McpSessionId) {
-        self.lock().remove(id);
+        self.table.lock().remove(id);
     }
 
     pub(crate) fn remove_expired(&self, now_ms: u64) {
-        let mut table = self.lock();
+        let mut table = self.table.lock();
         let expired = table.ranks.iter().filter(|(_, expires_at, _)| expires_at.0 <= now_ms);
         for id in expired.map(|(_, _, id)| *id).collect::<Vec<_>>() {
             table.remove(id);

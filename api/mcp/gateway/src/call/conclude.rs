@@ -1,6 +1,6 @@
 //! Ends a call in the pipeline, and writes its JSON-RPC answer.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
@@ -194,7 +194,7 @@ impl GatewayCall {
 
     /// Notifies the upstream in the background that the request was cancelled.
     fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &SentTo, reason: Option<Box<RawValue>>) {
-        let sent = sent.request.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let sent = sent.request.lock().take();
         let Some((connection, id)) = sent else { return };
         let params = RawObject::default().with("requestId", number(id));
         let params = match reason {

@@ -1,6 +1,6 @@
 //! Takes a call to a replica, and to the next one while it has certainly not run. All attempts share one admission.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_pipeline::Dispatchable;
 
@@ -101,7 +101,7 @@ impl PendingCall<'_> {
 impl SentTo {
     pub(super) fn record_timeout(&self, state: &Arc<UpstreamState>) {
         state.suspect();
-        if let Some((connection, _)) = &*self.request.lock().unwrap_or_else(PoisonError::into_inner) {
+        if let Some((connection, _)) = &*self.request.lock() {
             connection.record_timeout();
         }
     }

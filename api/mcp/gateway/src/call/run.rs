@@ -1,7 +1,7 @@
 //! Runs one call: admission, dispatch, answer. Everything that the upstream sends is held back until the admission is
 //! sealed.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
@@ -9,6 +9,7 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 use only1mcp_pipeline::held::{Final, Held};
 use only1mcp_pipeline::{Accepted, Admitted, Call, NeedsApproval, Origin};
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::SetOnce;
 use tokio::time::{Instant, timeout_at};
@@ -283,7 +284,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     dispatcher.pool.renew_identity(&call.caller, &connection.upstream, &sent.state);
     let message = request_line(id, call.target.method.name(), &params).tracked_by(sent.state.clone());
     let permit = dispatchable.permit(message.len() as u64).await;
-    *sent.request.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
+    *sent.request.lock() = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.call(permit, id, message, headers).await;
     if awaits_task {

@@ -3,10 +3,11 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use only1mcp_domain::ids::TenantId;
+use parking_lot::Mutex;
 use serde_json::json;
 use serde_json::value::RawValue;
 
@@ -34,12 +35,8 @@ const COUNTED_PER_TENANT_MAX: usize = 4_096;
 pub(crate) struct ToolUsage(Mutex<HashMap<TenantId, HashMap<String, u64>>>);
 
 impl ToolUsage {
-    fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, HashMap<String, u64>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn count(&self, tenant: &TenantId, item: &str) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let counts = all.entry(tenant.clone()).or_default();
         if let Some(count) = counts.get_mut(item) {
             *count += 1;
@@ -49,7 +46,7 @@ impl ToolUsage {
     }
 
     fn of(&self, tenant: &TenantId, tool: &Shown<'_>) -> u64 {
-        tool.item.and_then(|item| self.lock().get(tenant)?.get(item).copied()).unwrap_or(0)
+        tool.item.and_then(|item| self.0.lock().get(tenant)?.get(item).copied()).unwrap_or(0)
     }
 }
 

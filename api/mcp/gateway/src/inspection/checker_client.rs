@@ -1,7 +1,7 @@
 //! Sends the requests of external checkers, within their timeouts.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use http::{Request, StatusCode};
@@ -12,6 +12,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::Checker;
 use only1mcp_outbound::{Outbound, Requester};
 use only1mcp_pipeline::ports::CheckerTransport;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -60,7 +61,7 @@ impl CheckerClient {
     }
 
     fn permits_of(&self, tenant: &TenantId) -> Arc<Semaphore> {
-        let mut all = self.permits.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.permits.lock();
         if let Some(permits) = all.get(tenant).and_then(Weak::upgrade) {
             return permits;
         }

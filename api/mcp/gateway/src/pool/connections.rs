@@ -1,12 +1,13 @@
 //! Finds or opens the connection to an upstream.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use foldhash::HashMap;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{SessionMode, Upstream};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::config::Config;
 use crate::delivery::Deliveries;
@@ -323,6 +324,6 @@ impl UpstreamPool {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, PoolTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock()
     }
 }

@@ -1,9 +1,10 @@
 //! The shared listing connections that one session uses. A lease keeps its connection open, and subscribes the session to
 //! the changes that the upstream announces there.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::UpstreamId;
+use parking_lot::Mutex;
 
 use crate::pool::Slot;
 
@@ -21,7 +22,7 @@ fn position(leases: &[Arc<Lease>], upstream: &UpstreamId) -> Result<usize, usize
 
 impl Leases {
     pub(super) fn slot(&self, upstream: &UpstreamId) -> Option<Arc<Slot>> {
-        let leases = self.lock();
+        let leases = self.0.lock();
         Some(leases.get(position(&leases, upstream).ok()?)?.0.clone())
     }
 
@@ -31,24 +32,20 @@ impl Leases {
 
     /// Replaces an earlier lease for the same upstream.
     pub(super) fn insert(&self, lease: Arc<Lease>) {
-        let mut leases = self.lock();
+        let mut leases = self.0.lock();
         let found = position(&leases, &lease.0.state.upstream.id);
         let index = found.inspect(|index| drop(leases.remove(*index))).unwrap_or_else(|index| index);
         leases.insert(index, lease);
     }
 
     pub(super) fn release(&self, upstream: &UpstreamId) {
-        let mut leases = self.lock();
+        let mut leases = self.0.lock();
         if let Ok(index) = position(&leases, upstream) {
             leases.remove(index);
         }
     }
 
     pub(crate) fn retain(&self, stays: impl Fn(&Slot) -> bool) {
-        self.lock().retain(|lease| stays(&lease.0));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Arc<Lease>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().retain(|lease| stays(&lease.0));
     }
 }

@@ -2,10 +2,11 @@
 //! the last known list meanwhile, and is notified if the new one differs.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_domain::model::{SessionMode, Transport, Upstream};
+use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, timeout, timeout_at};
 
@@ -152,7 +153,7 @@ impl UpstreamPool {
         session: Option<&Arc<Session>>,
         kind: ListKind,
     ) -> Arc<Listing> {
-        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut listings = slot.listings.0.lock();
         let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
             Some((running, None)) => return running.clone(),
             Some((_, Some(last))) => last.clone().ok(),

@@ -7,10 +7,11 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{Digest, TenantId};
 use only1mcp_domain::model::{HomeMode, SessionMode, Upstream};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::config::ms;
@@ -53,7 +54,7 @@ impl Drop for SharedListing {
 
 impl SharedListings {
     fn lock(&self) -> MutexGuard<'_, Table> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Closes the connections for which `stays` returns false. It also gets the tenant of the sessions.

@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
 use only1mcp_domain::model::Upstream;
 use only1mcp_pipeline::CallHandle;
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -132,17 +133,17 @@ impl Slot {
             }
             slot
         };
-        lock(&self.pinned).entry(replica.id).or_insert_with(create).clone()
+        self.pinned.lock().entry(replica.id).or_insert_with(create).clone()
     }
 
     /// Whether its connection waits to be replaced by one to another replica.
     pub(super) fn has_retired_connection(&self) -> bool {
-        matches!(&*lock(&self.connection_state), ConnectionState::Open(connection) if connection.is_retired())
+        matches!(&*self.connection_state.lock(), ConnectionState::Open(connection) if connection.is_retired())
     }
 
     /// Returns the calls in flight here and on the pinned slots.
     pub(super) fn active_on_all_replicas(&self) -> Vec<ActiveCall> {
-        lock(&self.pinned).values().flat_map(|slot| slot.active()).chain(self.active()).collect()
+        self.pinned.lock().values().flat_map(|slot| slot.active()).chain(self.active()).collect()
     }
 
     /// Sets the owning session. It never changes, because a connection must not pass from one session to another.
@@ -171,7 +172,7 @@ impl Slot {
         F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) -> BoxFuture<'static, ()> + Send + 'static,
     {
         let opening = {
-            let mut connection_state = lock(&self.connection_state);
+            let mut connection_state = self.connection_state.lock();
             match &*connection_state {
                 ConnectionState::Open(connection) if connection.is_usable() => return Ok(connection.clone()),
                 ConnectionState::Opening(opening) => opening.clone(),
@@ -179,7 +180,7 @@ impl Slot {
                     if self.closed.is_cancelled() {
                         return Err(UpstreamError::Closed);
                     }
-                    lock(&self.backoff).check()?;
+                    self.backoff.lock().check()?;
                     self.has_connected.store(true, Ordering::Relaxed);
                     let opening = self.open(connector.clone(), initialize.clone(), opened).boxed().shared();
                     connector.tasks.spawn(opening.clone());
@@ -213,16 +214,16 @@ impl Slot {
                 Err(error) => state.handshake_failed(error),
             }
             let slot = slot.upgrade().ok_or(UpstreamError::Closed)?;
-            lock(&slot.backoff).record(made.as_ref().err().filter(|error| !error.concerns_one_caller()));
+            slot.backoff.lock().record(made.as_ref().err().filter(|error| !error.concerns_one_caller()));
             match made {
                 Ok((connection, unsolicited)) => {
-                    *lock(&slot.connection_state) = ConnectionState::Open(connection.clone());
+                    *slot.connection_state.lock() = ConnectionState::Open(connection.clone());
                     drop(slot);
                     opened(connection.clone(), unsolicited).await;
                     Ok(connection)
                 }
                 Err(error) => {
-                    *lock(&slot.connection_state) = ConnectionState::Empty;
+                    *slot.connection_state.lock() = ConnectionState::Empty;
                     Err(error)
                 }
             }
@@ -231,7 +232,7 @@ impl Slot {
 
     /// Returns the connection if it works, without waiting or opening one.
     pub(crate) fn open_connection(&self) -> Option<Arc<Connection>> {
-        match &*lock(&self.connection_state) {
+        match &*self.connection_state.lock() {
             ConnectionState::Open(connection) if connection.is_usable() => Some(connection.clone()),
             ConnectionState::Empty | ConnectionState::Opening(_) | ConnectionState::Open(_) => None,
         }
@@ -240,7 +241,7 @@ impl Slot {
     /// Releases the open connection if `is_due`, so that the next request opens another. Requests in flight continue.
     /// Returns whether it did.
     pub(crate) fn disconnect_if(&self, is_due: impl FnOnce(&Connection) -> bool) -> bool {
-        let mut connection_state = lock(&self.connection_state);
+        let mut connection_state = self.connection_state.lock();
         let is_due = matches!(&*connection_state, ConnectionState::Open(connection) if is_due(connection));
         if is_due {
             *connection_state = ConnectionState::Empty;
@@ -249,12 +250,12 @@ impl Slot {
     }
 
     pub(crate) fn reset_backoff(&self) {
-        lock(&self.backoff).record(None);
+        self.backoff.lock().record(None);
     }
 
     /// Whether there is an open connection, even if the upstream has lost its session.
     pub(crate) fn is_connected(&self) -> bool {
-        matches!(&*lock(&self.connection_state), ConnectionState::Open(connection) if !connection.is_closed())
+        matches!(&*self.connection_state.lock(), ConnectionState::Open(connection) if !connection.is_closed())
     }
 
     pub(crate) fn enter(self: &Arc<Self>, active: ActiveCall) -> ActiveCallGuard {
@@ -266,7 +267,7 @@ impl Slot {
         if self.owner().is_some() {
             self.earlier_rules.keep(&active.admitted);
         }
-        lock(&self.active).insert(id, active);
+        self.active.lock().insert(id, active);
         ActiveCallGuard { slot: self.clone(), id }
     }
 
@@ -287,12 +288,12 @@ impl Slot {
 
     /// Returns the calls in flight, oldest first.
     pub(crate) fn active(&self) -> Vec<ActiveCall> {
-        lock(&self.active).values().cloned().collect()
+        self.active.lock().values().cloned().collect()
     }
 
     /// Returns the question that was held before.
     pub(crate) fn hold_question(&self, question: Option<Line>) -> Option<Line> {
-        std::mem::replace(&mut lock(&self.held_question), question)
+        std::mem::replace(&mut self.held_question.lock(), question)
     }
 
     pub(crate) fn record_admission(&self, policy_version: u64) {
@@ -306,17 +307,17 @@ impl Slot {
 
     /// Records a subscription. Returns false if there are too many.
     pub(crate) fn add_subscription(&self, uri: &str) -> bool {
-        let mut subscriptions = lock(&self.subscriptions);
+        let mut subscriptions = self.subscriptions.lock();
         subscriptions.contains(uri)
             || (subscriptions.len() < SUBSCRIPTIONS_MAX && subscriptions.insert(uri.to_owned()))
     }
 
     pub(crate) fn remove_subscription(&self, uri: &str) {
-        lock(&self.subscriptions).remove(uri);
+        self.subscriptions.lock().remove(uri);
     }
 
     pub(crate) fn subscriptions(&self) -> Vec<String> {
-        lock(&self.subscriptions).iter().cloned().collect()
+        self.subscriptions.lock().iter().cloned().collect()
     }
 
     pub(crate) fn close(&self) {
@@ -327,10 +328,10 @@ impl Slot {
     pub(crate) fn close_outdated(self: &Arc<Self>, current: &[Arc<Upstream>]) {
         let closer = Arc::new(CloseOnDrop(self.clone()));
         if current.iter().any(|new| is_rotation(&self.state.upstream, new)) {
-            for slot in lock(&self.pinned).values().chain([self]) {
-                let active = lock(&slot.active);
+            for slot in self.pinned.lock().values().chain([self]) {
+                let active = slot.active.lock();
                 if !active.is_empty() {
-                    *lock(&slot.draining) = Some(closer.clone());
+                    *slot.draining.lock() = Some(closer.clone());
                 }
             }
         }
@@ -362,10 +363,6 @@ impl Drop for CloseOnDrop {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Removes the call from the slot's calls in flight when dropped.
 pub(crate) struct ActiveCallGuard {
     slot: Arc<Slot>,
@@ -374,10 +371,10 @@ pub(crate) struct ActiveCallGuard {
 
 impl Drop for ActiveCallGuard {
     fn drop(&mut self) {
-        let mut active = lock(&self.slot.active);
+        let mut active = self.slot.active.lock();
         active.remove(&self.id);
         if active.is_empty() {
-            *lock(&self.slot.draining) = None;
+            *self.slot.draining.lock() = None;
         }
     }
 }

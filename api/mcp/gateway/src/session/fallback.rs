@@ -2,10 +2,10 @@
 //! offered that version, as they would be by the client itself.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::join_all;
 use only1mcp_domain::ids::Digest;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant};
 
 use super::SessionStore;
@@ -39,7 +39,7 @@ impl Fallbacks {
     }
 
     fn recent(&self) -> MutexGuard<'_, VecDeque<(Digest, Instant)>> {
-        let mut clients = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = self.0.lock();
         while clients.pop_front_if(|(_, at)| at.elapsed() > INITIALIZE_WITHIN).is_some() {}
         clients
     }

@@ -1,11 +1,12 @@
 //! The requests in flight on this node. They can be cancelled by session and id, whichever node is the session's home.
 
 use std::collections::hash_map::Entry;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::McpSessionId;
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::SetOnce;
 
@@ -68,7 +69,7 @@ impl Flights {
         max: usize,
     ) -> Result<Flight, InUse> {
         let key = (session, id.key.clone());
-        let FlightTable { entries, per_session } = &mut *lock(&self.0);
+        let FlightTable { entries, per_session } = &mut *self.0.lock();
         let Entry::Vacant(vacant) = entries.entry(key.clone()) else { return Err(InUse::Id) };
         let count = per_session.entry(session).or_default();
         if *count >= max {
@@ -87,16 +88,16 @@ impl Flights {
         id: &RequestId,
         reason: Option<Box<RawValue>>,
     ) -> bool {
-        let found = lock(&self.0).entries.get(&(session, id.key.clone())).cloned();
+        let found = self.0.lock().entries.get(&(session, id.key.clone())).cloned();
         found.map(|entry| end(&entry, EndReason::ByClient { reason })).is_some()
     }
 
     pub(crate) fn holds(&self, session: McpSessionId, id: &RequestId) -> bool {
-        lock(&self.0).entries.contains_key(&(session, id.key.clone()))
+        self.0.lock().entries.contains_key(&(session, id.key.clone()))
     }
 
     pub(crate) fn has_session(&self, session: McpSessionId) -> bool {
-        lock(&self.0).per_session.contains_key(&session)
+        self.0.lock().per_session.contains_key(&session)
     }
 
     pub(crate) fn close_session(&self, session: McpSessionId, ended: &EndReason) {
@@ -105,7 +106,7 @@ impl Flights {
 
     /// Ends every request for whose caller `lost` returns true.
     pub(crate) fn recheck(&self, lost: impl Fn(&CallerInfo) -> bool) {
-        let callers: Vec<_> = lock(&self.0).entries.values().cloned().collect();
+        let callers: Vec<_> = self.0.lock().entries.values().cloned().collect();
         for entry in callers {
             if lost(&entry.caller) {
                 end(&entry, EndReason::AuthorityLost);
@@ -118,11 +119,11 @@ impl Flights {
     }
 
     pub(crate) fn count(&self) -> usize {
-        lock(&self.0).entries.len()
+        self.0.lock().entries.len()
     }
 
     fn end_where(&self, ended: &EndReason, matches: impl Fn(&(McpSessionId, String)) -> bool) {
-        let table = lock(&self.0);
+        let table = self.0.lock();
         for (_, entry) in table.entries.iter().filter(|(key, _)| matches(key)) {
             end(entry, ended.clone());
         }
@@ -132,10 +133,6 @@ impl Flights {
 fn end(entry: &FlightEntry, ended: EndReason) {
     // The first reason is kept.
     let _ = entry.ended.set(ended);
-}
-
-fn lock(table: &Mutex<FlightTable>) -> MutexGuard<'_, FlightTable> {
-    table.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One request's entry in the table, which is removed on drop.
@@ -164,7 +161,7 @@ impl Flight {
 
 impl Drop for Flight {
     fn drop(&mut self) {
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         table.entries.remove(&self.key);
         if let Some(count) = table.per_session.get_mut(&self.key.0) {
             *count -= 1;

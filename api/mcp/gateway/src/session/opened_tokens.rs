@@ -3,10 +3,11 @@
 //! Only the decryption is skipped. Expiry, owner and whether the session is closed are checked each time.
 
 use std::hash::BuildHasher as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use foldhash::fast::RandomState;
+use parking_lot::Mutex;
 use zeroize::Zeroizing;
 
 use super::token::{TokenError, TokenKey, TokenText};
@@ -35,7 +36,7 @@ impl OpenedTokens {
     /// Returns what [`TokenKey::open`] returns for that key.
     pub(crate) fn open(&self, key: [u8; 32], text: &str, now_ms: u64) -> Result<TokenText, TokenError> {
         let key = Zeroizing::new(key);
-        let slots = || self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        let slots = || self.slots.lock();
         let at = usize::try_from(self.hasher.hash_one(text) % SLOTS as u64).unwrap_or_default();
         let is_same = |known: &Arc<Opened>| {
             known.key == key && verify_slices_are_equal(known.text.as_bytes(), text.as_bytes()).is_ok()
@@ -54,7 +55,7 @@ impl OpenedTokens {
 
     /// Forgets expired tokens. Each names its owner, who may have been erased since.
     pub(crate) fn remove_expired(&self, now_ms: u64) {
-        for slot in self.slots.lock().unwrap_or_else(PoisonError::into_inner).iter_mut() {
+        for slot in self.slots.lock().iter_mut() {
             slot.take_if(|known| now_ms >= known.token.expires_at_ms);
         }
     }
@@ -84,7 +85,7 @@ mod tests {
         opened.open([1; 32], &TokenKey::new([1; 32]).unwrap().seal(&token()).unwrap(), 0).unwrap();
         for (now_ms, remembered) in [(1_999, 1), (2_000, 0)] {
             opened.remove_expired(now_ms);
-            assert_eq!(opened.slots.lock().unwrap().iter().flatten().count(), remembered);
+            assert_eq!(opened.slots.lock().iter().flatten().count(), remembered);
         }
     }
 

@@ -1,9 +1,10 @@
 //! The table of sessions whose home is this node.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use foldhash::HashMap;
 use only1mcp_domain::ids::{McpSessionId, PrincipalId, TenantId};
+use parking_lot::Mutex;
 
 use crate::config::Config;
 use crate::session::Session;
@@ -36,7 +37,7 @@ impl Sessions {
         session: Arc<Session>,
         config: &Config,
     ) -> Result<Arc<Session>, SessionLimitReached> {
-        let mut table = self.lock();
+        let mut table = self.0.lock();
         if let Some(first) = table.sessions.get(&session.id) {
             return Ok(first.clone());
         }
@@ -52,11 +53,11 @@ impl Sessions {
     }
 
     pub(crate) fn get(&self, id: McpSessionId) -> Option<Arc<Session>> {
-        self.lock().sessions.get(&id).cloned()
+        self.0.lock().sessions.get(&id).cloned()
     }
 
     pub(crate) fn remove(&self, id: McpSessionId) -> Option<Arc<Session>> {
-        let mut table = self.lock();
+        let mut table = self.0.lock();
         let session = table.sessions.remove(&id)?;
         let owner = owner(&session);
         if let Some(count) = table.per_owner.get_mut(&owner) {
@@ -70,37 +71,33 @@ impl Sessions {
 
     pub(crate) fn retire(&self, id: McpSessionId) {
         let Some(session) = self.get(id) else { return };
-        self.lock().retired.insert(id, Arc::downgrade(&session));
+        self.0.lock().retired.insert(id, Arc::downgrade(&session));
         self.remove(id);
         session.retire();
     }
 
     pub(crate) fn retired(&self, id: McpSessionId) -> Option<Arc<Session>> {
-        self.lock().retired.get(&id)?.upgrade()
+        self.0.lock().retired.get(&id)?.upgrade()
     }
 
     pub(crate) fn all_retired(&self) -> Vec<Arc<Session>> {
-        self.lock().retired.values().filter_map(Weak::upgrade).collect()
+        self.0.lock().retired.values().filter_map(Weak::upgrade).collect()
     }
 
     pub(crate) fn forget_ended(&self) {
-        self.lock().retired.retain(|_, session| session.strong_count() > 0);
+        self.0.lock().retired.retain(|_, session| session.strong_count() > 0);
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<Session>> {
-        self.lock().sessions.values().cloned().collect()
+        self.0.lock().sessions.values().cloned().collect()
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.lock().sessions.len()
+        self.0.lock().sessions.len()
     }
 
     /// Returns the most sessions that one principal has.
     pub(crate) fn most_of_one_owner(&self) -> usize {
-        self.lock().per_owner.values().copied().max().unwrap_or(0)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, SessionTable> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().per_owner.values().copied().max().unwrap_or(0)
     }
 }

@@ -3,10 +3,11 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use only1mcp_domain::ids::{Digest, McpSessionId, TenantId, UpstreamId};
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -170,23 +171,23 @@ impl Session {
     }
 
     pub(crate) fn touch(&self) {
-        *self.used.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *self.used.lock() = Instant::now();
     }
 
     /// Whether the client reads the session's stream, or that of a call.
     pub(crate) fn has_reader(&self) -> bool {
         self.stream.has_reader()
             || !self.listeners.is_empty()
-            || self.lock().streams.iter().any(|stream| stream.has_reader())
+            || self.parts.lock().streams.iter().any(|stream| stream.has_reader())
     }
 
     pub(crate) fn idle_for(&self) -> Duration {
-        self.used.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+        self.used.lock().elapsed()
     }
 
     /// Whether its stream was closed at least `period` ago, and no request has come since.
     pub(crate) fn was_left(&self, period: Duration) -> bool {
-        let used = *self.used.lock().unwrap_or_else(PoisonError::into_inner);
+        let used = *self.used.lock();
         self.stream.left_at().is_some_and(|at| at >= used && at.elapsed() >= period)
     }
 
@@ -207,7 +208,7 @@ impl Session {
 
     /// Counts a notification. Returns false if the session has already forwarded `per_second_max` in this second.
     pub(crate) fn allow_notification(&self, per_second_max: u32) -> bool {
-        let mut notified = self.notified.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notified = self.notified.lock();
         if notified.since.elapsed() >= Duration::from_secs(1) {
             *notified = Notified { since: Instant::now(), count: 0 };
         }
@@ -219,7 +220,7 @@ impl Session {
     /// Opens a stream for the answer to one request. It is kept for resumption while there is room.
     pub(crate) fn open_stream(&self, config: &Config) -> Arc<EventLog> {
         let log = EventLog::new(self.next.fetch_add(1, Ordering::Relaxed), Bounds::of_request(config));
-        let mut parts = self.lock();
+        let mut parts = self.parts.lock();
         parts.streams.push_back(log.clone());
         let mut over = parts
             .streams
@@ -240,7 +241,7 @@ impl Session {
         if number.trailing_zeros() >= u32::BITS {
             return Some(self.stream.reader(self.has_given(number).then_some(seen)));
         }
-        self.lock().streams.iter().find(|log| log.stream == number).map(|log| log.reader(Some(seen)))
+        self.parts.lock().streams.iter().find(|log| log.stream == number).map(|log| log.reader(Some(seen)))
     }
 
     /// Whether the number of a stream or request is from this home.
@@ -250,7 +251,7 @@ impl Session {
 
     /// Removes a stream whose answer was sent as plain JSON, so there is nothing to resume.
     pub(crate) fn forget_stream(&self, number: u64) {
-        self.lock().streams.retain(|log| log.stream != number);
+        self.parts.lock().streams.retain(|log| log.stream != number);
     }
 
     /// Returns the slot for an upstream. `make` creates one if there is none or if the upstream's definition has
@@ -261,7 +262,7 @@ impl Session {
         fits: impl Fn(&Slot) -> bool,
         make: impl FnOnce() -> Arc<Slot>,
     ) -> Arc<Slot> {
-        let mut parts = self.lock();
+        let mut parts = self.parts.lock();
         if let Some(slot) = parts.slots.get(&key).filter(|slot| fits(slot)) {
             return slot.clone();
         }
@@ -278,22 +279,22 @@ impl Session {
 
     /// Whether the session has opened, or tried to open, a connection of its own to the upstream.
     pub(crate) fn has_connected(&self, key: &(TenantId, UpstreamId), fits: impl Fn(&Slot) -> bool) -> bool {
-        self.lock().slots.get(key).is_some_and(|slot| slot.has_connected() && fits(slot))
+        self.parts.lock().slots.get(key).is_some_and(|slot| slot.has_connected() && fits(slot))
     }
 
     pub(crate) fn slots(&self) -> Vec<Arc<Slot>> {
-        self.lock().slots.values().cloned().collect()
+        self.parts.lock().slots.values().cloned().collect()
     }
 
     /// Returns every slot on which a call of the session may run.
     pub(crate) fn slots_with_draining(&self) -> Vec<Arc<Slot>> {
-        let parts = self.lock();
+        let parts = self.parts.lock();
         parts.draining.iter().filter_map(Weak::upgrade).chain(parts.slots.values().cloned()).collect()
     }
 
     /// Closes and removes the slots whose upstream is not among `current`.
     pub(crate) fn close_outdated_slots(&self, current: &[Arc<only1mcp_domain::model::Upstream>]) {
-        let SessionState { slots, draining, .. } = &mut *self.lock();
+        let SessionState { slots, draining, .. } = &mut *self.parts.lock();
         draining.retain(|slot| slot.strong_count() > 0);
         draining.iter().filter_map(Weak::upgrade).for_each(|slot| slot.close_unless_rotated(current));
         slots.retain(|_, slot| {
@@ -308,7 +309,7 @@ impl Session {
 
     /// Stores an upstream's request to the client and returns its number. `None` if there are too many.
     pub(crate) fn add_server_request(&self, make: impl FnOnce() -> ServerRequest) -> Option<u64> {
-        let mut parts = self.lock();
+        let mut parts = self.parts.lock();
         if parts.server_requests.len() >= SERVER_REQUESTS_MAX {
             parts.server_requests.retain(|_, server_request| {
                 server_request.stream.is_some() || server_request.at.elapsed() < SERVER_REQUEST_AGE_MAX
@@ -324,7 +325,8 @@ impl Session {
 
     /// Numbers rise, so a question that was there before the call does not count.
     pub(crate) fn has_open_question(&self, connection: &Arc<Connection>, stream: u64) -> bool {
-        self.lock()
+        self.parts
+            .lock()
             .server_requests
             .range(stream..)
             .any(|(_, server_request)| server_request.concerns(connection, stream))
@@ -332,37 +334,37 @@ impl Session {
 
     /// Returns the numbers of the unanswered requests to the client.
     pub(crate) fn open_questions(&self) -> Vec<u64> {
-        self.lock().server_requests.keys().copied().collect()
+        self.parts.lock().server_requests.keys().copied().collect()
     }
 
     /// Whether a request to the client is still unanswered.
     pub(crate) fn awaits(&self, number: u64) -> bool {
-        self.lock().server_requests.contains_key(&number)
+        self.parts.lock().server_requests.contains_key(&number)
     }
 
     pub(crate) fn server_request(&self, number: u64) -> Option<ServerRequest> {
-        self.lock().server_requests.get(&number).cloned()
+        self.parts.lock().server_requests.get(&number).cloned()
     }
 
     pub(crate) fn take_server_request(&self, number: u64) -> Option<ServerRequest> {
-        self.lock().server_requests.remove(&number)
+        self.parts.lock().server_requests.remove(&number)
     }
 
     /// Removes the requests that belong to a finished call, since the upstream no longer waits for their answers.
     pub(crate) fn remove_server_requests(&self, stream: u64) {
-        self.lock().server_requests.retain(|_, server_request| server_request.stream != Some(stream));
+        self.parts.lock().server_requests.retain(|_, server_request| server_request.stream != Some(stream));
     }
 
     /// Returns the connection and the upstream's progress token of an unanswered request.
     pub(crate) fn server_request_progress(&self, number: u64) -> Option<(Weak<Connection>, Box<RawValue>)> {
-        let parts = self.lock();
+        let parts = self.parts.lock();
         let server_request = parts.server_requests.get(&number)?;
         Some((server_request.connection.clone(), server_request.progress_token.clone()?))
     }
 
     /// Returns the number of the unanswered request that `connection` sent with `id`.
     pub(crate) fn find_server_request(&self, connection: &Arc<Connection>, id: &RawValue) -> Option<u64> {
-        let parts = self.lock();
+        let parts = self.parts.lock();
         let mut found = parts.server_requests.iter().filter(|(_, server_request)| {
             is_same_id(&server_request.id, id)
                 && std::ptr::eq(server_request.connection.as_ptr(), Arc::as_ptr(connection))
@@ -371,11 +373,11 @@ impl Session {
     }
 
     pub(crate) fn set_log_level(&self, level: Box<RawValue>) {
-        self.lock().log_level = Some(level);
+        self.parts.lock().log_level = Some(level);
     }
 
     pub(crate) fn log_level(&self) -> Option<Box<RawValue>> {
-        self.lock().log_level.clone()
+        self.parts.lock().log_level.clone()
     }
 
     /// Ends streams and connections. The tasks that own processes kill and reap them.
@@ -383,7 +385,7 @@ impl Session {
         self.closed.cancel();
         self.retire();
         self.leases.retain(|_| false);
-        let mut parts = self.lock();
+        let mut parts = self.parts.lock();
         for (_, slot) in parts.slots.drain() {
             slot.close();
         }
@@ -398,10 +400,6 @@ impl Session {
     pub(super) fn retire(&self) {
         self.stream.finish();
         self.listeners.end();
-        drop(self.permit.lock().unwrap_or_else(PoisonError::into_inner).take());
-    }
-
-    fn lock(&self) -> MutexGuard<'_, SessionState> {
-        self.parts.lock().unwrap_or_else(PoisonError::into_inner)
+        drop(self.permit.lock().take());
     }
 }

@@ -1,7 +1,9 @@
 //! Binds a session to the first connection on which it calls a stateful upstream. Another one would not have its state.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
 
 use crate::upstream::{Connection, UpstreamError};
 
@@ -17,15 +19,11 @@ struct CalledUpstreams {
 }
 
 impl Stateful {
-    fn lock(&self) -> MutexGuard<'_, CalledUpstreams> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns whether this is the first call to the upstream.
     /// Errors: `StateLost`.
     pub(crate) fn bind(&self, connection: &Arc<Connection>) -> Result<bool, UpstreamError> {
         let (mut called, id, this) =
-            (self.lock(), connection.upstream.id.as_str(), Arc::downgrade(connection));
+            (self.0.lock(), connection.upstream.id.as_str(), Arc::downgrade(connection));
         if called.is_unknown || called.connections.get(id).is_some_and(|first| !first.ptr_eq(&this)) {
             return Err(UpstreamError::StateLost);
         }
@@ -34,17 +32,17 @@ impl Stateful {
 
     /// Lets the next call start a new session with the upstream.
     pub(crate) fn forget(&self, connection: &Connection) {
-        self.lock().connections.remove(connection.upstream.id.as_str());
+        self.0.lock().connections.remove(connection.upstream.id.as_str());
     }
 
     pub(crate) fn called(&self) -> Option<Vec<String>> {
-        let called = self.lock();
+        let called = self.0.lock();
         (!called.is_unknown).then(|| called.connections.keys().cloned().collect())
     }
 
     /// Takes what [`Stateful::called`] returned at an earlier home.
     pub(crate) fn lose(&self, ids: Option<&[String]>) {
         let connections = ids.into_iter().flatten().map(|id| (id.clone(), Weak::new())).collect();
-        *self.lock() = CalledUpstreams { connections, is_unknown: ids.is_none() };
+        *self.0.lock() = CalledUpstreams { connections, is_unknown: ids.is_none() };
     }
 }

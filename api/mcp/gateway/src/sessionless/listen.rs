@@ -2,9 +2,10 @@
 //! is admitted and recorded. The stream breaks off with its session's home, and clients then open another.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
@@ -39,7 +40,7 @@ fn tagged(method: &str, mut params: RawObject, id: &RawValue) -> Line {
 
 impl Listeners {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Listener>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -2,11 +2,12 @@
 //! for the one node that has the call, which takes it back when it is shown: so it counts once in the whole cluster.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{McpSessionId, NodeId};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant};
 
 use super::result::{Step, input_required};
@@ -46,7 +47,7 @@ pub(crate) struct ParkedCalls(Mutex<HashMap<McpSessionId, HashMap<u64, Parked>>>
 
 impl ParkedCalls {
     fn lock(&self) -> MutexGuard<'_, HashMap<McpSessionId, HashMap<u64, Parked>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn remove_abandoned(&self, config: &Config) {

@@ -1,13 +1,14 @@
 //! The ids under which clients know tasks.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::CallInput;
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use only1mcp_pipeline::CallHandle;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
@@ -124,17 +125,13 @@ impl SessionTasks {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(String, Task)>> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn add(&self, shown: &str, task: &Task) {
-        let mut all = self.lock();
+        let mut all = self.latest.lock();
         if all.iter().all(|(known, _)| known != shown) {
             all.push_front((shown.to_owned(), task.clone()));
         }
         if let Some((_, oldest)) = all.remove(LISTED_MAX) {
-            let mut earlier = self.earlier_tools.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut earlier = self.earlier_tools.lock();
             if earlier.len() <= EARLIER_TOOLS_MAX {
                 earlier.insert(oldest.item);
             }
@@ -143,13 +140,13 @@ impl SessionTasks {
 
     /// Oldest first.
     pub(crate) fn ids(&self) -> Vec<String> {
-        self.lock().iter().rev().map(|(shown, _)| shown.clone()).collect()
+        self.latest.lock().iter().rev().map(|(shown, _)| shown.clone()).collect()
     }
 
     pub(crate) fn shown(&self, upstream: &UpstreamId, own: &str) -> Option<String> {
         let is_it =
             |(_, task): &&(String, Task)| task.own_id() == own && task.upstream().as_ref() == Some(upstream);
-        self.lock().iter().find(is_it).map(|(shown, _)| shown.clone())
+        self.latest.lock().iter().find(is_it).map(|(shown, _)| shown.clone())
     }
 
     /// Returns where a message about the upstream's task `own` may come from. An unknown task may be any earlier one.
@@ -157,12 +154,12 @@ impl SessionTasks {
     pub(crate) fn origins_of(&self, upstream: &UpstreamId, own: &str) -> Option<Vec<Origin>> {
         let is_of_upstream = |item: &str| split_name(item).is_some_and(|(id, _)| id == *upstream);
         if let Some((_, task)) =
-            self.lock().iter().find(|(_, task)| task.own_id() == own && is_of_upstream(&task.item))
+            self.latest.lock().iter().find(|(_, task)| task.own_id() == own && is_of_upstream(&task.item))
         {
             // Messages about an awaited task pass the checks of the call that awaits it.
             return Some(task.awaited.is_none().then(|| task.origin()).into_iter().collect());
         }
-        let earlier = self.earlier_tools.lock().unwrap_or_else(PoisonError::into_inner);
+        let earlier = self.earlier_tools.lock();
         let tools = earlier.iter().filter(|item| is_of_upstream(item));
         (earlier.len() <= EARLIER_TOOLS_MAX)
             .then(|| tools.map(|item| Origin::of_tool(item, Checks::default())).collect())
@@ -182,7 +179,11 @@ impl SessionTasks {
     /// Does the reverse for a client's answer.
     pub(crate) fn own_related(&self, answer: &mut RawObject) {
         rename_related(answer, "result", |named| {
-            self.lock().iter().find(|(shown, _)| shown == named).map(|(_, task)| task.own_id().to_owned())
+            self.latest
+                .lock()
+                .iter()
+                .find(|(shown, _)| shown == named)
+                .map(|(_, task)| task.own_id().to_owned())
         });
     }
 }

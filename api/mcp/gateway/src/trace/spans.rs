@@ -1,12 +1,13 @@
 //! Sends a span of each call to a collector, as OTLP in JSON. Spans name no person, argument or URI, and are dropped rather
 //! than hold up a call.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use http::header::CONTENT_TYPE;
 use http::{HeaderValue, Method, Request};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::{Duration, Instant, timeout};
@@ -163,7 +164,7 @@ impl Tracer {
             "attributes": all,
             "status": {"code": error.map_or(0, |_| STATUS_ERROR)},
         }));
-        let mut waiting = self.spans.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.spans.lock();
         if waiting.len() < WAITING_MAX {
             waiting.push(ended);
         }
@@ -177,7 +178,7 @@ pub(crate) async fn export(tracer: Arc<Tracer>, collector: Collector) {
     let (mut has_stopped, mut worked) = (false, true);
     while !has_stopped {
         has_stopped = timeout(INTERVAL, tracer.lifecycle.left.cancelled()).await.is_ok();
-        let spans = std::mem::take(&mut *tracer.spans.lock().unwrap_or_else(PoisonError::into_inner));
+        let spans = std::mem::take(&mut *tracer.spans.lock());
         if spans.is_empty() {
             continue;
         }

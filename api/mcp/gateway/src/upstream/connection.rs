@@ -1,11 +1,12 @@
 //! One initialized connection to an upstream, over HTTP or to a process.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use foldhash::HashMap;
 use http::HeaderMap;
 use only1mcp_domain::model::{Transport, Upstream};
+use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -295,12 +296,16 @@ impl Connection {
             ListKind::Skills => false,
         };
         let ttl = ms(if announced { config.list_ttl_ms } else { config.list_ttl_unannounced_ms });
-        self.lists().get(&kind).filter(|cached| cached.at.elapsed() < ttl).map(|cached| cached.list.clone())
+        self.lists
+            .lock()
+            .get(&kind)
+            .filter(|cached| cached.at.elapsed() < ttl)
+            .map(|cached| cached.list.clone())
     }
 
     pub(crate) fn keep_list(&self, kind: ListKind, list: Listed) -> Arc<Listed> {
         let list = self.state.lists.intern(Listed { pin_kind: kind.pin_kind(), ..list });
-        self.lists().insert(kind, Cached { at: Instant::now(), list: list.clone() });
+        self.lists.lock().insert(kind, Cached { at: Instant::now(), list: list.clone() });
         self.state.record_list(kind, &list);
         if !self.is_used.load(Ordering::Relaxed) && !self.process.as_ref().is_some_and(StdioLink::has_data) {
             self.known.set_list(kind, list.clone());
@@ -310,16 +315,12 @@ impl Connection {
 
     pub(crate) fn drop_cached_list(&self, kind: ListKind) {
         self.changes.fetch_add(1, Ordering::Relaxed);
-        self.lists().remove(&kind);
+        self.lists.lock().remove(&kind);
     }
 
     /// A tool may add or remove resources. Its server need not announce that, or may do so after the answer.
     pub(crate) fn drop_cached_resources(&self) {
-        self.lists().retain(|kind, _| matches!(kind, ListKind::Tools | ListKind::Prompts));
-    }
-
-    fn lists(&self) -> MutexGuard<'_, HashMap<ListKind, Cached>> {
-        self.lists.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lists.lock().retain(|kind, _| matches!(kind, ListKind::Tools | ListKind::Prompts));
     }
 }
 

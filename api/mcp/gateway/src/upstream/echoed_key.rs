@@ -1,7 +1,7 @@
 //! Removes a request's credentials from an upstream's errors, which reach callers, logs, health details and recordings.
 
 use std::borrow::Cow;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
 use bytestring::ByteString;
@@ -9,6 +9,7 @@ use http::{HeaderName, HeaderValue};
 use memchr::memmem::Finder;
 use only1mcp_domain::model::{HeaderSecret, Upstream};
 use only1mcp_domain::redact::REDACTED;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
 
 /// Shorter values occur in ordinary text.
@@ -37,7 +38,7 @@ impl RecentTokens {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

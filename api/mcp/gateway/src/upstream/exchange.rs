@@ -2,11 +2,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Poll;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 
 use crate::json::{Kind, Message};
@@ -38,7 +39,7 @@ pub(crate) struct Inbox(Mutex<VecDeque<Inbound>>);
 
 impl Inbox {
     fn messages(&self) -> MutexGuard<'_, VecDeque<Inbound>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn put(&self, inbound: Inbound) {
@@ -155,7 +156,7 @@ impl PendingExchanges {
     }
 
     fn with<T>(&self, f: impl FnOnce(&mut ExchangeTable) -> T) -> T {
-        f(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        f(&mut self.0.lock())
     }
 }
 

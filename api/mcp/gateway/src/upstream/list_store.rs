@@ -5,7 +5,9 @@
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
 
 use crate::protocol::Listed;
 
@@ -16,7 +18,7 @@ pub(super) struct ListStore(Mutex<HashMap<u64, Weak<Listed>>>);
 impl ListStore {
     /// Returns the stored list that equals `list`, or else stores `list`.
     pub(super) fn intern(&self, list: Listed) -> Arc<Listed> {
-        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.0.lock();
         let hasher = lock().hasher().clone();
         let hash = hasher.hash_one(content(&list));
         let mut lists = lock();
@@ -65,6 +67,6 @@ mod tests {
     fn unused_lists_take_no_room() {
         let store = ListStore::default();
         (0..1_000).for_each(|number| drop(store.intern(list(number))));
-        assert!(store.0.lock().unwrap().capacity() < 16);
+        assert!(store.0.lock().capacity() < 16);
     }
 }

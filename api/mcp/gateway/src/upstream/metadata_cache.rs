@@ -2,9 +2,10 @@
 //! within a tenant among sessions with the same capabilities, and among all sessions without any. INVARIANT: P7
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{Digest, TenantId};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::protocol::{ListKind, Listed};
@@ -42,7 +43,7 @@ impl Audiences {
             return self.everybody.clone();
         };
         let key = (tenant.clone(), capabilities);
-        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut others = self.others.lock();
         if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
             // A listing connection fills its cache only once, for all later sessions.
             others.retain(|_, cache| Arc::strong_count(cache) > 1);
@@ -71,29 +72,25 @@ struct CachedMetadata {
 }
 
 impl MetadataCache {
-    fn lock(&self) -> MutexGuard<'_, CachedMetadata> {
-        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn list(&self, kind: ListKind) -> Option<Arc<Listed>> {
-        self.lock().lists.get(&kind).cloned().or_else(|| self.fallback.as_ref()?.list(kind))
+        self.cached.lock().lists.get(&kind).cloned().or_else(|| self.fallback.as_ref()?.list(kind))
     }
 
     /// Whether [`Self::list`] is that of a client with the same capabilities.
     pub(crate) fn has_own_list(&self, kind: ListKind) -> bool {
-        self.lock().lists.contains_key(&kind)
+        self.cached.lock().lists.contains_key(&kind)
     }
 
     pub(super) fn set_list(&self, kind: ListKind, list: Arc<Listed>) {
-        self.lock().lists.insert(kind, list);
+        self.cached.lock().lists.insert(kind, list);
     }
 
     pub(crate) fn is_late(&self, kind: ListKind) -> bool {
-        self.lock().late.contains(&kind)
+        self.cached.lock().late.contains(&kind)
     }
 
     pub(crate) fn set_late(&self, kind: ListKind, is_late: bool) {
-        let late = &mut self.lock().late;
+        let late = &mut self.cached.lock().late;
         if is_late {
             late.insert(kind)
         } else {
@@ -103,24 +100,24 @@ impl MetadataCache {
 
     /// Whether the upstream sends requests to such a client before any call. Its lists may depend on the answers.
     pub(crate) fn asks_client(&self) -> bool {
-        self.lock().asks_client
+        self.cached.lock().asks_client
     }
 
     pub(crate) fn set_asks_client(&self) {
-        self.lock().asks_client = true;
+        self.cached.lock().asks_client = true;
     }
 
     pub(crate) fn instructions(&self) -> Option<Arc<str>> {
-        self.lock().instructions.clone().or_else(|| self.fallback.as_ref()?.instructions())
+        self.cached.lock().instructions.clone().or_else(|| self.fallback.as_ref()?.instructions())
     }
 
     /// Returns when this was first called.
     pub(crate) fn needed_since(&self) -> Instant {
-        *self.lock().first_needed.get_or_insert_with(Instant::now)
+        *self.cached.lock().first_needed.get_or_insert_with(Instant::now)
     }
 
     pub(super) fn set_instructions(&self, text: &str) {
-        self.lock().instructions = Some(text.into());
+        self.cached.lock().instructions = Some(text.into());
     }
 }
 

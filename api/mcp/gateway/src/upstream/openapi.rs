@@ -1,11 +1,12 @@
 //! An HTTP API that looks like an MCP server: the operations of its OpenAPI document are its tools.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
 use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, Response};
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{Duration, Instant};
 
@@ -24,7 +25,7 @@ pub(super) type Document = Mutex<Option<(Instant, Arc<Api>)>>;
 impl UpstreamState {
     /// The upstream's document, if this node has read it.
     pub(crate) fn api(&self) -> Option<Arc<Api>> {
-        self.document.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(|(_, api)| api.clone())
+        self.document.lock().as_ref().map(|(_, api)| api.clone())
     }
 }
 
@@ -40,12 +41,11 @@ impl ApiLink {
     }
 
     pub(super) fn known(&self) -> Option<(Instant, Arc<Api>)> {
-        self.0.state.document.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.state.document.lock().clone()
     }
 
     fn keep(&self, api: Arc<Api>) -> Arc<Api> {
-        *self.0.state.document.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((Instant::now(), api.clone()));
+        *self.0.state.document.lock() = Some((Instant::now(), api.clone()));
         api
     }
 

@@ -1,8 +1,9 @@
 //! The spare process of a warm upstream. It has started and waits for its handshake, so it suits any client.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::model::{SessionMode, Transport};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant};
 
 use crate::upstream::link::StartedLink;
@@ -27,7 +28,7 @@ pub(crate) struct Warming(Arc<UpstreamState>);
 
 impl UpstreamState {
     fn kept(&self) -> MutexGuard<'_, SpareState> {
-        self.spare.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.spare.0.lock()
     }
 
     pub(crate) fn begin_warming(self: &Arc<Self>) -> Option<Warming> {

@@ -4,10 +4,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::protocol::{ListKind, Listed};
@@ -120,7 +121,7 @@ impl UpstreamState {
             return true;
         }
         // The weak reference keeps the copy's address from being used again.
-        let mut copy = self.equal_copy.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut copy = self.equal_copy.lock();
         if std::ptr::eq(copy.as_ptr(), Arc::as_ptr(upstream)) {
             return true;
         }
@@ -149,7 +150,7 @@ impl UpstreamState {
             return;
         }
         self.circuit.reset();
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.health != Health::Ok {
             (state.health, state.since) = (Health::Ok, Instant::now());
         }
@@ -182,7 +183,7 @@ impl UpstreamState {
         let has_other =
             self.replicas.are_several() && self.replicas.iter().any(|replica| replica.is_healthy());
         if !(has_other && error.depends_on_replica()) {
-            self.lock().fail(error);
+            self.state.lock().fail(error);
         }
     }
 
@@ -201,7 +202,7 @@ impl UpstreamState {
 
     /// Records the result of a list, and logs its left-out items if they have changed.
     pub(crate) fn record_list(&self, kind: ListKind, list: &Arc<Listed>) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if kind == ListKind::Tools {
             state.tool_list = Some(list.clone());
             state.tools = Some(list.items.iter().map(|item| item.item.clone()).collect());
@@ -215,15 +216,15 @@ impl UpstreamState {
     }
 
     pub(crate) fn tool_list(&self) -> Option<Arc<Listed>> {
-        self.lock().tool_list.clone()
+        self.state.lock().tool_list.clone()
     }
 
     pub(crate) fn tools(&self) -> Option<Arc<[String]>> {
-        self.lock().tools.clone()
+        self.state.lock().tools.clone()
     }
 
     pub(crate) fn report(&self, now_ms: u64) -> UpstreamHealth {
-        let state = self.lock();
+        let state = self.state.lock();
         let age_ms = u64::try_from(state.since.elapsed().as_millis()).unwrap_or(u64::MAX);
         UpstreamHealth {
             tenant: self.upstream.tenant.clone(),
@@ -236,10 +237,6 @@ impl UpstreamState {
             tools: state.tools.as_ref().map(|tools| tools.len()),
             left_out: state.left_out.values().flatten().cloned().collect(),
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HealthRecord> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

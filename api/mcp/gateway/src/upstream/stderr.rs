@@ -1,10 +1,10 @@
 //! The tail of a process's standard error, kept to explain its failure.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::model::Upstream;
 use only1mcp_domain::redact::Secrets;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 const CHUNK_BYTES: usize = 2_048;
@@ -44,7 +44,7 @@ impl StderrLog {
     }
 
     fn keep(&self, output: &[u8]) {
-        let mut kept = self.lock();
+        let mut kept = self.kept.lock();
         kept.bytes.extend(output);
         let over = kept.bytes.len().saturating_sub(KEPT_BYTES_MAX);
         if over > 0 {
@@ -65,7 +65,7 @@ impl StderrLog {
     }
 
     fn redacted(&self, secrets: &Secrets) -> Option<String> {
-        let kept = self.lock();
+        let kept = self.kept.lock();
         let bytes: Vec<u8> = kept.bytes.iter().copied().collect();
         let is_cut = kept.is_cut;
         drop(kept);
@@ -77,10 +77,6 @@ impl StderrLog {
         let text: String = text.chars().filter(|c| !is_invisible(*c)).map(visible).collect();
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         (!text.is_empty()).then(|| shorten(&text))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, StderrTail> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

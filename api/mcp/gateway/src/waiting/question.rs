@@ -2,9 +2,9 @@
 //! session's home; an answer that arrives elsewhere finds it as a cancellation does.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::McpSessionId;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 use tokio::sync::oneshot;
 
@@ -33,7 +33,7 @@ pub(crate) fn own_question(message: &Message) -> Option<u64> {
 
 impl Questions {
     fn lock(&self) -> MutexGuard<'_, OpenQuestions> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn holds(&self, session: McpSessionId, number: u64) -> bool {

@@ -2,11 +2,12 @@
 //! the node that ran the call and of the others in its region, and a node that has none asks around.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{RecordId, TenantId};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
@@ -73,12 +74,8 @@ impl TaskEntry {
 pub(crate) struct Results(Mutex<HashMap<TenantId, VecDeque<TaskEntry>>>);
 
 impl Results {
-    fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, VecDeque<TaskEntry>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn with<T>(&self, tenant: &TenantId, id: &RecordId, work: impl FnOnce(&mut TaskEntry) -> T) -> Option<T> {
-        self.lock().get_mut(tenant)?.iter_mut().find(|entry| entry.approval == *id).map(work)
+        self.0.lock().get_mut(tenant)?.iter_mut().find(|entry| entry.approval == *id).map(work)
     }
 
     pub(super) fn stage(&self, tenant: &TenantId, id: &RecordId) -> Option<Stage> {
@@ -95,7 +92,7 @@ impl Results {
 
     /// Sets the stage of a task, unless it has ended. Returns what cancels it, if it was not known before.
     pub(super) fn set(&self, tenant: &TenantId, id: &RecordId, stage: Stage) -> Option<CancellationToken> {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let entries = all.entry(tenant.clone()).or_default();
         let made = match entries.iter_mut().find(|entry| entry.approval == *id) {
             Some(entry) => {
@@ -132,14 +129,14 @@ impl Results {
 
     /// Forgets a task whose call was not sent, so that the approvals say again how it stands.
     pub(super) fn forget_unsent(&self, tenant: &TenantId, id: &RecordId) {
-        if let Some(entries) = self.lock().get_mut(tenant) {
+        if let Some(entries) = self.0.lock().get_mut(tenant) {
             entries.retain(|entry| entry.approval != *id || entry.stage != Stage::Running);
         }
     }
 
     /// A task that has ended before its approval is remembered as long as that lasts, or it would run again.
     pub(crate) fn remove_old(&self, state: &State) {
-        self.lock().retain(|tenant, entries| {
+        self.0.lock().retain(|tenant, entries| {
             entries.retain(|TaskEntry { stage, since, approval, .. }| {
                 *stage == Stage::Running
                     || since.elapsed() < KEPT

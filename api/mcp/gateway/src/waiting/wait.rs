@@ -2,9 +2,10 @@
 //! INVARIANT: P7
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use only1mcp_domain::ids::{RecordId, TenantId};
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, sleep};
 
@@ -29,7 +30,7 @@ pub(crate) struct Waiters(Mutex<HashMap<TenantId, Arc<Semaphore>>>);
 
 impl Waiters {
     pub(super) fn enter(&self, tenant: &TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let places = all.entry(tenant.clone()).or_insert_with(|| Arc::new(Semaphore::new(WAITING_MAX)));
         places.clone().try_acquire_owned().ok()
     }

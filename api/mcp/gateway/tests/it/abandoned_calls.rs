@@ -29,7 +29,7 @@ async fn wait_for_waiting_calls(world: &World, count: usize) {
 }
 
 fn refusals(world: &World) -> Vec<(String, Reason)> {
-    world.fake.refused.lock().unwrap().clone()
+    world.fake.refused.lock().clone()
 }
 
 #[tokio::test]
@@ -46,7 +46,7 @@ async fn cancelled_waiting_call_is_recorded_as_withdrawn() {
         wait_for_waiting_calls(&world, 0).await;
         assert_eq!(refusals(&world).last(), Some(&(tool.to_owned(), Reason::Withdrawn)));
     }
-    assert!(world.fake.admitted.lock().unwrap().is_empty() && world.fake.completed().is_empty());
+    assert!(world.fake.admitted.lock().is_empty() && world.fake.completed().is_empty());
     world.shutdown().await;
 }
 

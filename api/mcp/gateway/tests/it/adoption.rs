@@ -21,9 +21,9 @@ fn at(client: &Client, world: &World) -> Client {
 }
 
 fn cut_off(node: &World, others: [&World; 2]) {
-    node.homes.0.lock().unwrap().clear();
+    node.homes.0.lock().clear();
     for other in others {
-        other.homes.0.lock().unwrap().remove(&node.fake.node);
+        other.homes.0.lock().remove(&node.fake.node);
     }
 }
 
@@ -44,8 +44,7 @@ fn last_capabilities(server: &Scripted) -> Value {
 #[tokio::test]
 async fn one_node_adopts_a_session_with_all_that_its_client_has_set() {
     let server = always(text_result("ok")).await;
-    *server.capabilities.lock().unwrap() =
-        json!({"tools": {}, "logging": {}, "resources": {"subscribe": true}});
+    *server.capabilities.lock() = json!({"tools": {}, "logging": {}, "resources": {"subscribe": true}});
     let (home, second, third, _) = three(vec![http("up", server.addr)]).await;
     let (mut client, capabilities) =
         (home.client("key-ann"), json!({"roots": {}, "experimental": {"x": {}}}));
@@ -56,7 +55,7 @@ async fn one_node_adopts_a_session_with_all_that_its_client_has_set() {
     client.ask(2, "resources/unsubscribe", json!({"uri": "up+file:///ended"})).await;
     client.ask(3, "logging/setLevel", json!({"level": "error"})).await;
     cut_off(&home, [&second, &third]);
-    server.seen.lock().unwrap().clear();
+    server.seen.lock().clear();
     let clients = [&second, &third, &second, &third].map(|world| {
         world.fake.deny("up__file:///denied");
         at(&client, world)
@@ -74,8 +73,8 @@ async fn one_node_adopts_a_session_with_all_that_its_client_has_set() {
     resuming.set("last-event-id", "0-7");
     assert_eq!(resuming.get().await.message().await["method"], "notifications/tools/list_changed");
     // The first home is reached again, and gives up its own.
-    second.homes.0.lock().unwrap().insert(home.fake.node, home.gateway.clone());
-    until("the old upstream session's end", || *server.deleted.lock().unwrap() == 1).await;
+    second.homes.0.lock().insert(home.fake.node, home.gateway.clone());
+    until("the old upstream session's end", || *server.deleted.lock() == 1).await;
 }
 
 #[tokio::test]
@@ -105,9 +104,9 @@ async fn the_token_alone_carries_a_session_over_a_restart() {
     let mut client = before.client("key-ann");
     client.initialize_with("2025-11-25", capabilities.clone()).await;
     let client = at(&client, &after);
-    *after.fake.is_cut_off.lock().unwrap() = true;
+    *after.fake.is_cut_off.lock() = true;
     assert_eq!((client.get().await.status, after.gateway.metrics().sessions_open), (503, 0));
-    *after.fake.is_cut_off.lock().unwrap() = false;
+    *after.fake.is_cut_off.lock() = false;
     assert_eq!(text(&client.call(1, "up__t", json!({})).await), "ok");
     assert_eq!(last_capabilities(&server), capabilities);
     assert_eq!(client.call(2, "browser__t", json!({})).await["error"]["data"]["code"], "upstream_state_lost");
@@ -139,7 +138,7 @@ async fn a_leaving_home_passes_new_calls_on_and_finishes_its_own() {
 async fn a_node_that_does_not_serve_the_tenant_gets_nothing() {
     let (home, second, third, client) = three(vec![http("up", serve().await.0)]).await;
     for abroad in [&second, &third] {
-        *abroad.fake.sessions_refused.lock().unwrap() = Some(Reason::WrongRegion);
+        *abroad.fake.sessions_refused.lock() = Some(Reason::WrongRegion);
     }
     home.gateway.drain();
     assert_eq!(client.call(1, "up__echo", json!({})).await["error"]["data"]["code"], "draining");
@@ -151,10 +150,10 @@ async fn a_node_that_does_not_serve_the_tenant_gets_nothing() {
 async fn a_session_that_lost_its_authority_does_not_come_back() {
     let world = World::new(Vec::new()).await;
     let client = world.ann().await;
-    *world.fake.sessions_refused.lock().unwrap() = Some(Reason::KeyRevoked);
+    *world.fake.sessions_refused.lock() = Some(Reason::KeyRevoked);
     world.fake.effects.send(Effect::PolicyChanged { tenant: None }).unwrap();
     until("its end", || world.gateway.metrics().sessions_open == 0).await;
-    *world.fake.sessions_refused.lock().unwrap() = None;
+    *world.fake.sessions_refused.lock() = None;
     assert_eq!(client.get().await.status, 404);
 }
 

@@ -100,7 +100,7 @@ async fn the_search_finds_and_calls_aliases() {
     assert_eq!(serde_json::from_str::<Value>(text(&found)).unwrap()["tools"][0]["name"], DOTTED);
     assert_eq!(text(&client.call(2, "call_tool", json!({"name": DOTTED})).await), "a.b");
     assert_eq!(world.admitted(), ["up__a.b"]);
-    let sent = server.seen.lock().unwrap().iter().find(|asked| asked.is("tools/call")).unwrap().clone();
+    let sent = server.seen.lock().iter().find(|asked| asked.is("tools/call")).unwrap().clone();
     assert_eq!(sent.message["params"], json!({"name": "a.b", "arguments": {}}));
 }
 

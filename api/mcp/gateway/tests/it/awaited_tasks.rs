@@ -131,7 +131,7 @@ async fn progress_and_questions_of_a_task_reach_the_client_inspected() {
     assert_eq!(client.ask(3, "tasks/get", task).await["result"]["status"], "input_required");
     client.post(&json!({"jsonrpc": "2.0", "id": question["id"], "result": {"action": "decline"}})).await;
     let is_answer = |(message, _): &(Value, String)| message["id"] == 7 && message["result"].is_object();
-    until("the answer", || upstream.seen.lock().unwrap().iter().any(is_answer)).await;
+    until("the answer", || upstream.seen.lock().iter().any(is_answer)).await;
 }
 
 #[tokio::test]
@@ -155,7 +155,7 @@ async fn status_that_precedes_the_task_reaches_the_client_under_its_id() {
     for is_guarded in [false, true] {
         let (upstream, _gate) = laboratory().await;
         let (world, client) = guarded(&upstream, Place::Progress).await;
-        world.fake.inspection_rules.lock().unwrap().retain(|_| is_guarded);
+        world.fake.inspection_rules.lock().retain(|_| is_guarded);
         let mut stream = client.get().await;
         world.fake.seal.send_replace(Seal::Shut);
         let call = client.post(&request(1, "tools/call", json!({"name": "up__research", "task": {}}))).await;

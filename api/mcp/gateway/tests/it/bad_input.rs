@@ -57,7 +57,7 @@ async fn body_bytes_max_and_json_depth_max_are_met_on_both_sides() {
 #[tokio::test]
 async fn origins_and_media_types_are_checked() {
     let world = World::new(Vec::new()).await;
-    world.fake.origins.lock().unwrap().push("https://app.example".into());
+    world.fake.origins.lock().push("https://app.example".into());
     let client = world.ann().await;
     let ping = request(1, "ping", json!({}));
     let with = |name: &str, value: &str| {
@@ -89,7 +89,7 @@ async fn origins_and_media_types_are_checked() {
 #[tokio::test]
 async fn dns_rebinding_pages_are_refused() {
     let world = World::new(Vec::new()).await;
-    world.fake.hosts.lock().unwrap().extend(["gw.example:7400".to_owned(), "mcp.acme.example".to_owned()]);
+    world.fake.hosts.lock().extend(["gw.example:7400".to_owned(), "mcp.acme.example".to_owned()]);
     let client = world.ann().await;
     let ping = request(1, "ping", json!({}));
     for (host, status) in

@@ -94,8 +94,7 @@ async fn hanging_call_times_out_and_is_cancelled() {
     );
     assert_eq!(world.fake.completed_once().await.outcome, CallOutcome::TimedOut);
     until("the cancellation", || !silent.texts("notifications/cancelled").is_empty()).await;
-    let sent = silent.seen.lock().unwrap().iter().find(|(m, _)| m["method"] == "tools/call").unwrap().0["id"]
-        .clone();
+    let sent = silent.seen.lock().iter().find(|(m, _)| m["method"] == "tools/call").unwrap().0["id"].clone();
     let cancelled: serde_json::Value =
         serde_json::from_str(&silent.texts("notifications/cancelled")[0]).unwrap();
     assert_eq!(cancelled["params"]["requestId"], sent);
@@ -209,7 +208,7 @@ async fn call_is_repeated_after_a_lost_upstream_session() {
     let world = World::new(vec![http("up", up.addr)]).await;
     let answer = world.ann().await.call(1, "up__t", json!({})).await;
     assert_eq!(answer["result"]["content"][0]["text"], "ok");
-    assert_eq!(*up.initialized.lock().unwrap(), 2);
+    assert_eq!(*up.initialized.lock(), 2);
     world.shutdown().await;
 }
 

@@ -11,7 +11,7 @@ use crate::world::{World, http};
 #[tokio::test]
 async fn only_allowed_pages_may_read_answers() {
     let world = World::new(Vec::new()).await;
-    world.fake.origins.lock().unwrap().push("https://app.example".to_owned());
+    world.fake.origins.lock().push("https://app.example".to_owned());
     for (origin, is_allowed) in [("https://app.example", true), ("https://other.example", false)] {
         let mut page = world.client("no-key");
         page.path = "/t/acme/mcp".to_owned();

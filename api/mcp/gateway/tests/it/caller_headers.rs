@@ -1,7 +1,7 @@
 //! Tests that an upstream gets the caller's headers on its allow-list and the caller's identity, and never a credential.
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
 use axum::response::Response;
@@ -12,6 +12,7 @@ use only1mcp_domain::model::{ApiKey, RunAs, Upstream};
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_gateway::ports::{Authentication as _, Identity};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::broadcast;
 
@@ -71,7 +72,7 @@ impl Recorder {
     fn answer(&self, method: &Method, path: &str, headers: HeaderMap, body: &[u8]) -> Response {
         let message: Value = serde_json::from_slice(body).unwrap_or_default();
         let is_call = message["method"] == "tools/call" || self.protocol == Protocol::OpenApi;
-        (if is_call { &self.calls } else { &self.others }).lock().unwrap().push(headers);
+        (if is_call { &self.calls } else { &self.others }).lock().push(headers);
         let (capabilities, info) = (json!({"tools": {}}), json!({"name": "recorder", "version": "1"}));
         let result = match (self.protocol, message["method"].as_str()) {
             (Protocol::OpenApi, _) => return json_body("{}"),
@@ -109,7 +110,7 @@ impl Recorder {
     /// Calls the tool, and returns the headers that the upstream got.
     async fn call(&self, client: &Client, arguments: Value) -> HeaderMap {
         let answer = client.call(1, "up__t", arguments).await;
-        self.calls.lock().unwrap().pop().unwrap_or_else(|| panic!("{:?}: {answer}", self.protocol))
+        self.calls.lock().pop().unwrap_or_else(|| panic!("{:?}: {answer}", self.protocol))
     }
 }
 
@@ -140,7 +141,7 @@ async fn calls_carry_the_allowed_headers_and_the_identity_of_their_own_caller() 
                 "{got:?}"
             );
         }
-        for got in recorder.others.lock().unwrap().iter() {
+        for got in recorder.others.lock().iter() {
             assert!(!got.contains_key("x-team") && !got.contains_key("x-identity"), "{got:?}");
         }
     }
@@ -217,8 +218,8 @@ async fn an_impersonator_gets_no_signed_identity() {
         self_service: None,
         terms: None,
     };
-    world.fake.state.lock().unwrap().api_keys.insert(key, Versioned { revision: 1, value });
+    world.fake.state.lock().api_keys.insert(key, Versioned { revision: 1, value });
     let answer = world.ann().await.call(1, "up__t", json!({})).await;
     assert!(answer["error"]["message"].as_str().unwrap().contains("impersonation key"), "{answer}");
-    assert!(recorder.calls.lock().unwrap().is_empty());
+    assert!(recorder.calls.lock().is_empty());
 }

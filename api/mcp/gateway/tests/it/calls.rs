@@ -41,7 +41,7 @@ async fn unknown_fields_and_number_formats_pass_unchanged() {
         params,
         r#"{"name":"t","arguments":{"n": 1.000, "big":98765432109876543210},"future":{"k":1e5},"_meta":{"trace":"x"}}}"#
     );
-    let admitted = world.fake.admitted.lock().unwrap()[0].clone();
+    let admitted = world.fake.admitted.lock()[0].clone();
     let arguments = b"{\"n\": 1.000,\n\"big\":98765432109876543210}";
     assert_eq!(admitted.argument_digest, Digest(Sha3_256::digest(arguments).into()));
     assert_eq!(
@@ -53,7 +53,7 @@ async fn unknown_fields_and_number_formats_pass_unchanged() {
     assert_eq!(caller.project.as_ref().map(|project| project.as_str()), Some("apollo"));
     assert_eq!(caller.ip, Some(std::net::Ipv4Addr::LOCALHOST.into()));
     assert!(caller.session.is_some() && caller.request_id == "r-1");
-    assert!(upstream.secrets.lock().unwrap().iter().all(|secret| secret == "hush"));
+    assert!(upstream.secrets.lock().iter().all(|secret| secret == "hush"));
     world.shutdown().await;
 }
 
@@ -73,7 +73,7 @@ async fn prompt_and_resource_names_are_mapped_both_ways() {
         assert_eq!(read["result"]["contents"][0]["text"], "contents");
         let got = client.ask(3, "prompts/get", json!({"name": "up__greet"})).await;
         assert_eq!(got["result"]["messages"][0]["content"]["text"], "greet");
-        let items: Vec<String> = world.fake.admitted.lock().unwrap().iter().map(|a| a.item.clone()).collect();
+        let items: Vec<String> = world.fake.admitted.lock().iter().map(|a| a.item.clone()).collect();
         assert_eq!(items, ["up__file:///a+b.txt", "up__greet"]);
         world.shutdown().await;
     }
@@ -94,7 +94,7 @@ async fn refused_call_names_its_reason_and_is_not_sent() {
     for unknown in ["gone__t", "plain", "Bad Name__t"] {
         assert_eq!(client.call(2, unknown, json!({})).await["error"]["data"]["code"], "upstream_unknown");
     }
-    let refused = world.fake.refused.lock().unwrap().clone();
+    let refused = world.fake.refused.lock().clone();
     assert_eq!(refused.len(), 3);
     assert_eq!(refused[1], ("plain".to_owned(), Reason::UpstreamUnknown));
     assert!(upstream.texts("tools/call").is_empty());

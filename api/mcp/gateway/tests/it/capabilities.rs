@@ -13,7 +13,7 @@ use crate::world::{World, http, shared, until};
 #[tokio::test]
 async fn every_claimed_capability_is_served() {
     let upstream = always(json!({"completion": {"values": ["a"]}})).await;
-    *upstream.capabilities.lock().unwrap() = json!({"tools": {"listChanged": true}, "prompts": {"listChanged": true},
+    *upstream.capabilities.lock() = json!({"tools": {"listChanged": true}, "prompts": {"listChanged": true},
         "resources": {"subscribe": true, "listChanged": true}, "completions": {}, "logging": {}});
     upstream.listens.store(true, Ordering::SeqCst);
     let world = World::new(vec![http("up", upstream.addr)]).await;
@@ -89,7 +89,7 @@ async fn many_policy_changes_are_announced_once() {
 async fn unsupported_methods_are_refused_immediately() {
     // An upstream that never answers.
     let upstream = Scripted::new(|_| Box::pin(std::future::pending())).await;
-    *upstream.capabilities.lock().unwrap() = json!({"resources": {}});
+    *upstream.capabilities.lock() = json!({"resources": {}});
     let world = World::new(vec![http("up", upstream.addr), shared(http("all", upstream.addr))]).await;
     let client = world.ann().await;
     let prompt =
@@ -122,7 +122,7 @@ async fn messages_arrive_without_an_answer_to_set_level() {
         Box::pin(async move { if hangs { std::future::pending().await } else { json_body(text) } })
     })
     .await;
-    *upstream.capabilities.lock().unwrap() = json!({"tools": {}, "logging": {}});
+    *upstream.capabilities.lock() = json!({"tools": {}, "logging": {}});
     upstream.listens.store(true, Ordering::SeqCst);
     let world = World::with(1, vec![http("up", upstream.addr)], |config| config.list_ms_max = 200).await;
     let client = world.ann().await;

@@ -38,8 +38,8 @@ fn install(world: &World, checker: Checker, places: &[Place]) {
         places: places.to_vec(),
         ..InspectionRule::new(key.0.clone(), key.1.clone(), Glob::new("*").unwrap())
     };
-    *world.fake.inspection_rules.lock().unwrap() = vec![Arc::new(ActiveRule::new(rule, 1))];
-    world.fake.state.lock().unwrap().plain.checkers.insert(key, Versioned { revision: 1, value: checker });
+    *world.fake.inspection_rules.lock() = vec![Arc::new(ActiveRule::new(rule, 1))];
+    world.fake.state.lock().plain.checkers.insert(key, Versioned { revision: 1, value: checker });
 }
 
 /// Starts a webhook that gets the path of each request.
@@ -183,9 +183,9 @@ async fn extended_presidio_masks_arguments_and_results() {
         client.call(2, "up__t", json!({})).await["result"]["content"][0],
         answer["result"]["content"][0]
     );
-    let rule = InspectionRule::clone(&world.fake.inspection_rules.lock().unwrap()[0].record);
+    let rule = InspectionRule::clone(&world.fake.inspection_rules.lock()[0].record);
     let strict = InspectionRule { not_checked: Some(NotChecked::Refuse), ..rule };
-    *world.fake.inspection_rules.lock().unwrap() = vec![Arc::new(ActiveRule::new(strict, 2))];
+    *world.fake.inspection_rules.lock() = vec![Arc::new(ActiveRule::new(strict, 2))];
     let assert_refused = async |cause: &str| {
         let answer = client.call(3, "up__t", json!({})).await;
         assert_eq!(answer["error"]["data"]["code"], "inspection_failed");

@@ -120,9 +120,6 @@ async fn an_endpoint_of_another_origin_gets_nothing() {
     .await;
     let world = World::new(vec![http("up", server.addr)]).await;
     let answer = world.ann().await.call(1, "up__t", json!({})).await;
-    assert!(
-        answer.to_string().contains("its own origin") && other.seen.lock().unwrap().is_empty(),
-        "{answer}"
-    );
+    assert!(answer.to_string().contains("its own origin") && other.seen.lock().is_empty(), "{answer}");
     world.shutdown().await;
 }

@@ -2,8 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
@@ -16,6 +16,7 @@ use only1mcp_domain::price::Metering;
 use only1mcp_domain::state::{Cluster, State, Versioned};
 use only1mcp_gateway::Gateway;
 use only1mcp_gateway::ports::*;
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, broadcast, watch};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,11 +112,11 @@ impl Fake {
     }
 
     pub fn deny(&self, item: &str) {
-        self.denied.lock().unwrap().insert(item.to_owned());
+        self.denied.lock().insert(item.to_owned());
     }
 
     pub fn completed(&self) -> Vec<Completed> {
-        self.completed.lock().unwrap().clone()
+        self.completed.lock().clone()
     }
 
     pub async fn completed_once(&self) -> Completed {
@@ -191,7 +192,7 @@ impl Admitted {
 
     fn record(&self, outcome: CallOutcome, bytes: u64, used: ReportedUsage, taken_out: Vec<(String, u64)>) {
         if !self.done.swap(true, Ordering::SeqCst) {
-            self.completed.lock().unwrap().push(Completed {
+            self.completed.lock().push(Completed {
                 item: self.item.clone(),
                 outcome,
                 bytes,
@@ -292,11 +293,11 @@ impl Authentication for Fake {
     }
 
     fn allowed_origins(&self, _: &TenantId) -> Vec<String> {
-        self.origins.lock().unwrap().clone()
+        self.origins.lock().clone()
     }
 
     fn configured_hosts(&self, _: &TenantId) -> Vec<String> {
-        self.hosts.lock().unwrap().clone()
+        self.hosts.lock().clone()
     }
 }
 
@@ -308,11 +309,11 @@ impl Admission for Fake {
     }
 
     fn inspection_rules(&self, (): &(), _: &CallerInfo) -> Vec<Arc<ActiveRule>> {
-        self.inspection_rules.lock().unwrap().clone()
+        self.inspection_rules.lock().clone()
     }
 
     async fn admit(&self, (): (), request: CallRequest) -> Result<Arc<dyn AdmittedCall>, Refused> {
-        if self.denied.lock().unwrap().contains(&request.item) {
+        if self.denied.lock().contains(&request.item) {
             return Err(refused(Reason::NoPermission));
         }
         let place = WaitingAdmission::enter(&self.waiting_admissions);
@@ -320,23 +321,23 @@ impl Admission for Fake {
         drop(place);
         let admitted: Arc<dyn AdmittedCall> = Arc::new(Admitted {
             item: request.item.clone(),
-            mode: *self.mode.lock().unwrap(),
+            mode: *self.mode.lock(),
             seal: self.seal.subscribe(),
             node: self.node,
-            metering: self.metering.lock().unwrap().clone(),
-            masks: self.masks.lock().unwrap().clone(),
+            metering: self.metering.lock().clone(),
+            masks: self.masks.lock().clone(),
             inspection: request.inspection.clone(),
             completed: self.completed.clone(),
             done: false.into(),
         });
-        self.admitted.lock().unwrap().push(request);
+        self.admitted.lock().push(request);
         Ok(admitted)
     }
 }
 
 impl CallPolicy for Fake {
     fn may_view(&self, _: &CallerInfo, item: &str, _: Option<Hints>) -> Decision {
-        if self.denied.lock().unwrap().contains(item) {
+        if self.denied.lock().contains(item) {
             let reason = Reason::NoPermission;
             return Decision::Deny(Denial {
                 reason,
@@ -352,17 +353,17 @@ impl CallPolicy for Fake {
             revision: Revision(42),
             seal_mode: SealMode::Sealed,
             mfa_waived: false,
-            masks: self.masks.lock().unwrap().clone(),
+            masks: self.masks.lock().clone(),
             conditional: Vec::new(),
             flow: Default::default(),
             observed: Vec::new(),
             provider_tools: Vec::new(),
-            inspection_rules: self.inspection_rules.lock().unwrap().clone(),
+            inspection_rules: self.inspection_rules.lock().clone(),
         })
     }
 
     fn may_call(&self, _: &CallerInfo, item: &str) -> bool {
-        !self.denied.lock().unwrap().contains(item)
+        !self.denied.lock().contains(item)
     }
 
     fn may_read(
@@ -388,7 +389,7 @@ impl CallPolicy for Fake {
     }
 
     fn asks_for_hints(&self, _: &CallerInfo) -> bool {
-        *self.asks_for_hints.lock().unwrap()
+        *self.asks_for_hints.lock()
     }
 
     fn refuse<'a>(
@@ -399,7 +400,7 @@ impl CallPolicy for Fake {
         reason: Reason,
     ) -> BoxFuture<'a, Refused> {
         Box::pin(async move {
-            self.refused.lock().unwrap().push((item.to_owned(), reason));
+            self.refused.lock().push((item.to_owned(), reason));
             refused(reason)
         })
     }
@@ -415,7 +416,7 @@ impl CallPolicy for Fake {
     }
 
     fn pace<'a>(&'a self, tenant: &'a TenantId, bytes: u64) -> BoxFuture<'a, ()> {
-        self.paced.lock().unwrap().push((tenant.clone(), bytes));
+        self.paced.lock().push((tenant.clone(), bytes));
         let held_back = bytes >= self.held_back_from.load(Ordering::SeqCst);
         Box::pin(async move {
             if held_back {
@@ -431,21 +432,21 @@ impl SessionControl for Fake {
     }
 
     fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
-        if let Some(reason) = *self.sessions_refused.lock().unwrap() {
+        if let Some(reason) = *self.sessions_refused.lock() {
             return Err(reason);
         }
-        match self.barred.lock().unwrap().contains(&caller.identity.principal) {
+        match self.barred.lock().contains(&caller.identity.principal) {
             true => Err(Reason::PrincipalDisabled),
             false => Ok(()),
         }
     }
 
     fn is_session_closed(&self, session: &McpSessionId) -> bool {
-        self.closed.lock().unwrap().contains(session)
+        self.closed.lock().contains(session)
     }
 
     fn close_session(&self, _: CallerInfo, session: McpSessionId) -> BoxFuture<'_, Result<(), Refused>> {
-        self.closed.lock().unwrap().insert(session);
+        self.closed.lock().insert(session);
         let _ = self.effects.send(Effect::SessionClosed { session });
         Box::pin(async { Ok(()) })
     }
@@ -462,7 +463,7 @@ impl SessionControl for Fake {
     }
 
     fn session_opened(&self, _: &CallerInfo, client: &str, _: &str, version: &str) {
-        self.opened.lock().unwrap().push((client.to_owned(), version.to_owned()));
+        self.opened.lock().push((client.to_owned(), version.to_owned()));
     }
 
     fn session_key(&self) -> Option<[u8; 32]> {
@@ -481,7 +482,7 @@ impl UpstreamDirectory for Fake {
 
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
         let is_usable = |upstream: &&Arc<Upstream>| tenant.as_str() == "acme" || upstream.tenant.is_system();
-        self.upstreams.lock().unwrap().iter().filter(is_usable).cloned().collect()
+        self.upstreams.lock().iter().filter(is_usable).cloned().collect()
     }
 
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
@@ -489,11 +490,11 @@ impl UpstreamDirectory for Fake {
     }
 
     fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
-        self.upstreams.lock().unwrap().iter().filter(|upstream| upstream.handling.warm).cloned().collect()
+        self.upstreams.lock().iter().filter(|upstream| upstream.handling.warm).cloned().collect()
     }
 
     fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
-        let denied = self.denied.lock().unwrap();
+        let denied = self.denied.lock();
         let visible = |upstream: &Arc<Upstream>| !denied.contains(&format!("{}__*", upstream.id));
         self.upstreams(&caller.tenant).into_iter().filter(visible).collect()
     }
@@ -522,7 +523,7 @@ impl UpstreamAccess for Fake {
     }
 
     fn is_current(&self, upstream: &Upstream) -> bool {
-        self.upstreams.lock().unwrap().iter().any(|known| **known == *upstream)
+        self.upstreams.lock().iter().any(|known| **known == *upstream)
     }
 
     fn open_home(
@@ -552,15 +553,15 @@ impl ClusterView for Fake {
     }
 
     fn state(&self) -> Arc<State> {
-        Arc::new(self.state.lock().unwrap().clone())
+        Arc::new(self.state.lock().clone())
     }
 
     fn serves(&self, _: &TenantId) -> bool {
-        self.sessions_refused.lock().unwrap().is_none()
+        self.sessions_refused.lock().is_none()
     }
 
     fn catch_up(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async { !*self.is_cut_off.lock().unwrap() })
+        Box::pin(async { !*self.is_cut_off.lock() })
     }
 
     fn now_ms(&self) -> u64 {
@@ -578,7 +579,7 @@ pub struct Homes(pub Mutex<HashMap<NodeId, Gateway>>);
 
 impl HomeNodes for Homes {
     fn others(&self) -> Vec<NodeId> {
-        let mut others: Vec<NodeId> = self.0.lock().unwrap().keys().copied().collect();
+        let mut others: Vec<NodeId> = self.0.lock().keys().copied().collect();
         others.sort();
         others
     }
@@ -592,7 +593,7 @@ impl HomeNodes for Homes {
         node: NodeId,
         request: Forwarded,
     ) -> BoxFuture<'_, Result<ForwardedAnswer, ForwardError>> {
-        let home = self.0.lock().unwrap().get(&node).cloned();
+        let home = self.0.lock().get(&node).cloned();
         Box::pin(async move {
             match home {
                 Some(home) => Ok(home.handle_forwarded(request).await),

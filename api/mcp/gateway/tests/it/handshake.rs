@@ -36,7 +36,7 @@ async fn every_version_works_over_http_and_stdio() {
             );
         }
     }
-    let opened = world.fake.opened.lock().unwrap().clone();
+    let opened = world.fake.opened.lock().clone();
     assert_eq!(opened.len(), 3);
     assert_eq!(opened[0], ("test".to_owned(), "2025-03-26".to_owned()));
     world.shutdown().await;

@@ -13,7 +13,7 @@ use crate::world::{World, http, shared, until};
 async fn two(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, World, Client, Client) {
     let home = World::with(1, upstreams.clone(), |_| {}).await;
     let other = World::with(2, upstreams, |_| {}).await;
-    other.homes.0.lock().unwrap().insert(NodeId(1), home.gateway.clone());
+    other.homes.0.lock().insert(NodeId(1), home.gateway.clone());
     let at_home = home.ann().await;
     let mut elsewhere = at_home.clone();
     elsewhere.addr = other.addr;
@@ -28,7 +28,7 @@ pub async fn three(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, 
     }
     for world in &worlds {
         for other in worlds.iter().filter(|other| other.addr != world.addr) {
-            world.homes.0.lock().unwrap().insert(other.fake.node, other.gateway.clone());
+            world.homes.0.lock().insert(other.fake.node, other.gateway.clone());
         }
     }
     let [home, second, third] = worlds.try_into().ok().unwrap();
@@ -40,7 +40,7 @@ pub async fn three(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, 
 async fn stateless_requests_run_without_the_home() {
     let (addr, _) = serve().await;
     let (_home, other, _, client) = two(vec![shared(http("all", addr))]).await;
-    other.homes.0.lock().unwrap().clear();
+    other.homes.0.lock().clear();
     assert_eq!(client.ask(1, "ping", json!({})).await["result"], json!({}));
     assert!(client.names("tools/list", "tools").await.contains(&"all__echo".to_owned()));
     let answer = client.call(2, "all__echo", json!({"n": 1})).await;
@@ -55,7 +55,7 @@ async fn stateless_requests_run_without_the_home() {
         let client = client.clone();
         async move { client.call(4, "all__slow", json!({})).await }
     });
-    until("the admission", || other.fake.admitted.lock().unwrap().len() == 3).await;
+    until("the admission", || other.fake.admitted.lock().len() == 3).await;
     let cancel = json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 4}});
     assert_eq!(client.post(&cancel).await.status, 202);
     assert!(call.await.unwrap().is_null(), "a canceled call is not answered");
@@ -96,11 +96,11 @@ async fn delete_ends_the_session_at_its_home_before_it_answers() {
 #[tokio::test]
 async fn delete_works_on_a_node_that_cannot_reach_the_home() {
     let (home, other, at_home, client) = two(Vec::new()).await;
-    other.homes.0.lock().unwrap().clear();
+    other.homes.0.lock().clear();
     assert_eq!(client.send(Method::DELETE, "").await.status, 204);
     // The test itself replicates the tombstone.
-    let closed = *other.fake.closed.lock().unwrap().iter().next().unwrap();
-    home.fake.closed.lock().unwrap().insert(closed);
+    let closed = *other.fake.closed.lock().iter().next().unwrap();
+    home.fake.closed.lock().insert(closed);
     let note = only1mcp_domain::outcome::Effect::SessionClosed { session: closed };
     home.fake.effects.send(note).unwrap();
     until("the home to close", || home.gateway.metrics().sessions_open == 0).await;
@@ -119,13 +119,13 @@ async fn cancellation_reaches_the_call_on_any_node() {
     // The cancellation is sent to a third node, to the home, and to a third node while the home is down.
     for (round, home_lives) in [(1, true), (2, true), (3, false)] {
         if !home_lives {
-            third.homes.0.lock().unwrap().remove(&NodeId(1));
+            third.homes.0.lock().remove(&NodeId(1));
         }
         let call = tokio::spawn({
             let client = at_runner.clone();
             async move { client.call(round, "all__slow", json!({})).await }
         });
-        let admitted = || runner.fake.admitted.lock().unwrap().len();
+        let admitted = || runner.fake.admitted.lock().len();
         until("the admission", || admitted() == usize::try_from(round).unwrap()).await;
         let teller = if round == 2 { &at_home } else { &at_third };
         assert_eq!(teller.post(&cancel(round)).await.status, 202);
@@ -147,7 +147,7 @@ async fn cancellation_affects_only_its_own_session() {
     let mut at_runner = at_home.clone();
     at_runner.addr = runner.addr;
     let call = tokio::spawn(async move { at_runner.call(1, "all__slow", json!({})).await });
-    until("the admission", || runner.fake.admitted.lock().unwrap().len() == 1).await;
+    until("the admission", || runner.fake.admitted.lock().len() == 1).await;
     let cancel = json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 1}});
     assert_eq!(third.ann().await.post(&cancel).await.status, 202, "the cancellation was refused");
     tokio::time::sleep(std::time::Duration::from_millis(200)).await;

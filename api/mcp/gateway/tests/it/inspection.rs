@@ -28,7 +28,7 @@ pub fn set_rule(world: &World, action: InspectionAction, place: Place, pattern: 
         patterns: vec![pattern.to_owned()],
         ..InspectionRule::new(tenant, id, Glob::new("*").unwrap())
     };
-    *world.fake.inspection_rules.lock().unwrap() = vec![Arc::new(ActiveRule::new(rule, 1))];
+    *world.fake.inspection_rules.lock() = vec![Arc::new(ActiveRule::new(rule, 1))];
 }
 
 #[tokio::test]
@@ -43,7 +43,7 @@ async fn patterns_see_the_uri_that_the_upstream_gets() {
         ("up+file:///public/a", Vec::new()),
     ] {
         client.ask(1, "resources/read", json!({"uri": uri})).await;
-        let request = world.fake.admitted.lock().unwrap().pop().unwrap();
+        let request = world.fake.admitted.lock().pop().unwrap();
         let report = request.inspection.as_ref().unwrap().report();
         assert_eq!(report.objections.iter().map(|one| one.reason).collect::<Vec<_>>(), reasons, "{uri}");
     }

@@ -33,7 +33,7 @@ async fn a_stream_that_ends_after_its_answer_keeps_its_connection() {
         assert_eq!(client.call(id.into(), "up__t", json!({})).await["result"]["content"][0]["text"], "ok");
         answered.notify_waiters();
     }
-    assert!(*server.connections.lock().unwrap() < CALLS / 2);
+    assert!(*server.connections.lock() < CALLS / 2);
     world.shutdown().await;
 }
 

@@ -102,7 +102,7 @@ async fn shutdown_ends_calls_after_its_deadline() {
         let client = client.clone();
         async move { client.call(1, "up__slow", json!({})).await }
     });
-    until("the admission", || !world.fake.admitted.lock().unwrap().is_empty()).await;
+    until("the admission", || !world.fake.admitted.lock().is_empty()).await;
     world.gateway.shutdown(Instant::now() + Duration::from_millis(100)).await;
     assert_eq!(running.await.unwrap()["error"]["data"]["code"], "node_leaving");
     let metrics = world.gateway.metrics();

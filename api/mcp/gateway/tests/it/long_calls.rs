@@ -47,7 +47,7 @@ async fn session_is_not_idle_when_a_long_call_has_just_ended() {
     // Several rounds of the reaper.
     tokio::time::sleep(Duration::from_millis(200)).await;
     busy.call(2, "up__t", json!({})).await;
-    assert_eq!(*upstream.initialized.lock().unwrap(), 1);
+    assert_eq!(*upstream.initialized.lock(), 1);
 }
 
 #[tokio::test]
@@ -84,9 +84,9 @@ async fn calls_that_clients_give_up_reveal_a_hung_process() {
     .await;
     let client = world.ann().await;
     for id in 1..=5 {
-        let before = world.fake.paced.lock().unwrap().len();
+        let before = world.fake.paced.lock().len();
         let call = client.post(&request(id, "tools/call", json!({"name": "up__t"}))).await;
-        until("the request", || world.fake.paced.lock().unwrap().len() > before).await;
+        until("the request", || world.fake.paced.lock().len() > before).await;
         client.post(&cancellation(id)).await;
         call.text().await;
     }
@@ -100,9 +100,9 @@ async fn calls_that_clients_give_up_reveal_a_hung_process() {
 async fn call_waits_for_a_process_that_starts_slower_than_a_list_may_take() {
     let world =
         World::with(1, vec![program("sleep 2", "answer ok")], |config| config.list_ms_max = 1_000).await;
-    *world.fake.asks_for_hints.lock().unwrap() = true;
+    *world.fake.asks_for_hints.lock() = true;
     assert_eq!(text(&world.ann().await.call(1, "up__t", json!({})).await), "ok");
-    assert!(world.fake.admitted.lock().unwrap()[0].hints.is_some());
+    assert!(world.fake.admitted.lock()[0].hints.is_some());
 }
 
 #[tokio::test]

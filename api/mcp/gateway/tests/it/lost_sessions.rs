@@ -151,7 +151,7 @@ async fn notification_is_sent_again_after_a_lost_session() {
     upstream.forget();
     let changed = "notifications/roots/list_changed";
     client.post(&json!({"jsonrpc": "2.0", "method": changed})).await;
-    let seen = upstream.seen.lock().unwrap().clone();
+    let seen = upstream.seen.lock().clone();
     assert!(seen.iter().any(|asked| asked.is(changed) && asked.is_known));
     assert_eq!(upstream.begun(), 2);
     world.shutdown().await;
@@ -177,8 +177,7 @@ async fn subscriptions_are_restored_in_the_new_session() {
     let client = world.ann().await;
     let watched = client.ask(1, "resources/subscribe", json!({"uri": "up+file:///a"})).await;
     assert_eq!(watched["error"], Value::Null);
-    until("the listening stream", || upstream.seen.lock().unwrap().iter().any(|asked| asked.http == "GET"))
-        .await;
+    until("the listening stream", || upstream.seen.lock().iter().any(|asked| asked.http == "GET")).await;
     upstream.forget();
     cut.send(true).unwrap();
     until("the second subscription", || upstream.count("resources/subscribe") == 2).await;

@@ -70,7 +70,7 @@ impl Masking {
     }
 
     pub fn set(&self, masks: &[Mask]) {
-        *self.world.fake.masks.lock().unwrap() = masks.iter().cloned().map(Arc::new).collect();
+        *self.world.fake.masks.lock() = masks.iter().cloned().map(Arc::new).collect();
     }
 
     async fn text(&self, method: &str, mut params: Value, answer: &str) -> String {
@@ -272,8 +272,7 @@ async fn messages_beside_the_answer_keep_nothing_hidden() {
         events.contains(r#"{"progressToken":"p","progress":3}"#) && events.contains("result"),
         "{events}"
     );
-    let declined =
-        || masking.upstream.seen.lock().unwrap().iter().filter(|(one, _)| one["error"].is_object()).count();
+    let declined = || masking.upstream.seen.lock().iter().filter(|(one, _)| one["error"].is_object()).count();
     until("both questions are declined", || declined() == 2).await;
     // A process's log may be read after its answer.
     masking.upstream.say(&log.to_string()).await;

@@ -41,7 +41,7 @@ async fn custom_notification_reaches_only_admitted_upstreams() {
     // The upstream has received it once by the time it is answered: the same values in a new envelope.
     let sent = r#"{"jsonrpc":"2.0","method":"notifications/x-team/note","params":{"n":1.000,"big":98765432109876543210,"_meta":{"k":1e5}}}"#;
     assert_eq!(other.texts(CUSTOM), [sent]);
-    assert_eq!(*listed.initialized.lock().unwrap(), 1);
+    assert_eq!(*listed.initialized.lock(), 1);
     assert!(listed.texts(CUSTOM).is_empty() && all.texts(CUSTOM).is_empty());
     world.shutdown().await;
 }
@@ -52,7 +52,7 @@ async fn custom_notification_opens_no_connection() {
     let world = World::new(vec![http("up", upstream.addr)]).await;
     let client = world.ann().await;
     assert_eq!(notify(&client, &note("nobody there")).await, 202);
-    assert_eq!(*upstream.initialized.lock().unwrap(), 0);
+    assert_eq!(*upstream.initialized.lock(), 0);
     world.shutdown().await;
 }
 

@@ -89,7 +89,7 @@ async fn upstream_without_a_listening_stream_answers_calls() {
         let world = World::new(vec![http("up", upstream.addr)]).await;
         let client = world.ann().await;
         assert_eq!(client.names("tools/list", "tools").await, ["up__t"], "{code}");
-        let asked = || upstream.seen.lock().unwrap().iter().filter(|asked| asked.http == "GET").count();
+        let asked = || upstream.seen.lock().iter().filter(|asked| asked.http == "GET").count();
         crate::world::until("the stream's refusal", || asked() == 1).await;
         for id in 1..=3 {
             assert!(client.call(id, "up__t", json!({})).await.get("result").is_some(), "{code}");

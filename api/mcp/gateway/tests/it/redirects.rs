@@ -23,7 +23,7 @@ async fn redirects_on_the_same_origin_keep_method_body_and_headers() {
         assert_eq!(client.names("tools/list", "tools").await, ["up__t"]);
         let answer = client.call(1, "up__t", json!({"a": 1})).await;
         assert_eq!(answer["result"]["content"], text_result("ok")["content"]);
-        let seen = server.seen.lock().unwrap().clone();
+        let seen = server.seen.lock().clone();
         let call = seen.iter().find(|asked| asked.is("tools/call") && asked.path == "/mcp/").unwrap();
         assert_eq!(call.message["params"]["arguments"], json!({"a": 1}));
         assert_eq!((call.secret.as_deref(), call.is_known), (Some("hush"), true));
@@ -42,7 +42,7 @@ async fn redirects_to_another_origin_are_refused() {
         error.as_str().unwrap().contains("redirects to another origin, which is not followed"),
         "{error}"
     );
-    assert!(other.seen.lock().unwrap().is_empty());
+    assert!(other.seen.lock().is_empty());
     world.shutdown().await;
 }
 

@@ -1,8 +1,8 @@
 //! An upstream whose answers the test writes byte by byte.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
@@ -10,6 +10,7 @@ use axum::response::Response;
 use futures_util::future::BoxFuture;
 use http::StatusCode;
 use http_body_util::BodyExt as _;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::{broadcast, watch};
 
@@ -71,7 +72,7 @@ impl Scripted {
         let connections = scripted.connections.clone();
         let listener = axum::serve::ListenerExt::tap_io(listener, move |stream| {
             stream.set_nodelay(true).unwrap();
-            *connections.lock().unwrap() += 1;
+            *connections.lock() += 1;
         });
         tokio::spawn(async move { axum::serve(listener, app).await });
         scripted
@@ -80,7 +81,7 @@ impl Scripted {
     async fn answer(&self, request: Request, script: &Script) -> Response {
         let (parts, body) = request.into_parts();
         if parts.method == "DELETE" {
-            *self.deleted.lock().unwrap() += 1;
+            *self.deleted.lock() += 1;
             return status(204);
         }
         if parts.method == "GET" {
@@ -97,13 +98,13 @@ impl Scripted {
         let text = String::from_utf8(body.to_vec()).unwrap();
         let message: Value = serde_json::from_str(&text).unwrap();
         let secret = parts.headers.get("x-secret").map(|value| value.to_str().unwrap().to_owned());
-        self.secrets.lock().unwrap().extend(secret);
-        self.seen.lock().unwrap().push((message.clone(), text));
+        self.secrets.lock().extend(secret);
+        self.seen.lock().push((message.clone(), text));
         if message["method"] == "initialize" {
-            *self.initialized.lock().unwrap() += 1;
+            *self.initialized.lock() += 1;
             let result = json!({
                 "protocolVersion": message["params"]["protocolVersion"],
-                "capabilities": *self.capabilities.lock().unwrap(),
+                "capabilities": *self.capabilities.lock(),
                 "serverInfo": {"name": "scripted", "version": "1"},
             });
             let text = json!({"jsonrpc": "2.0", "id": message["id"], "result": result}).to_string();
@@ -127,7 +128,7 @@ impl Scripted {
 
     /// Returns the raw texts of the received messages with `method`.
     pub fn texts(&self, method: &str) -> Vec<String> {
-        let seen = self.seen.lock().unwrap();
+        let seen = self.seen.lock();
         seen.iter().filter(|(m, _)| m["method"] == method).map(|(_, text)| text.clone()).collect()
     }
 }

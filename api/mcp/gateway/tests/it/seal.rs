@@ -90,19 +90,19 @@ async fn seal_modes_decide_when_calls_and_answers_leave() {
     let upstream = always(text_result("ok")).await;
     let world = World::new(vec![http("up", upstream.addr)]).await;
     world.fake.seal.send_replace(Seal::Shut);
-    *world.fake.mode.lock().unwrap() = SealMode::BeforeDispatch;
+    *world.fake.mode.lock() = SealMode::BeforeDispatch;
     let client = world.ann().await;
     let call = tokio::spawn({
         let client = client.clone();
         async move { client.call(1, "up__t", json!({})).await }
     });
-    until("the admission", || !world.fake.admitted.lock().unwrap().is_empty()).await;
+    until("the admission", || !world.fake.admitted.lock().is_empty()).await;
     tokio::time::sleep(Duration::from_millis(200)).await;
     assert!(upstream.texts("tools/call").is_empty());
     world.fake.seal.send_replace(Seal::Open);
     assert_eq!(call.await.unwrap()["result"]["_meta"]["only1mcp/receipt"]["mode"], "before_dispatch");
     world.fake.seal.send_replace(Seal::Shut);
-    *world.fake.mode.lock().unwrap() = SealMode::Journaled;
+    *world.fake.mode.lock() = SealMode::Journaled;
     let receipt = client.call(2, "up__t", json!({})).await["result"]["_meta"]["only1mcp/receipt"].clone();
     assert_eq!((receipt["state"].as_str(), receipt.get("audit_index")), (Some("pending"), None));
 }

@@ -113,7 +113,7 @@ async fn extended_a_node_holds_10_000_sessions_within_2_gib() {
     };
     let (home, other) =
         (World::with(1, upstreams.clone(), configure).await, World::with(2, upstreams, configure).await);
-    home.homes.0.lock().unwrap().insert(NodeId(2), other.gateway.clone());
+    home.homes.0.lock().insert(NodeId(2), other.gateway.clone());
     home.fake.permits.add_permits(10_000);
     let (base, versions) = (home.client("key-ann"), ["2025-03-26", "2025-06-18", "2025-11-25"]);
     let mut first = None;

@@ -2,13 +2,14 @@
 
 use std::collections::HashSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
 use http_body_util::BodyExt as _;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use crate::scripted::{json_body, status, text_result};
@@ -75,18 +76,18 @@ impl Sessioned {
         let asked = Asked {
             http: parts.method.to_string(),
             path: parts.uri.to_string(),
-            is_known: is_first || self.known.lock().unwrap().contains(&session),
+            is_known: is_first || self.known.lock().contains(&session),
             secret: header("x-secret"),
             message,
         };
-        self.seen.lock().unwrap().push(asked.clone());
+        self.seen.lock().push(asked.clone());
         if let Some(answer) = behavior(&asked) {
             return answer;
         }
         match asked.message["method"].as_str() {
             Some("initialize") => {
                 let session = format!("s{}", self.begun.fetch_add(1, Ordering::SeqCst));
-                self.known.lock().unwrap().insert(session.clone());
+                self.known.lock().insert(session.clone());
                 let can = json!({"tools": {}, "resources": {"subscribe": true}});
                 let server = json!({"name": "sessioned", "version": "1"});
                 let result =
@@ -112,7 +113,7 @@ impl Sessioned {
 
     /// Loses all sessions, as a restart does.
     pub fn forget(&self) {
-        self.known.lock().unwrap().clear();
+        self.known.lock().clear();
     }
 
     pub fn begun(&self) -> usize {
@@ -120,6 +121,6 @@ impl Sessioned {
     }
 
     pub fn count(&self, method: &str) -> usize {
-        self.seen.lock().unwrap().iter().filter(|asked| asked.is(method)).count()
+        self.seen.lock().iter().filter(|asked| asked.is(method)).count()
     }
 }

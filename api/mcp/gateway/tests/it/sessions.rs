@@ -120,16 +120,16 @@ async fn temporary_refusal_asks_for_another_try_and_keeps_the_session() {
     let world = World::new(Vec::new()).await;
     let ann = world.ann().await;
     for reason in [Reason::Stale, Reason::TenantKeyLocked, Reason::DiskLow] {
-        *world.fake.sessions_refused.lock().unwrap() = Some(reason);
+        *world.fake.sessions_refused.lock() = Some(reason);
         let answer = ann.post(&request(1, "ping", json!({}))).await;
         assert_eq!(answer.status, 503, "{reason:?}");
         assert!(answer.headers.contains_key("retry-after"), "{reason:?}");
         let data = serde_json::from_str::<Value>(&answer.text().await).unwrap()["error"]["data"].clone();
         assert_eq!((&data["code"], &data["retry"]), (&json!(reason.code()), &json!(true)));
-        *world.fake.sessions_refused.lock().unwrap() = None;
+        *world.fake.sessions_refused.lock() = None;
         assert_eq!(ann.ask(2, "ping", json!({})).await["result"], json!({}));
     }
-    *world.fake.sessions_refused.lock().unwrap() = Some(Reason::KeyRevoked);
+    *world.fake.sessions_refused.lock() = Some(Reason::KeyRevoked);
     assert_eq!(ann.post(&request(3, "ping", json!({}))).await.status, 403);
 }
 
@@ -165,8 +165,8 @@ async fn delete_ends_the_session_here_and_upstream() {
     assert_eq!(client.send(Method::DELETE, "").await.status, 204);
     assert_eq!(client.post(&request(2, "ping", json!({}))).await.status, 404);
     while stream.event().await.is_some() {}
-    assert_eq!(world.fake.closed.lock().unwrap().len(), 1);
-    until("the upstream's DELETE", || *upstream.deleted.lock().unwrap() == 1).await;
+    assert_eq!(world.fake.closed.lock().len(), 1);
+    until("the upstream's DELETE", || *upstream.deleted.lock() == 1).await;
     assert_eq!(world.gateway.metrics().sessions_open, 0);
 }
 
@@ -182,8 +182,8 @@ async fn revoked_callers_lose_sessions_streams_and_calls() {
         let client = client.clone();
         async move { client.post(&request(1, "tools/call", json!({"name": "up__slow"}))).await.text().await }
     });
-    until("the admission", || !world.fake.admitted.lock().unwrap().is_empty()).await;
-    world.fake.barred.lock().unwrap().insert(PrincipalId::new("ann").unwrap());
+    until("the admission", || !world.fake.admitted.lock().is_empty()).await;
+    world.fake.barred.lock().insert(PrincipalId::new("ann").unwrap());
     let tenant = Some(TenantId::new("acme").unwrap());
     world.fake.effects.send(Effect::PolicyChanged { tenant }).unwrap();
     let text = call.await.unwrap();
@@ -209,9 +209,9 @@ async fn revocation_withholds_an_answer_waiting_for_bandwidth() {
         let client = client.clone();
         async move { client.post(&request(1, "tools/call", json!({"name": "up__t"}))).await.text().await }
     });
-    until("the answer's turn", || world.fake.paced.lock().unwrap().len() == 2).await;
+    until("the answer's turn", || world.fake.paced.lock().len() == 2).await;
     assert_eq!(world.fake.completed_once().await.outcome, CallOutcome::Success);
-    world.fake.barred.lock().unwrap().insert(PrincipalId::new("ann").unwrap());
+    world.fake.barred.lock().insert(PrincipalId::new("ann").unwrap());
     let tenant = Some(TenantId::new("acme").unwrap());
     world.fake.effects.send(Effect::PolicyChanged { tenant }).unwrap();
     let text = call.await.unwrap();
@@ -226,7 +226,7 @@ async fn changed_upstreams_close_connections_and_announce_new_lists() {
     let client = world.ann().await;
     client.call(1, "up__t", json!({})).await;
     let mut stream = client.get().await;
-    world.fake.upstreams.lock().unwrap().clear();
+    world.fake.upstreams.lock().clear();
     let tenant = TenantId::new("acme").unwrap();
     world.fake.effects.send(Effect::UpstreamsChanged { tenant }).unwrap();
     let mut methods = Vec::new();
@@ -237,7 +237,7 @@ async fn changed_upstreams_close_connections_and_announce_new_lists() {
         methods,
         ["tools", "prompts", "resources"].map(|kind| format!("notifications/{kind}/list_changed"))
     );
-    until("the upstream's DELETE", || *upstream.deleted.lock().unwrap() == 1).await;
+    until("the upstream's DELETE", || *upstream.deleted.lock() == 1).await;
     assert_eq!(client.call(2, "up__t", json!({})).await["error"]["data"]["code"], "upstream_unknown");
     assert!(world.gateway.upstream_health().is_empty());
 }
@@ -272,12 +272,10 @@ async fn extended_running_call_survives_a_rotated_secret_but_not_a_revoked_one()
         let client = world.ann().await;
         let mut stream = client.get().await;
         let rotate = async {
-            until("the call", || {
-                server.seen.lock().unwrap().iter().any(|(seen, _)| seen["method"] == "tools/call")
-            })
-            .await;
+            until("the call", || server.seen.lock().iter().any(|(seen, _)| seen["method"] == "tools/call"))
+                .await;
             for next in values {
-                *world.fake.upstreams.lock().unwrap() = vec![with(next).into()];
+                *world.fake.upstreams.lock() = vec![with(next).into()];
                 world
                     .fake
                     .effects
@@ -290,7 +288,7 @@ async fn extended_running_call_survives_a_rotated_secret_but_not_a_revoked_one()
         let (answer, ()) = tokio::join!(client.call(1, "up__t", json!({})), rotate);
         assert_eq!(answer["result"]["content"] == json!([]), survives, "{answer}");
         assert_eq!(answer.to_string().contains("one of its secrets"), !survives, "{answer}");
-        until("the old connection's end", || *server.deleted.lock().unwrap() > 0).await;
+        until("the old connection's end", || *server.deleted.lock() > 0).await;
     }
 }
 
@@ -302,7 +300,7 @@ async fn idle_sessions_give_back_their_connections_until_the_next_call() {
     idle.call(1, "up__t", json!({})).await;
     let stream = reading.get().await;
     until("the reaper", || world.gateway.metrics().sessions_open == 1).await;
-    until("the upstream's DELETE", || *upstream.deleted.lock().unwrap() == 1).await;
+    until("the upstream's DELETE", || *upstream.deleted.lock() == 1).await;
     assert_eq!(idle.call(3, "up__t", json!({})).await["result"]["content"][0]["text"], "ok");
     drop(stream);
     until("the reaper", || world.gateway.metrics().sessions_open == 0).await;
@@ -339,7 +337,7 @@ async fn session_holds_its_permit_until_it_ends() {
         (&json!(7), &json!("connections_exceeded"))
     );
     assert_eq!(refusal["error"]["data"]["retry"], true);
-    assert_eq!(world.fake.opened.lock().unwrap().len(), 2, "a refused session was opened");
+    assert_eq!(world.fake.opened.lock().len(), 2, "a refused session was opened");
     // Closed by its client.
     assert_eq!(ann.send(Method::DELETE, "").await.status, 204);
     assert_eq!(left(), 1);
@@ -347,7 +345,7 @@ async fn session_holds_its_permit_until_it_ends() {
     assert_eq!(left(), 0);
     let tenant = Some(TenantId::new("acme").unwrap());
     // Revoked.
-    world.fake.barred.lock().unwrap().insert(PrincipalId::new("ann").unwrap());
+    world.fake.barred.lock().insert(PrincipalId::new("ann").unwrap());
     world.fake.effects.send(Effect::PolicyChanged { tenant }).unwrap();
     until("the revoked one's permit", || left() == 1).await;
     // Expired.

@@ -29,17 +29,17 @@ async fn numbering() -> Scripted {
         Box::pin(async move { json_body(text) })
     })
     .await;
-    *server.capabilities.lock().unwrap() = json!({"tools": {"listChanged": true}, "logging": {}});
+    *server.capabilities.lock() = json!({"tools": {"listChanged": true}, "logging": {}});
     server.listens.store(true, Ordering::SeqCst);
     server
 }
 
 fn opened(server: &Scripted) -> u32 {
-    *server.initialized.lock().unwrap()
+    *server.initialized.lock()
 }
 
 fn closed(server: &Scripted) -> u32 {
-    *server.deleted.lock().unwrap()
+    *server.deleted.lock()
 }
 
 async fn tool(client: &Client) -> String {
@@ -89,7 +89,7 @@ async fn tenants_versions_and_capabilities_share_no_list() {
     let server = numbering().await;
     let world = World::new(vec![Upstream { tenant: TenantId::system(), ..http("up", server.addr) }]).await;
     // Pins need a cluster, and their review would list too.
-    world.fake.state.lock().unwrap().cluster.as_mut().unwrap().settings.value.feature_level = 1;
+    world.fake.state.lock().cluster.as_mut().unwrap().settings.value.feature_level = 1;
     let kinds = [
         ("key-ann", "2025-11-25", json!({})),
         ("key-eve", "2025-11-25", json!({})),
@@ -137,7 +137,7 @@ async fn an_upstream_that_asks_for_roots_gets_a_connection_per_session() {
     let mut stream = ann.get().await;
     assert_eq!(tool(&ann).await, "up__1");
     server.say(r#"{"jsonrpc":"2.0","id":"p","method":"ping"}"#).await;
-    until("the answer", || server.seen.lock().unwrap().iter().any(|(message, _)| message["id"] == "p")).await;
+    until("the answer", || server.seen.lock().iter().any(|(message, _)| message["id"] == "p")).await;
     assert_eq!((tool(&ann).await.as_str(), opened(&server)), ("up__1", 1));
 
     server.say(r#"{"jsonrpc":"2.0","id":7,"method":"roots/list"}"#).await;
@@ -176,7 +176,7 @@ async fn a_changed_or_removed_upstream_loses_its_listing_connection() {
     assert_eq!(tool(&ann).await, "up__1");
     let changed = Upstream { description: "new".into(), ..http("up", server.addr) };
     for (count, upstreams, listed) in [(1, vec![changed.into()], "up__2"), (2, Vec::new(), "")] {
-        *world.fake.upstreams.lock().unwrap() = upstreams;
+        *world.fake.upstreams.lock() = upstreams;
         world.fake.effects.send(Effect::UpstreamsChanged { tenant: TenantId::new("acme").unwrap() }).unwrap();
         until("the connection's end", || closed(&server) == count).await;
         assert_eq!(tool(&ann).await, listed);
@@ -262,7 +262,7 @@ async fn the_log_level_precedes_the_first_call() {
     ann.ask(1, "logging/setLevel", json!({"level": "debug"})).await;
     assert!(server.texts("logging/setLevel").is_empty(), "the listing connection got one session's level");
     ann.call(2, "up__1", json!({})).await;
-    let seen = server.seen.lock().unwrap().clone();
+    let seen = server.seen.lock().clone();
     let last: Vec<_> = seen.iter().rev().take(2).map(|(message, _)| &message["method"]).collect();
     assert_eq!(last, ["tools/call", "logging/setLevel"]);
     world.shutdown().await;
@@ -297,11 +297,11 @@ async fn a_first_call_that_connects_slowly_is_decided_with_annotations() {
         (config.list_ms_max, config.listen_ms_max) = (1_000, 1_500);
     })
     .await;
-    *world.fake.asks_for_hints.lock().unwrap() = true;
+    *world.fake.asks_for_hints.lock() = true;
     let ann = world.ann().await;
     assert_eq!(tool(&ann).await, "up__1");
     server.holds_stream.send_replace(true);
     ann.call(1, "up__1", json!({})).await;
-    assert!(world.fake.admitted.lock().unwrap()[0].hints.is_some());
+    assert!(world.fake.admitted.lock()[0].hints.is_some());
     world.shutdown().await;
 }

@@ -35,7 +35,7 @@ async fn world() -> (World, Scripted, Scripted) {
         Box::pin(async move { answer(&message, &result) })
     })
     .await;
-    *with_skills.capabilities.lock().unwrap() =
+    *with_skills.capabilities.lock() =
         json!({"resources": {}, "extensions": {EXTENSION: {"directoryRead": true}}});
     let plain = always(json!({})).await;
     (World::new(vec![http("up", with_skills.addr), http("plain", plain.addr)]).await, with_skills, plain)
@@ -64,7 +64,7 @@ async fn skills_are_listed_fetched_and_read_under_the_upstreams_prefix() {
         [&listed["skills"][0], &json!(9), &json!("private")]
     );
     assert!(upstream.texts("skills/get")[0].contains(r#""uri":"skill://refunds/SKILL.md""#));
-    let admitted = world.fake.admitted.lock().unwrap().pop().unwrap();
+    let admitted = world.fake.admitted.lock().pop().unwrap();
     assert_eq!((admitted.kind, &*admitted.item), (ItemKind::Resource, "up__skill://refunds/SKILL.md"));
     let read = ask(&world, "resources/read", json!({"uri": got["skill"]["resources"][1]["uri"]})).await;
     assert_eq!(read["result"]["contents"][0]["text"], "Do this");

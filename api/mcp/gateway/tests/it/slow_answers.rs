@@ -27,7 +27,7 @@ impl Nodes {
         let (upstream, gate) = gated().await;
         let home = World::with(1, vec![http("up", upstream.addr)], change).await;
         let other = World::with(2, vec![http("up", upstream.addr)], change).await;
-        other.homes.0.lock().unwrap().insert(NodeId(1), home.gateway.clone());
+        other.homes.0.lock().insert(NodeId(1), home.gateway.clone());
         Self { home, other, upstream, gate }
     }
 

@@ -64,7 +64,7 @@ async fn cancellation_reaches_the_right_upstream_request() {
             let client = client.clone();
             async move { client.call(id, tool, json!({})).await }
         });
-        until("the admission", || world.fake.admitted.lock().unwrap().len() > before).await;
+        until("the admission", || world.fake.admitted.lock().len() > before).await;
         tokio::time::sleep(std::time::Duration::from_millis(300)).await;
         let cancel = json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": id, "reason": "enough"}});
         assert_eq!(client.post(&cancel).await.status, 202);

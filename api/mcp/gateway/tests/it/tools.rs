@@ -32,13 +32,7 @@ impl World {
     pub fn enable_search(&self) {
         let (tenant, id) = key("catalogue");
         let value = Catalogue { tools_max: 1, ..Catalogue::new(tenant, id) };
-        self.fake
-            .state
-            .lock()
-            .unwrap()
-            .plain
-            .catalogues
-            .insert(key("catalogue"), Versioned { revision: 1, value });
+        self.fake.state.lock().plain.catalogues.insert(key("catalogue"), Versioned { revision: 1, value });
     }
 
     /// Adds a virtual server, which offers the upstream of that id unless `change` says otherwise.
@@ -46,17 +40,11 @@ impl World {
         let (tenant, record) = key(id);
         let mut value = VirtualServer::of_upstream(tenant, record);
         change(&mut value);
-        self.fake
-            .state
-            .lock()
-            .unwrap()
-            .plain
-            .virtual_servers
-            .insert(key(id), Versioned { revision: 1, value });
+        self.fake.state.lock().plain.virtual_servers.insert(key(id), Versioned { revision: 1, value });
     }
 
     /// The real names of the admitted calls.
     pub fn admitted(&self) -> Vec<String> {
-        self.fake.admitted.lock().unwrap().iter().map(|call| call.item.clone()).collect()
+        self.fake.admitted.lock().iter().map(|call| call.item.clone()).collect()
     }
 }

@@ -51,8 +51,7 @@ async fn upstream() -> Scripted {
         Box::pin(async move { json_body(text) })
     })
     .await;
-    *upstream.capabilities.lock().unwrap() =
-        json!({"tools": {}, "prompts": {}, "resources": {}, "completions": {}});
+    *upstream.capabilities.lock() = json!({"tools": {}, "prompts": {}, "resources": {}, "completions": {}});
     upstream
 }
 

@@ -34,7 +34,7 @@ fn metering() -> Metering {
 
 async fn world(upstream: &Scripted) -> World {
     let world = World::new(vec![http("up", upstream.addr)]).await;
-    *world.fake.metering.lock().unwrap() = Some(metering());
+    *world.fake.metering.lock() = Some(metering());
     world
 }
 
@@ -79,10 +79,10 @@ async fn bytes_of_a_call_are_reported_both_ways() {
     let arguments = json!({"text": "x".repeat(100)});
     world.ann().await.call(1, "up__t", arguments.clone()).await;
     world.fake.completed_once().await;
-    let asked = world.fake.admitted.lock().unwrap()[0].clone();
+    let asked = world.fake.admitted.lock()[0].clone();
     assert_eq!(asked.input_bytes, arguments.to_string().len() as u64);
-    crate::world::until("the answer", || world.fake.paced.lock().unwrap().len() == 2).await;
-    let paced = world.fake.paced.lock().unwrap().clone();
+    crate::world::until("the answer", || world.fake.paced.lock().len() == 2).await;
+    let paced = world.fake.paced.lock().clone();
     assert!(paced.iter().all(|(tenant, _)| *tenant == asked.caller.tenant));
     let (there, back) = (paced[0].1, paced[1].1);
     assert!(there > asked.input_bytes && there < asked.input_bytes + 200, "{there}");
@@ -115,7 +115,7 @@ async fn usage_of_an_unanswered_call_is_unknown() {
     let mut hanging = http("up", silent.addr);
     hanging.call_timeout_ms = 300;
     let world_of_silent = World::new(vec![hanging]).await;
-    *world_of_silent.fake.metering.lock().unwrap() = Some(metering());
+    *world_of_silent.fake.metering.lock() = Some(metering());
     world_of_silent.ann().await.call(1, "up__t", json!({})).await;
     let completed = world_of_silent.fake.completed_once().await;
     assert_eq!((completed.outcome, completed.used), (CallOutcome::TimedOut, ReportedUsage::default()));
@@ -261,7 +261,7 @@ async fn unsent_call_has_no_usage() {
     let nowhere = listener.local_addr().unwrap();
     drop(listener);
     let world = World::new(vec![http("up", nowhere)]).await;
-    *world.fake.metering.lock().unwrap() = Some(metering());
+    *world.fake.metering.lock() = Some(metering());
     world.ann().await.call(1, "up__t", json!({})).await;
     let completed = world.fake.completed_once().await;
     assert_eq!(completed.outcome, CallOutcome::UpstreamFailed);
@@ -277,7 +277,7 @@ async fn call_cancelled_while_it_waits_for_bandwidth_has_no_usage() {
     let client = world.ann().await;
     world.fake.held_back_from.store(0, Ordering::SeqCst);
     let cancelled = async {
-        until("the call waits", || !world.fake.paced.lock().unwrap().is_empty()).await;
+        until("the call waits", || !world.fake.paced.lock().is_empty()).await;
         let params = json!({"requestId": 1});
         client.post(&json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": params})).await;
         world.fake.completed_once().await

@@ -1,7 +1,7 @@
 //! A port in front of a handler that answers with the client's address, and a client for it.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode};
@@ -14,6 +14,7 @@ use only1mcp_domain::model::NetworkRule;
 use only1mcp_domain::state::Versioned;
 use only1mcp_network::{Action, Countries, Guard, Port, SessionAccepted, TrustedProxies, parse_network};
 use only1mcp_tls::tls::{AcceptLimits, Handler, HttpLimits, accept_screened, serve_http};
+use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt as _, duplex};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::io::ReaderStream;
@@ -90,7 +91,7 @@ impl Site {
         let (guard, state) =
             (Arc::new(Guard::new(countries)), Arc::new(Mutex::new(Arc::new(State::default()))));
         let source = state.clone();
-        guard.follow(move || source.lock().unwrap().clone());
+        guard.follow(move || source.lock().clone());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, port, stop) =
             (listener.local_addr().unwrap(), port(guard.clone()), CancellationToken::new());
@@ -100,7 +101,7 @@ impl Site {
     }
 
     fn change(&self, change: impl FnOnce(&mut State)) {
-        let mut current = self.state.lock().unwrap();
+        let mut current = self.state.lock();
         let mut next = State::clone(&current);
         change(&mut next);
         *current = Arc::new(next);

@@ -1,12 +1,13 @@
 //! The settings of the archive, and what its tasks and readers share.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::StoredFile;
 use only1mcp_storage::archive::Archive;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant};
 
@@ -49,7 +50,7 @@ impl ArchiveState {
     }
 
     pub(super) fn requests(&self) -> MutexGuard<'_, VecDeque<(AuditIndex, Digest)>> {
-        self.requests.lock().unwrap_or_else(PoisonError::into_inner)
+        self.requests.lock()
     }
 }
 

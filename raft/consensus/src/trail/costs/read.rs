@@ -1,8 +1,8 @@
 //! Reads a tenant's cost records in order: first from the cost files, then from the rows.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
@@ -10,6 +10,7 @@ use only1mcp_domain::model::Rewinds;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::read_blob;
 use only1mcp_storage::{FileKind, SegmentCopy, StorageError, StoredFile};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::task::yield_now;
 
 use super::file;
@@ -36,11 +37,11 @@ pub(in crate::trail) struct CostState {
 
 impl CostState {
     pub(super) fn tenants(&self) -> MutexGuard<'_, TenantsOfFiles> {
-        self.tenants.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tenants.lock()
     }
 
     pub(super) fn loaded(&self) -> MutexGuard<'_, Loaded> {
-        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+        self.loaded.lock()
     }
 }
 

@@ -1,8 +1,6 @@
 //! Cost records after log time was set back. Rows and files keep the recorded times, whose order is then no longer that of
 //! the events. Readers get the corrected times, which restore it.
 
-use std::sync::PoisonError;
-
 use only1mcp_domain::State;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::model::Rewinds;
@@ -12,11 +10,11 @@ use crate::trail::Trail;
 impl Trail {
     /// Must be called before the trail gets the rows of `state`, because a cost file would otherwise miss records.
     pub(crate) fn follow_rewinds(&self, state: &State) {
-        self.costs.rewinds.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&state.clock.rewinds);
+        self.costs.rewinds.lock().clone_from(&state.clock.rewinds);
     }
 
     pub(in crate::trail) fn rewinds(&self) -> Rewinds {
-        self.costs.rewinds.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.costs.rewinds.lock().clone()
     }
 }
 

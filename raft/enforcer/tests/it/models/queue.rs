@@ -163,14 +163,7 @@ async fn extended_full_queue_takes_one_place_in_the_cluster_and_admits_tool_call
     pass(10).await;
     assert!(!waiting.iter().any(Pending::is_finished));
     assert_eq!(refused(&world, request(1_000, 2_000)).await.reason, Reason::Overloaded);
-    let asks = world
-        .cluster
-        .records
-        .lock()
-        .unwrap()
-        .iter()
-        .filter(|record| matches!(record, Record::Ask(_)))
-        .count();
+    let asks = world.cluster.records.lock().iter().filter(|record| matches!(record, Record::Ask(_))).count();
     assert!(asks <= 6, "{asks}");
     assert_eq!(held(&world.admit_within(1).await.unwrap()), 1_000);
 }
@@ -188,7 +181,7 @@ async fn request_waits_without_a_priority_during_an_upgrade() {
     end(first, usage(0, 0)).await;
     served(second).await;
     let is_new = |record: &Record| matches!(record, Record::Ask(ask) if ask.low_priority || ask.replaces);
-    assert!(!world.cluster.records.lock().unwrap().iter().any(is_new));
+    assert!(!world.cluster.records.lock().iter().any(is_new));
     assert!(world.cluster.state().ledger.accounts.values().all(|account| account.measure.is_none()));
 }
 

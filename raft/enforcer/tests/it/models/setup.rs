@@ -166,5 +166,5 @@ pub fn costs(world: &World) -> Vec<Cost> {
         Record::Completion(completion) => completion.cost.as_deref().cloned(),
         _ => None,
     };
-    world.cluster.records.lock().unwrap().iter().filter_map(cost).collect()
+    world.cluster.records.lock().iter().filter_map(cost).collect()
 }

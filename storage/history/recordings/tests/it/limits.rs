@@ -61,7 +61,7 @@ async fn full_tenant_does_not_stop_others_and_nothing_is_evicted() {
     for (number, is_stored) in [(1, true), (2, true), (3, false), (4, true), (5, false)] {
         assert_eq!(one.read(number).await.is_ok(), is_stored, "{number}");
     }
-    assert_eq!(*world.alarms.lock().unwrap(), ["recordings were not stored: 1 store_full, 1 tenant_full"]);
+    assert_eq!(*world.alarms.lock(), ["recordings were not stored: 1 store_full, 1 tenant_full"]);
 
     let two = world.start(2);
     two.record(6, "{}");
@@ -84,7 +84,7 @@ async fn each_failure_is_counted_and_alarms_are_combined() {
     one.record(3, "{}");
     settle().await;
     assert_eq!(gaps(&one), [(Gap::DiskLow, 1), (Gap::NoKey, 1), (Gap::WriteFailed, 1)]);
-    assert_eq!(world.alarms.lock().unwrap().len(), 1);
+    assert_eq!(world.alarms.lock().len(), 1);
     one.recorder.close().await;
-    assert_eq!(world.alarms.lock().unwrap()[1], "recordings were not stored: 1 no_key, 1 write_failed");
+    assert_eq!(world.alarms.lock()[1], "recordings were not stored: 1 no_key, 1 write_failed");
 }

@@ -1,8 +1,8 @@
 //! Members that share one state and one personal key.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +20,7 @@ use only1mcp_keys::{new_subject_key, open_slot, seal_slot};
 use only1mcp_proto::{log, model, peer};
 use only1mcp_recordings::{Host, Options, Peers, Recorder};
 use only1mcp_storage::{Key32, MemDisk, MemOptions, Segments as _};
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
 /// A principal for whom no node has a key.
@@ -69,7 +70,7 @@ impl World {
     }
 
     pub fn change(&self, change: impl FnOnce(&mut State)) {
-        change(Arc::make_mut(&mut *self.state.lock().unwrap()));
+        change(Arc::make_mut(&mut *self.state.lock()));
     }
 
     pub fn start(self: &Arc<Self>, id: u64) -> Member {
@@ -86,16 +87,16 @@ impl World {
         let options = Options { process, bytes_max, tenant_bytes_max, background: Background::default() };
         let ports = Arc::new(Ports { id, world: self.clone() });
         let recorder = Recorder::new(options, Arc::new(disk.segments()), ports.clone(), ports);
-        self.members.lock().unwrap().insert(id, Some(recorder.clone()));
+        self.members.lock().insert(id, Some(recorder.clone()));
         Member { id, world: self.clone(), disk, task: tokio::spawn(recorder.clone().run()), recorder }
     }
 
     pub fn remove(&self, id: u64) {
-        self.members.lock().unwrap().remove(&NodeId(id));
+        self.members.lock().remove(&NodeId(id));
     }
 
     fn running(&self, node: NodeId) -> Option<Arc<Recorder>> {
-        self.members.lock().unwrap().get(&node).cloned().flatten()
+        self.members.lock().get(&node).cloned().flatten()
     }
 }
 
@@ -152,7 +153,7 @@ impl Member {
     /// Ends the process without warning, and returns its disk.
     pub fn kill(self) -> MemDisk {
         self.task.abort();
-        self.world.members.lock().unwrap().insert(self.id, None);
+        self.world.members.lock().insert(self.id, None);
         self.disk
     }
 }
@@ -164,7 +165,7 @@ struct Ports {
 
 impl Host for Ports {
     fn state(&self) -> Arc<State> {
-        self.world.state.lock().unwrap().clone()
+        self.world.state.lock().clone()
     }
 
     fn encrypt(&self, person: &(TenantId, PrincipalId), fields: &[(&str, &str)]) -> Option<EncryptedSlot> {
@@ -177,13 +178,13 @@ impl Host for Ports {
     }
 
     fn alarm(&self, text: String) {
-        self.world.alarms.lock().unwrap().push(text);
+        self.world.alarms.lock().push(text);
     }
 }
 
 impl Peers for Ports {
     fn others(&self) -> Vec<NodeId> {
-        self.world.members.lock().unwrap().keys().copied().filter(|node| *node != self.id).collect()
+        self.world.members.lock().keys().copied().filter(|node| *node != self.id).collect()
     }
 
     fn list(

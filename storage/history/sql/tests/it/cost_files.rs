@@ -48,7 +48,7 @@ fn apply_up_to(node: &mut Node, count: usize) {
 }
 
 fn remove_obsolete(node: &Node) -> usize {
-    let mut files = node.files.lock().unwrap();
+    let mut files = node.files.lock();
     let before = files.len();
     files.retain(|key, _| !is_obsolete(key, &node.state));
     before - files.len()
@@ -62,13 +62,13 @@ fn files_are_reused_and_rebuilt() {
     assert_eq!((&again, second), (&expected, 0));
     assert!(first >= node.records.len());
 
-    let intact = node.files.lock().unwrap().clone();
+    let intact = node.files.lock().clone();
     let damages: [fn(&mut Vec<Vec<u8>>); 3] = [Vec::clear, |file| file[0][1] ^= 1, |file| file.truncate(1)];
     for damage in damages {
-        node.files.lock().unwrap().values_mut().for_each(damage);
+        node.files.lock().values_mut().for_each(damage);
         let (rebuilt, read) = run(&node, IDS);
         assert!(rebuilt == expected && read > second, "{rebuilt:?} after {read} records");
-        assert!(*node.files.lock().unwrap() == intact);
+        assert!(*node.files.lock() == intact);
     }
 }
 
@@ -99,7 +99,7 @@ fn files_end_after_sql_column_days_and_by_retention() {
     assert_eq!(run(&node, "SELECT count(*) FROM cost_records").0, [left.to_string()]);
     node.state.retention.costs_expired_before = node.state.log_time;
     remove_obsolete(&node);
-    assert!(node.files.lock().unwrap().is_empty());
+    assert!(node.files.lock().is_empty());
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use only1mcp_domain::State;
@@ -14,6 +13,7 @@ use only1mcp_tables::costs::{ChunkedFile, ColumnSource, CostScan};
 use only1mcp_tables::protocol::{Event, Failure, FromEngine, NextBatch, Scan, Start, frame};
 use only1mcp_tables::{AuditRow, Batch, BatchBuilder, CallRow, Row, Type};
 use only1mcp_totals::{Bounds, CostHistory, Source, TotalsError, TotalsKey};
+use parking_lot::Mutex;
 use prost::Message as _;
 
 use crate::sample::{self, NOW_MS};
@@ -90,11 +90,11 @@ impl Source for Node {
 
 impl ColumnSource for Node {
     fn open(&self, key: TotalsKey) -> Option<Box<dyn ChunkedFile>> {
-        Some(Box::new(self.files.lock().unwrap().get(&key)?.clone()))
+        Some(Box::new(self.files.lock().get(&key)?.clone()))
     }
 
     async fn save_chunks(&self, key: TotalsKey, chunks: Vec<Vec<u8>>) -> Result<(), TotalsError> {
-        self.files.lock().unwrap().insert(key, chunks);
+        self.files.lock().insert(key, chunks);
         Ok(())
     }
 }

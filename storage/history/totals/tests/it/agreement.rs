@@ -256,7 +256,7 @@ proptest! {
                 1 => {
                     let expired_before = &mut world.state.retention.costs_expired_before;
                     *expired_before = TimestampMs(expired_before.0.max(APRIL - 5 * DAY_MS) + DAY_MS);
-                    world.stored.lock().unwrap().retain(|key, _| !is_obsolete(key, &world.state));
+                    world.stored.lock().retain(|key, _| !is_obsolete(key, &world.state));
                     (from, to) = (TimestampMs(0), TimestampMs(u64::MAX));
                 }
                 2 => (from, to) = (TimestampMs(0), TimestampMs(u64::MAX)),
@@ -337,5 +337,5 @@ fn days_of_another_zone_are_combined_without_searching_empty_years() {
     let query =
         Breakdown { from: TimestampMs(0), to: TimestampMs(u64::MAX), by: &by, filter: &[], limit: None };
     assert_eq!(world.breakdown(&query), naive_report(&world, &query));
-    assert!(world.stored.lock().unwrap().len() < 40);
+    assert!(world.stored.lock().len() < 40);
 }

@@ -23,7 +23,7 @@ fn by_principal(from: u64, to: u64) -> Query<'static> {
 }
 
 fn stored(world: &World) -> usize {
-    world.stored.lock().unwrap().len()
+    world.stored.lock().len()
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn cached_report_reads_only_what_was_posted_since() {
     world.cache = Some(ReportCache::new(0));
     world.set_time(end - 10 * MINUTE_MS);
     world.report(&query).unwrap();
-    world.stored.lock().unwrap().clear();
+    world.stored.lock().clear();
     world.take_reads();
     world.set_time(end);
     assert_eq!((world.report(&query).unwrap(), world.take_reads()), (expected, 11));
@@ -115,7 +115,7 @@ fn building_ahead_reads_each_record_once_and_a_first_report_only_the_newest() {
         for world in [&mut world, &mut plain] {
             world.set_time(start + (minutes + 2) * MINUTE_MS);
         }
-        let files = world.stored.lock().unwrap().clone();
+        let files = world.stored.lock().clone();
         for by in [&by[..1], &by[..]] {
             let query = Breakdown {
                 from: TimestampMs(APRIL - DAY_MS),
@@ -130,7 +130,7 @@ fn building_ahead_reads_each_record_once_and_a_first_report_only_the_newest() {
                 "{minutes}"
             );
         }
-        *world.stored.lock().unwrap() = files;
+        *world.stored.lock() = files;
     }
     assert_eq!(stored(&world), 3 * 4, "three layers of three hours and a day");
 }
@@ -140,7 +140,7 @@ fn a_malformed_hour_is_not_merged_into_its_day() {
     let [mut world, plain] = [(); 2].map(|()| busy(APRIL, APRIL + DAY_MS, HOUR_MS));
     world.set_time(APRIL + DAY_MS - 1);
     world.build_ahead().unwrap();
-    for payload in world.stored.lock().unwrap().values_mut().skip(30) {
+    for payload in world.stored.lock().values_mut().skip(30) {
         if let Some(key) = payload.windows(3).position(|bytes| bytes == b"ann") {
             payload[key] = 0xff;
         }
@@ -172,7 +172,7 @@ fn damaged_totals_and_other_versions_are_rebuilt() {
     let world = busy(APRIL, APRIL + DAY_MS, HOUR_MS);
     let query = by_principal(APRIL, APRIL + DAY_MS);
     let expected = world.report(&query).unwrap();
-    let intact = world.stored.lock().unwrap().clone();
+    let intact = world.stored.lock().clone();
     let damages: [fn(&mut Vec<u8>); 5] = [
         |payload| payload[0] += 1,
         |payload| payload.clear(),
@@ -184,9 +184,9 @@ fn damaged_totals_and_other_versions_are_rebuilt() {
         },
     ];
     for damage in damages {
-        world.stored.lock().unwrap().values_mut().for_each(damage);
+        world.stored.lock().values_mut().for_each(damage);
         assert_eq!(world.report(&query).unwrap(), expected);
-        assert_eq!(*world.stored.lock().unwrap(), intact);
+        assert_eq!(*world.stored.lock(), intact);
     }
 }
 
@@ -213,7 +213,7 @@ fn unique_tag_values_are_exact_in_bounded_parts() {
     world.report(&query).unwrap();
     world.take_reads();
     assert_eq!((world.report(&query).unwrap().0.groups.len(), world.take_reads()), (1_440, 0));
-    assert!(stored(&world) > 1 && world.stored.lock().unwrap().values().all(|part| part.len() < 100_000));
+    assert!(stored(&world) > 1 && world.stored.lock().values().all(|part| part.len() < 100_000));
 }
 
 #[test]
@@ -242,9 +242,8 @@ fn expired_days_and_old_hours_are_obsolete() {
     let mut world = busy(APRIL, APRIL + 3 * DAY_MS - 1, HOUR_MS);
     world.set_time(APRIL + 3 * DAY_MS);
     world.build_ahead().unwrap();
-    let kept = |world: &World| {
-        world.stored.lock().unwrap().keys().filter(|key| !is_obsolete(key, &world.state)).count()
-    };
+    let kept =
+        |world: &World| world.stored.lock().keys().filter(|key| !is_obsolete(key, &world.state)).count();
     assert_eq!(kept(&world), 3 * 3 * 25, "three layers");
     world.set_time(APRIL + 40 * DAY_MS);
     assert_eq!(kept(&world), 3 * (3 + 24), "the first day of a month keeps its hours");
@@ -275,7 +274,7 @@ fn only_a_report_by_session_stores_totals_of_sessions() {
         world.build_ahead().unwrap();
         world.take_reads();
     }
-    assert!(*same.stored.lock().unwrap() == *world.stored.lock().unwrap());
+    assert!(*same.stored.lock() == *world.stored.lock());
     let query = Query { by: Dimension::Attribute(Attribute::Session), ..by_principal(APRIL, APRIL + DAY_MS) };
     for reads in [24, 0] {
         let (listing, _) = world.report(&query).unwrap();

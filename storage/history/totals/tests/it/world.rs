@@ -1,7 +1,6 @@
 //! Cost records and stored totals in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 
@@ -19,6 +18,7 @@ use only1mcp_totals::{
     Bounds, Breakdown, CostHistory, DAY_MS, Listing, Query, ReportCache, Selection, Source, TotalsCursor,
     TotalsError, TotalsKey, first_position,
 };
+use parking_lot::Mutex;
 
 /// 2027-04-01T00:00:00Z. Europe changes its clocks four days before, and Lord Howe Island three days after.
 pub const APRIL: u64 = 20_909 * DAY_MS;
@@ -69,11 +69,11 @@ impl Source for World {
     }
 
     async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, Failure> {
-        Ok(self.stored.lock().unwrap().get(&key).cloned())
+        Ok(self.stored.lock().get(&key).cloned())
     }
 
     async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), Failure> {
-        self.stored.lock().unwrap().insert(key, payload);
+        self.stored.lock().insert(key, payload);
         Ok(())
     }
 }

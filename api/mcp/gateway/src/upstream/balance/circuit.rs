@@ -2,8 +2,8 @@
 
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 
 use crate::upstream::{UpstreamError, UpstreamState};
@@ -25,7 +25,7 @@ impl Circuit {
     pub(in crate::upstream) fn reset(&self) {
         if self.failures.load(Relaxed) > 0 {
             self.failures.store(0, Relaxed);
-            *self.last_trial.lock().unwrap_or_else(PoisonError::into_inner) = None;
+            *self.last_trial.lock() = None;
         }
     }
 
@@ -35,7 +35,7 @@ impl Circuit {
     }
 
     fn take_trial(&self) -> bool {
-        let mut last = self.last_trial.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_trial.lock();
         let last = last.get_or_insert_with(Instant::now);
         let is_due = last.elapsed() >= TRIAL_INTERVAL;
         if is_due {

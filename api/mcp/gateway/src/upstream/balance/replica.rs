@@ -1,10 +1,11 @@
 //! The load and health of one replica on this node.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::redact;
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, timeout};
 
@@ -94,22 +95,22 @@ impl Replica {
     }
 
     pub(in crate::upstream) fn keeps_failing(&self) -> bool {
-        self.lock().as_ref().is_some_and(|failure| failure.requests >= PERSISTENT_FAILURES)
+        self.failure.lock().as_ref().is_some_and(|failure| failure.requests >= PERSISTENT_FAILURES)
     }
 
     /// Returns the time of its last failure, if that is recent.
     pub(super) fn penalty(&self) -> Option<Instant> {
-        self.lock().as_ref().map(|failure| failure.at).filter(|at| at.elapsed() < PENALTY)
+        self.failure.lock().as_ref().map(|failure| failure.at).filter(|at| at.elapsed() < PENALTY)
     }
 
     pub(super) fn last_error(&self) -> Option<UpstreamError> {
-        self.lock().as_ref().map(|failure| failure.error.clone())
+        self.failure.lock().as_ref().map(|failure| failure.error.clone())
     }
 
     pub(in crate::upstream) fn answered(&self) {
         self.answers.fetch_add(1, Relaxed);
         if !self.is_healthy() {
-            self.clear(&mut self.lock(), true);
+            self.clear(&mut self.failure.lock(), true);
         }
     }
 
@@ -123,7 +124,7 @@ impl Replica {
 
     /// A check shows only that the server responds, so it does not clear the failures of a replica that was never out.
     pub(super) fn check_passed(&self) {
-        let mut failure = self.lock();
+        let mut failure = self.failure.lock();
         if failure.is_none() || self.is_out() {
             self.clear(&mut failure, true);
         }
@@ -131,7 +132,7 @@ impl Replica {
 
     /// Makes its health unknown.
     pub(super) fn forget(&self) {
-        self.clear(&mut self.lock(), false);
+        self.clear(&mut self.failure.lock(), false);
     }
 
     fn clear(&self, failure: &mut Option<Failure>, is_healthy: bool) {
@@ -141,7 +142,7 @@ impl Replica {
     }
 
     fn fail(&self, error: &UpstreamError, is_check: bool) {
-        let mut failure = self.lock();
+        let mut failure = self.failure.lock();
         let (requests, checks) = failure.as_ref().map_or((0, 0), |last| (last.requests, last.checks));
         *failure = Some(Failure {
             error: error.clone(),
@@ -154,7 +155,7 @@ impl Replica {
     }
 
     pub(super) fn report(&self) -> ReplicaHealth {
-        let health = match &*self.lock() {
+        let health = match &*self.failure.lock() {
             Some(Failure { error, requests, checks, .. }) => {
                 Health::Failing { error: error.detailed(), failures: requests.saturating_add(*checks) }
             }
@@ -162,9 +163,5 @@ impl Replica {
             None => Health::Unknown,
         };
         ReplicaHealth { url: redact::address(&self.url), health, calls_in_flight: self.calls_in_flight() }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Failure>> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

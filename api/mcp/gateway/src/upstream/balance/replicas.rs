@@ -1,9 +1,10 @@
 //! Chooses among the replicas of an upstream.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_domain::model::Upstream;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::{Replica, ReplicaHealth, ReplicaId};
@@ -58,7 +59,7 @@ impl Replicas {
     /// Returns the least loaded replica that was not tried. Those that are out are used only if all are. Connections
     /// count as load `for_session`, because a session stays where it begins.
     pub(crate) fn choose(&self, tried: &[ReplicaId], for_session: bool) -> Option<Arc<Replica>> {
-        let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut turn = self.turn.lock();
         let untried = self.iter().enumerate().filter(|(_, replica)| !tried.contains(&replica.id));
         let (position, best) = untried.min_by_key(|(position, replica)| {
             let connections = if for_session { replica.connections.load(Relaxed) } else { 0 };

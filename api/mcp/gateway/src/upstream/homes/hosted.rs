@@ -2,13 +2,14 @@
 //! Those nodes admit and record the calls.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{HomeId, Upstream};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 use tokio_util::task::task_tracker::TaskTrackerToken;
@@ -60,7 +61,7 @@ impl HostedProcesses {
             });
         }
         let token = request.headers.iter().find(|(name, _)| name == PROCESS);
-        let hosted = token.and_then(|(_, token)| lock(&self.0).get(&token[..])?.upgrade());
+        let hosted = token.and_then(|(_, token)| self.0.lock().get(&token[..])?.upgrade());
         let Some(hosted) = hosted else { return plain(StatusCode::NOT_FOUND, Vec::new()) };
         hosted.receive(&request.body, connector).await;
         plain(StatusCode::NO_CONTENT, Vec::new())
@@ -97,7 +98,7 @@ impl HostedProcesses {
             partial: Mutex::default(),
             open: Mutex::default(),
         });
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         all.retain(|_, hosted| hosted.strong_count() > 0);
         all.insert(start.token, Arc::downgrade(&hosted));
         let lease = hosted.clone();
@@ -122,8 +123,8 @@ impl HostedProcesses {
 impl Hosted {
     async fn receive(&self, part: &[u8], connector: &Connector) {
         self.renewed.notify_one();
-        let Some(end) = part.strip_suffix(b"\n") else { return lock(&self.partial).extend_from_slice(part) };
-        let mut line = std::mem::take(&mut *lock(&self.partial));
+        let Some(end) = part.strip_suffix(b"\n") else { return self.partial.lock().extend_from_slice(part) };
+        let mut line = std::mem::take(&mut *self.partial.lock());
         line.extend_from_slice(end);
         let line = line.freeze();
         self.record_request(line.clone(), connector);
@@ -133,7 +134,7 @@ impl Hosted {
 
     fn record_request(&self, line: Bytes, connector: &Connector) {
         let messages = bytestring::ByteString::try_from(line).ok().and_then(|text| parse_messages(text).ok());
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         for message in messages.into_iter().flatten() {
             if message.method() == CANCELLED {
                 message.params().and_then(|params| open.remove(&number_of(params.get("requestId")?)?));
@@ -151,7 +152,7 @@ impl Hosted {
             Output::Line(OutputLine::TooLong { answered_id }) => *answered_id,
             Output::HasData | Output::Outdated | Output::Closing | Output::Ended { .. } => None,
         };
-        answered_id.and_then(|id| lock(&self.open).remove(&id));
+        answered_id.and_then(|id| self.open.lock().remove(&id));
     }
 }
 
@@ -163,8 +164,4 @@ fn read_request(start: &StartRequest) -> Option<HomeRequest> {
     let (tenant, upstream) =
         (TenantId::new(&start.upstream.0).ok()?, UpstreamId::new(&start.upstream.1).ok()?);
     Some(HomeRequest { home: HomeId { owner, tenant, upstream }, tenant: TenantId::new(&start.tenant).ok()? })
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,10 +1,11 @@
 //! Sends requests that each state version, capabilities and log level, and answers those that the version has dropped.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use http::HeaderMap;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 use tokio_util::sync::DropGuard;
@@ -102,7 +103,7 @@ impl ModernLink {
     }
 
     pub(super) fn kept(&self) -> MutexGuard<'_, ClientState> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.kept.lock()
     }
 
     pub(super) fn next_id(&self) -> u64 {

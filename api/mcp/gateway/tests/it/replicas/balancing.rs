@@ -33,7 +33,7 @@ async fn load_is_spread_and_sessions_stay_until_their_replica_dies() {
                 assert_ne!(served_by(&servers, client, "up__who").await, 0);
                 assert_eq!(client.names("tools/list", "tools").await, ["up__who"]);
             }
-            assert_eq!(world.fake.admitted.lock().unwrap().len(), 12, "one admission for each call");
+            assert_eq!(world.fake.admitted.lock().len(), 12, "one admission for each call");
             assert!(matches!(replica_health(&world, 0), Health::Failing { .. }));
             assert_eq!(world.gateway.upstream_health()[0].health, Health::Ok);
         }
@@ -103,7 +103,7 @@ async fn checks_end_while_a_superseded_state_is_still_held() {
     until("a check", || servers[2].count("ping") > 1 && replica_health(&world, 2) == Health::Ok).await;
     // The change is not announced, so the pool keeps the former state.
     up.description = "changed".to_owned();
-    *world.fake.upstreams.lock().unwrap() = vec![up.into()];
+    *world.fake.upstreams.lock() = vec![up.into()];
     until("the end", || replica_health(&world, 2) == Health::Unknown).await;
 }
 

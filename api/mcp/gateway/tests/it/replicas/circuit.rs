@@ -77,5 +77,5 @@ async fn hung_session_of_a_responding_server_is_replaced() {
     time_out(&client, "up__who").await;
     until("the failed ping", || world.gateway.upstream_health()[0].health != Health::Ok).await;
     error_code(&client, "up__who").await;
-    assert_eq!(*upstream.initialized.lock().unwrap(), 2);
+    assert_eq!(*upstream.initialized.lock(), 2);
 }

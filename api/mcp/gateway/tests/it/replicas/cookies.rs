@@ -20,8 +20,7 @@ async fn cookie_of_one_caller_never_goes_with_another() {
         ann.call(1, "up__who", json!({"cookie": "user=ann"})).await;
         bob.names("tools/list", "tools").await;
         served_by(&servers, &bob, "up__who").await;
-        let returned =
-            || servers[0].seen.lock().unwrap().iter().filter(|(_, cookie)| cookie == "user=ann").count();
+        let returned = || servers[0].seen.lock().iter().filter(|(_, cookie)| cookie == "user=ann").count();
         assert_eq!(returned(), 0, "{path}");
         served_by(&servers, &ann, "up__who").await;
         assert_eq!(returned(), usize::from(!is_shared), "{path}");

@@ -1,7 +1,7 @@
 //! A replica that can be killed or hung. Its tools answer with its address.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
@@ -9,6 +9,7 @@ use axum::response::Response;
 use http::request::Parts;
 use only1mcp_domain::model::{SessionMode, Transport, Upstream};
 use only1mcp_gateway::Health;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 use tokio::sync::{oneshot, watch};
@@ -45,7 +46,7 @@ impl Server {
         let app = axum::Router::new().fallback(move |head: Parts, body: Bytes| {
             let message: Value = serde_json::from_slice(&body).unwrap_or_default();
             let method = message["method"].as_str().unwrap_or(head.method.as_str());
-            seen.lock().unwrap().push((method.to_owned(), header(&head, "cookie").to_owned()));
+            seen.lock().push((method.to_owned(), header(&head, "cookie").to_owned()));
             let mut hangs = hangs.subscribe();
             async move {
                 if message["params"]["name"] == "work" {
@@ -77,7 +78,7 @@ impl Server {
     }
 
     pub fn count(&self, method: &str) -> usize {
-        self.seen.lock().unwrap().iter().filter(|(seen, _)| seen == method).count()
+        self.seen.lock().iter().filter(|(seen, _)| seen == method).count()
     }
 }
 
