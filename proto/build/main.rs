@@ -1,5 +1,6 @@
 //! Compiles the `.proto` files with protox, so that a build needs no `protoc`.
 
+mod rust_names;
 mod services;
 
 use std::path::PathBuf;
@@ -72,7 +73,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     }
     files.sort();
-    let set = protox::compile(&files, [&root])?;
+    let mut set = protox::compile(&files, [&root])?;
     let mut embedded = set.clone();
     // Nodes and `ctl` decode these at startup. Most of that time would go to source positions without a comment.
     for info in embedded.file.iter_mut().filter_map(|file| file.source_code_info.as_mut()) {
@@ -83,6 +84,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         });
     }
     std::fs::write(out.join("descriptors.bin"), embedded.encode_to_vec())?;
+    rust_names::rename(&mut set);
     let tonic = tonic_prost_build::configure().service_generator();
     let services = services::Services { tonic, rpc_names: Vec::new() };
     prost_build::Config::new()

@@ -109,7 +109,7 @@ pub(crate) fn check_constraints(
     zones: &dyn Zones,
 ) -> Result<(), AdminError> {
     if constraints.allowed_servers.is_some() {
-        check_level("allowed_servers", only1mcp_domain::limits::FEATURE_LEVEL_CATALOGUE, view)?;
+        check_level("allowed_servers", only1mcp_domain::limits::FEATURE_LEVEL_CATALOG, view)?;
     }
     if let Some(calls) = &constraints.calls {
         check_level("calls", calls.since_level(), view)?;

@@ -67,7 +67,7 @@ pub(super) struct ConnectArgs {
     #[arg(value_parser = client_parser())]
     client: String,
     /// Where clients reach the gateway, without a path; nothing is then checked against the cluster. By default the
-    /// address of the tenant's catalogue, of its login provider, its custom domain, or a node.
+    /// address of the tenant's catalog, of its login provider, its custom domain, or a node.
     #[arg(long, value_name = "URL", value_parser = origin)]
     address: Option<String>,
     /// The tenant; your own by default. The client's key must belong to this tenant.
@@ -200,11 +200,11 @@ async fn known_address(
     let tenant = args.tenant.as_deref().unwrap_or_default();
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant: tenant.to_owned() };
     let record = readable(session.tenants().get_tenant(request).await)?;
-    let catalogues = list(session, "catalogue", tenant).await?;
-    if let (Some(id), Some(catalogues)) = (&args.server, &catalogues)
+    let catalogs = list(session, "catalogue", tenant).await?;
+    if let (Some(id), Some(catalogs)) = (&args.server, &catalogs)
         && let Some(servers) = list(session, "virtual_server", tenant).await?
     {
-        let published = catalogues.iter().filter_map(|one| one.get("published")?.as_array()).flatten();
+        let published = catalogs.iter().filter_map(|one| one.get("published")?.as_array()).flatten();
         let exists = servers.iter().filter_map(|one| one.get("id")).chain(published).any(|known| known == id);
         ensure!(
             exists,
@@ -219,9 +219,9 @@ async fn known_address(
         !args.login || providers.is_none() || of_provider.is_some(),
         "{tenant} has no login provider: omit --login, or give --tenant or --address"
     );
-    let of_catalogue = catalogues.iter().flatten().find_map(|one| text(one, "address"));
+    let of_catalog = catalogs.iter().flatten().find_map(|one| text(one, "address"));
     // A login works at its provider's address only.
-    if let Some(address) = of_provider.filter(|_| args.login).or(of_catalogue).or(of_provider) {
+    if let Some(address) = of_provider.filter(|_| args.login).or(of_catalog).or(of_provider) {
         return Ok(address.to_owned());
     }
     if record.is_none()

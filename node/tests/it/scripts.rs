@@ -66,7 +66,7 @@ async fn extended_the_conformance_suite_passes_on_both_sides() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn extended_catalogue_tokens_and_tasks() {
+async fn extended_catalog_tokens_and_tasks() {
     let mut cluster = start(7).await;
     let config = std::fs::read_to_string(cluster.path("node-3.yaml")).unwrap();
     let traces = format!("traces: {{ url: '{}/v1/traces', headers_file: collector }}\n", cluster.http_url(4));

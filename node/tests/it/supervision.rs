@@ -23,7 +23,7 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/adoption/adopt.rs 1 one call or session
     api/mcp/gateway/src/call/conclude.rs 1 one call or session
     api/mcp/gateway/src/call/running.rs 1 one call or session
-    api/mcp/gateway/src/catalogue/review.rs 3 one review of tools
+    api/mcp/gateway/src/catalog/review.rs 3 one review of tools
     api/mcp/gateway/src/dispatch.rs 1 one call or session
     api/mcp/gateway/src/http/handle.rs 1 one model call
     api/mcp/gateway/src/lifecycle.rs 1 spawns supervised tasks

@@ -131,7 +131,7 @@ mod tests {
         assert_eq!(
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
-             exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
+             exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogs sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
              inspection_exemptions checkers network_rules tool_labels decoys recording_rules frameworks retention_policies incidents \
              data_declarations agreements evidence_documents access_reviews processing_activities model_aliases"

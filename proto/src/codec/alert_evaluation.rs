@@ -10,16 +10,16 @@ use crate::log::findings::{Notice, Revocation};
 use crate::model::plain_record::Kind;
 use crate::{log, model};
 
-fn write_instance(instance: &AlertInstance) -> Option<model::Matter> {
+fn write_instance(instance: &AlertInstance) -> Option<model::AlertInstance> {
     match write_plain(&instance.clone().into())?.kind? {
-        Kind::Matter(instance) => Some(instance),
+        Kind::AlertInstance(instance) => Some(instance),
         _ => None,
     }
 }
 
-fn read_instance(wire: Option<model::Matter>) -> Decoded<AlertInstance> {
-    match AnyRecord::try_from(model::PlainRecord { kind: wire.map(Kind::Matter) })? {
-        AnyRecord::Matter(instance) => Ok(instance),
+fn read_instance(wire: Option<model::AlertInstance>) -> Decoded<AlertInstance> {
+    match AnyRecord::try_from(model::PlainRecord { kind: wire.map(Kind::AlertInstance) })? {
+        AnyRecord::AlertInstance(instance) => Ok(instance),
         _ => required("Matter", None),
     }
 }

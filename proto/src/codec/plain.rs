@@ -5,8 +5,8 @@ use only1mcp_domain::model::Incident;
 use only1mcp_domain::model::ModelAlias;
 use only1mcp_domain::model::ProcessingActivity;
 use only1mcp_domain::model::{
-    AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
-    LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
+    AccessOffer, Alert, AlertInstance, AnyRecord, Approval, Attribution, Catalog, ClosedMonth, Credential,
+    Link, LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
     StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{AccessReview, ReviewCampaign};
@@ -23,9 +23,6 @@ use super::fields::boxed_message;
 use super::parts::{Text as _, required, text};
 use crate::model;
 use crate::model::plain_record::Kind;
-
-/// `plain_records!` uses one name for a kind's type and for its message.
-type Matter = only1mcp_domain::model::AlertInstance;
 
 /// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, sealed (after `+`), a
 /// list of messages (in brackets), or an optional message (after `/`). The kinds in the first line have conversions of their own.
@@ -113,7 +110,7 @@ plain_records! {
     ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
     VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
-    Catalogue in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
+    Catalog in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
     ToolPin in { tenant, id, upstream, kind } { tool, approved, seen, marks, holds_marked }
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
@@ -153,7 +150,7 @@ plain_records! {
         title, description, api_key, principal, upstream, since_ms, until_ms, aware_at_ms, notified_at_ms,
         closed_at_ms, resolution, legal_holds, sinks, created_at_ms
     }
-    Matter in { tenant, id, alert } {
+    AlertInstance in { tenant, id, alert } {
         subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
     }
 }
@@ -219,13 +216,13 @@ impl model::PlainRecord {
                 | Kind::Framework(_)
                 | Kind::RetentionPolicy(_)
                 | Kind::VirtualServer(_)
-                | Kind::Catalogue(_)
+                | Kind::Catalog(_)
                 | Kind::ClosedMonth(_)
                 | Kind::StatementPolicy(_)
                 | Kind::Alert(_)
                 | Kind::Baseline(_)
                 | Kind::Decoy(_)
-                | Kind::Matter(_)
+                | Kind::AlertInstance(_)
                 | Kind::Exposure(_)
                 | Kind::ToolLabel(_)
                 | Kind::ToolPin(_)

@@ -93,7 +93,7 @@ impl Gen {
         entries.extend(self.people_entries());
         entries.push(self.alone_entry());
         entries.push(self.handling_entry());
-        entries.extend(self.catalogue_entries());
+        entries.extend(self.catalog_entries());
         entries.push(self.findings_entry());
         entries.extend(self.schedule_entries());
         let mut separate = self.separate(16);

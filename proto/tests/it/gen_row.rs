@@ -36,7 +36,7 @@ impl Gen {
         all.extend(self.change_rows());
         all.extend(self.token_rows());
         all.extend(self.people_rows());
-        all.extend(self.catalogue_rows());
+        all.extend(self.catalog_rows());
         all.extend(self.alone_rows());
         all.extend(self.sink_rows());
         all.push(self.schedule_job_row());

@@ -19,7 +19,7 @@ mod gen_activity;
 mod gen_alone;
 mod gen_archive_key;
 mod gen_backup;
-mod gen_catalogue;
+mod gen_catalog;
 mod gen_command;
 mod gen_controls;
 mod gen_corrections;

@@ -77,7 +77,7 @@ pub(crate) fn recorded_description(level: u32, is_for_one_person: bool, descript
     }
 }
 
-/// Whether an item of unknown kind is more than a name from a catalogue: a URI, an address, or a text that could pass for
+/// Whether an item of unknown kind is more than a name from a catalog: a URI, an address, or a text that could pass for
 /// erasable text. `apply` depends on it.
 pub fn is_free_item(item: &str) -> bool {
     crate::decide::is_uri(item) || is_free_name(item)

@@ -327,7 +327,7 @@ pub const FEATURE_LEVEL_ALONE: u32 = 12;
 pub const FEATURE_LEVEL_HANDLING: u32 = 13;
 /// The level from which there are virtual servers, catalogs, pinned tools, upstreams with OAuth or OpenAPI, tasks, and
 /// clients without a session.
-pub const FEATURE_LEVEL_CATALOGUE: u32 = 14;
+pub const FEATURE_LEVEL_CATALOG: u32 = 14;
 /// The level from which there are sinks and alerts.
 pub const FEATURE_LEVEL_SINKS: u32 = 15;
 /// The level from which listed peers join and replace themselves, and tenants' isolation is enforced.

@@ -9,11 +9,11 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use tonic::Code;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
 /// Twice the longest page.
@@ -23,8 +23,8 @@ pub(crate) const BATCH: usize = 8;
 const CONFIRMED_FIELD: &str = "confirmed";
 
 /// Returns the values of the checked rows, each once.
-pub(crate) fn selected(visit: &Visit) -> Result<Vec<&str>, ConsoleError> {
-    distinct(visit.form.iter().filter(|(name, _)| *name == SELECTED_FIELD).map(|(_, value)| value))
+pub(crate) fn selected(ctx: &Context) -> Result<Vec<&str>, ConsoleError> {
+    distinct(ctx.form.iter().filter(|(name, _)| *name == SELECTED_FIELD).map(|(_, value)| value))
 }
 
 fn distinct<'a>(values: impl Iterator<Item = &'a str>) -> Result<Vec<&'a str>, ConsoleError> {
@@ -42,19 +42,19 @@ fn distinct<'a>(values: impl Iterator<Item = &'a str>) -> Result<Vec<&'a str>, C
     }
 }
 
-pub(crate) fn is_confirmed(visit: &Visit) -> bool {
-    !visit.form.get(CONFIRMED_FIELD).is_empty()
+pub(crate) fn is_confirmed(ctx: &Context) -> bool {
+    !ctx.form.get(CONFIRMED_FIELD).is_empty()
 }
 
 /// Names this page for [`return_url`].
-pub(crate) fn return_field(visit: &Visit) -> Markup {
-    let here = visit.here_with(&[]);
-    html! { input type="hidden" name="return" value=(here.strip_prefix(&visit.url("")).unwrap_or_default()); }
+pub(crate) fn return_field(ctx: &Context) -> Markup {
+    let here = ctx.here_with(&[]);
+    html! { input type="hidden" name="return" value=(here.strip_prefix(&ctx.url("")).unwrap_or_default()); }
 }
 
 /// Returns the page that the form names, if it is one of this tenant's, and otherwise the start page.
-pub(crate) fn return_url(visit: &Visit) -> String {
-    visit.return_url(visit.form.get("return")).unwrap_or_else(|| visit.url(""))
+pub(crate) fn return_url(ctx: &Context) -> String {
+    ctx.return_url(ctx.form.get("return")).unwrap_or_else(|| ctx.url(""))
 }
 
 #[derive(Clone)]
@@ -124,19 +124,19 @@ impl BulkAction<'_> {
     /// The page that asks. Its form posts the items that are ready to the same URL, with the fields `hidden`.
     pub(crate) fn confirmation(
         &self,
-        visit: &Visit,
+        ctx: &Context,
         items: &[Item<'_>],
         warnings: &[String],
         hidden: &Markup,
     ) -> Outcome {
         let ready = items.iter().filter(|item| item.is_ready()).count();
         if ready == 0 {
-            return self.report(visit, items);
+            return self.report(ctx, items);
         }
         let label = format!("{} {}", self.verb, self.quantity(ready));
         let form = html! {
             @for item in items.iter().filter(|item| item.is_ready()) { input type="hidden" name=(SELECTED_FIELD) value=(item.id); }
-            input type="hidden" name="return" value=(visit.form.get("return"));
+            input type="hidden" name="return" value=(ctx.form.get("return"));
             (hidden)
             (crate::records::warnings(warnings))
             @if ready < items.len() {
@@ -145,17 +145,17 @@ impl BulkAction<'_> {
             (self.table(items))
             div.actions {
                 button.button.primary.danger[self.is_destructive] name=(CONFIRMED_FIELD) value="true" { (label) }
-                a.button href=(return_url(visit)) { "Cancel" }
+                a.button href=(return_url(ctx)) { "Cancel" }
             }
         };
         Page::new(&format!("{label}?"))
             .description(self.effect)
-            .add(html! { div.narrow { (visit.post_form(&visit.path, form)) } })
+            .add(html! { div.narrow { (ctx.post_form(&ctx.path, form)) } })
             .reply()
     }
 
     /// Returns to the list if all went well, and otherwise shows each item's outcome.
-    pub(crate) fn report(&self, visit: &Visit, items: &[Item<'_>]) -> Outcome {
+    pub(crate) fn report(&self, ctx: &Context, items: &[Item<'_>]) -> Outcome {
         let (mut done, mut warnings) = (0, BTreeSet::new());
         for item in items {
             let Progress::Done(result) = &item.progress else { continue };
@@ -167,17 +167,14 @@ impl BulkAction<'_> {
             }
         }
         if done == items.len() && warnings.is_empty() {
-            return Reply::redirect(
-                return_url(visit),
-                format!("{} {}.", self.quantity(done), self.participle),
-            );
+            return Reply::redirect(return_url(ctx), format!("{} {}.", self.quantity(done), self.participle));
         }
         Page::new(&format!("{done} of {} {}", self.quantity(items.len()), self.participle))
             .status(if done == 0 { StatusCode::CONFLICT } else { StatusCode::OK })
             .add(html! { div.narrow.stack {
                 (crate::records::warnings(&Vec::from_iter(warnings)))
                 (self.table(items))
-                div.actions { a.button.primary href=(return_url(visit)) { "Back to the list" } }
+                div.actions { a.button.primary href=(return_url(ctx)) { "Back to the list" } }
             } })
             .reply()
     }

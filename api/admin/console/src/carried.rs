@@ -6,15 +6,15 @@ use maud::{Markup, html};
 use only1mcp_design::Field;
 use only1mcp_login::FormCipher;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::Params;
-use crate::visit::Visit;
 
 const CARRIED_FIELD: &str = "_carried";
 /// Names a carried value that the person has cleared.
 const CLEARED_FIELD: &str = "_cleared";
 
-impl Visit {
+impl Context {
     /// A hidden field. The next submission has `text` under `name`, unless a field of that name is filled in.
     pub(crate) fn carry(&self, name: &str, text: &str) -> Markup {
         self.carry_all([(name, text)])

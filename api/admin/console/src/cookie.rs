@@ -17,7 +17,7 @@ impl Cookie {
     pub(crate) const LOGIN: Self = Self("only1mcp-console-login");
 
     pub(crate) fn get(self, request: &HeaderMap) -> Option<&str> {
-        crate::visit::cookie(request, self.0)
+        crate::context::cookie(request, self.0)
     }
 
     /// An empty value deletes the cookie.

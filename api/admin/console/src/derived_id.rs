@@ -7,9 +7,9 @@ use only1mcp_proto::admin as pb;
 use sha2::{Digest as _, Sha256};
 use unicode_normalization::UnicodeNormalization as _;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::task;
-use crate::visit::Visit;
 use crate::widgets::random_id;
 
 /// Returns lowercase letters, digits and hyphens. If letters of `name` are lost, a digest of it keeps ids distinct.
@@ -36,11 +36,11 @@ fn with_suffix(stem: &str, suffix: &str) -> String {
 }
 
 /// Returns an id that no record of the kind has. The write must still require that.
-pub(crate) async fn free_id(visit: &Visit, kind: &str, name: &str) -> Result<String, ConsoleError> {
+pub(crate) async fn free_id(ctx: &Context, kind: &str, name: &str) -> Result<String, ConsoleError> {
     let stem = slug(name, if kind == "upstream" { "server" } else { kind });
     for number in 1..10 {
         let id = if number == 1 { stem.clone() } else { with_suffix(&stem, &number.to_string()) };
-        if !Box::pin(is_taken(visit, kind, &id)).await? {
+        if !Box::pin(is_taken(ctx, kind, &id)).await? {
             return Ok(id);
         }
     }
@@ -48,20 +48,20 @@ pub(crate) async fn free_id(visit: &Visit, kind: &str, name: &str) -> Result<Str
 }
 
 /// A record that the caller may not read counts as absent.
-async fn is_taken(visit: &Visit, kind: &str, id: &str) -> Result<bool, ConsoleError> {
+async fn is_taken(ctx: &Context, kind: &str, id: &str) -> Result<bool, ConsoleError> {
     let found = match kind {
         "role" if BUILT_IN_ROLES.contains(&id) => Ok(true),
         // A tenant's own upstream would silently take the place of a shared one.
         "upstream" => {
             let request = pb::GetUpstreamRequest {
-                tenant: visit.tenant.clone(),
+                tenant: ctx.tenant.clone(),
                 upstream: id.to_owned(),
                 ..Default::default()
             };
-            let send = || async { visit.admin.upstreams().get_upstream(request.clone()).await };
-            Box::pin(visit.admin.repeat(send)).await.map(|_| true).map_err(ConsoleError::from)
+            let send = || async { ctx.admin.upstreams().get_upstream(request.clone()).await };
+            Box::pin(ctx.admin.repeat(send)).await.map(|_| true).map_err(ConsoleError::from)
         }
-        _ => task::get(visit, kind, id).await.map(|found| found.is_some()),
+        _ => task::get(ctx, kind, id).await.map(|found| found.is_some()),
     };
     match found {
         Err(error) if matches!(error.status(), StatusCode::NOT_FOUND | StatusCode::FORBIDDEN) => Ok(false),

@@ -21,6 +21,7 @@ use only1mcp_text::period::ReportingCalendar;
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::login::{self, Notice};
 use crate::origin::Origins;
@@ -29,7 +30,6 @@ use crate::port::ConsolePort;
 use crate::progress::Watch;
 use crate::reply::{Outcome, Reply};
 use crate::session::Session;
-use crate::visit::Visit;
 use crate::{assets, carried, expiry, layout, route, zone};
 
 /// The path of the console. Below it, `-/` is for assets and logins, and any other segment is a tenant.
@@ -145,7 +145,7 @@ impl Console {
         }
         let calendar = ReportingCalendar::new(&caller.reporting_zone, caller.fiscal_year_start);
         let progress_id = crate::widgets::random_id();
-        let visit = Visit {
+        let ctx = Context {
             // Pages name the zone that they use, and the tenant's form must stay reachable.
             calendar: calendar.unwrap_or(ReportingCalendar::UTC),
             tenant: if tenant.is_empty() { caller.tenant.clone() } else { tenant.to_owned() },
@@ -167,11 +167,11 @@ impl Console {
             port: self.port.clone(),
             writes: 0.into(),
         };
-        let watch = Watch::of(&visit, &request.method);
+        let watch = Watch::of(&ctx, &request.method);
         // With progress, the handler outlasts this function and its scope.
         let work = Box::pin(only1mcp_design::zone::scope(
             zone::of_viewer(&request.headers),
-            answer(visit, request.method.clone()),
+            answer(ctx, request.method.clone()),
         ));
         let mut response = match watch {
             Some(watch) => Box::pin(watch.respond(work)).await,
@@ -220,41 +220,41 @@ async fn serve(State(console): State<Arc<Console>>, request: Request) -> Respons
     response
 }
 
-async fn answer(mut visit: Visit, method: Method) -> Response {
-    let mut response = match handle(&mut visit, &method).await {
-        Ok(reply) => within_session(reply, &visit.session).into_response(&visit),
-        Err(error) if visit.headers.contains_key(FRAGMENT_HEADER) => {
-            (error.status(), Reply::Fragment(error.callout()).into_response(&visit)).into_response()
+async fn answer(mut ctx: Context, method: Method) -> Response {
+    let mut response = match handle(&mut ctx, &method).await {
+        Ok(reply) => within_session(reply, &ctx.session).into_response(&ctx),
+        Err(error) if ctx.headers.contains_key(FRAGMENT_HEADER) => {
+            (error.status(), Reply::Fragment(error.callout()).into_response(&ctx)).into_response()
         }
-        Err(error) => Reply::Page(Box::new(error.page(&visit))).into_response(&visit),
+        Err(error) => Reply::Page(Box::new(error.page(&ctx))).into_response(&ctx),
     };
-    visit.session.record_activity(response.headers_mut());
+    ctx.session.record_activity(response.headers_mut());
     response
 }
 
-async fn handle(visit: &mut Visit, method: &Method) -> Outcome {
-    if visit.path.is_empty() {
-        let start = START_PAGES.iter().find_map(|path| visit.link(path, &[]));
+async fn handle(ctx: &mut Context, method: &Method) -> Outcome {
+    if ctx.path.is_empty() {
+        let start = START_PAGES.iter().find_map(|path| ctx.link(path, &[]));
         return Reply::redirect(start.ok_or(ConsoleError::Forbidden)?, "");
     }
     let method = if method == Method::HEAD { &Method::GET } else { method };
-    let (route, params) = route::find(method, &visit.path).ok_or(ConsoleError::NotFound)?;
-    visit.params = params;
-    if !route.is_open_to(visit, &visit.params) {
+    let (route, params) = route::find(method, &ctx.path).ok_or(ConsoleError::NotFound)?;
+    ctx.params = params;
+    if !route.is_open_to(ctx, &ctx.params) {
         return Err(ConsoleError::Forbidden);
     }
-    let visit: &Visit = visit;
+    let ctx: &Context = ctx;
     if *method != Method::GET {
-        return (route.handler)(visit).await;
+        return (route.handler)(ctx).await;
     }
     // A GET changes nothing, so the whole page is repeated while the cluster elects a leader.
     let attempt = || async {
-        match (route.handler)(visit).await {
+        match (route.handler)(ctx).await {
             Err(ConsoleError::Api(status)) if status.code() == Code::Unavailable => Err(status),
             outcome => Ok(tonic::Response::new(outcome)),
         }
     };
-    visit.admin.repeat(attempt).await?
+    ctx.admin.repeat(attempt).await?
 }
 
 /// Reads this node's state, which `WhoAmI` has just confirmed to be current.

@@ -8,9 +8,9 @@ use only1mcp_login::SessionError;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::text::as_sentence;
-use crate::visit::Visit;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConsoleError {
@@ -105,7 +105,7 @@ impl ConsoleError {
         }
     }
 
-    pub(crate) fn page(&self, visit: &Visit) -> Page {
+    pub(crate) fn page(&self, ctx: &Context) -> Page {
         let (title, icon) = self.heading();
         let advice = match self.is_temporary() {
             true => "Reload this page to try again. A change that was already made is not made twice.",
@@ -114,7 +114,7 @@ impl ConsoleError {
         let next = html! {
             div.stack {
                 p.muted { code { (self.code()) } }
-                a.button href=(visit.url("")) { "Go to the start page" }
+                a.button href=(ctx.url("")) { "Go to the start page" }
             }
         };
         let state = Empty::new(icon, &self.sentence(), advice).action(next);

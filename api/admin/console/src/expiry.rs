@@ -6,10 +6,10 @@ use maud::{Markup, html};
 use only1mcp_design::dialog;
 use sha2::{Digest as _, Sha256};
 
+use crate::context::Context;
 use crate::dispatch::Console;
 use crate::error::ConsoleError;
 use crate::page::Page;
-use crate::visit::Visit;
 
 /// Serves `/console/-/session`: the remaining milliseconds. Like a page, it counts as activity unless it is a fragment.
 pub(crate) async fn serve(console: &Console, request: &Parts) -> Result<Response, ConsoleError> {
@@ -22,11 +22,11 @@ pub(crate) async fn serve(console: &Console, request: &Parts) -> Result<Response
 }
 
 /// For `session.js` and `drafts.js`. `data-posted` is the status of a page that answers a form.
-pub(crate) fn markup(visit: &Visit, page: &Page) -> Markup {
-    let Some(remaining) = visit.session.remaining() else { return Markup::default() };
-    let owner = Sha256::digest(format!("{}/{}", visit.caller.tenant, visit.caller.principal));
+pub(crate) fn markup(ctx: &Context, page: &Page) -> Markup {
+    let Some(remaining) = ctx.session.remaining() else { return Markup::default() };
+    let owner = Sha256::digest(format!("{}/{}", ctx.caller.tenant, ctx.caller.principal));
     let owner: String = owner.iter().take(12).map(|byte| format!("{byte:02x}")).collect();
-    let posted = visit.form.iter().next().map(|_| page.status.as_u16());
+    let posted = ctx.form.iter().next().map(|_| page.status.as_u16());
     let content = html! {
         div.stack {
             p data-when="idle" { "You will be logged out in " strong data-countdown {} " unless you continue." }

@@ -7,16 +7,16 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use sha2::{Digest as _, Sha256};
 
+use crate::context::Context;
 use crate::task::slug;
-use crate::visit::Visit;
 
 /// In the query of the button's address.
 const CHOSEN: &str = "free";
 /// The patterns that the person was offered, separated by spaces.
 const TOOLS_FIELD: &str = "_unpriced";
 
-fn unpriced<'r>(visit: &Visit, dry_run: &'r pb::ApplyResponse) -> BTreeSet<&'r str> {
-    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+fn unpriced<'r>(ctx: &Context, dry_run: &'r pb::ApplyResponse) -> BTreeSet<&'r str> {
+    let own = dry_run.outages.iter().filter(|outage| outage.tenant == ctx.tenant);
     own.flat_map(|outage| &outage.unpriced_tools).map(String::as_str).collect()
 }
 
@@ -29,19 +29,19 @@ fn covered_by_both<'p>(one: &BTreeSet<&'p str>, other: &BTreeSet<&'p str>) -> Ve
     one.union(other).copied().filter(|tools| covers(one, tools) && covers(other, tools)).collect()
 }
 
-pub(crate) fn is_chosen(visit: &Visit) -> bool {
-    !visit.query.get(CHOSEN).is_empty()
+pub(crate) fn is_chosen(ctx: &Context) -> bool {
+    !ctx.query.get(CHOSEN).is_empty()
 }
 
 /// Returns the button, or nothing if no tool lacks a price. It has the `name` and `value` of the form's own Save button.
-pub(crate) fn offer(visit: &Visit, dry_run: &pb::ApplyResponse, (name, value): (&str, &str)) -> Markup {
-    let patterns = unpriced(visit, dry_run);
+pub(crate) fn offer(ctx: &Context, dry_run: &pb::ApplyResponse, (name, value): (&str, &str)) -> Markup {
+    let patterns = unpriced(ctx, dry_run);
     let only_deletes =
         dry_run.differences.iter().all(|one| one.action() == pb::record_difference::Action::Delete);
     html! {
-        @if !patterns.is_empty() && visit.may(&pb::prices_methods::PUT_PRICE) {
+        @if !patterns.is_empty() && ctx.may(&pb::prices_methods::PUT_PRICE) {
             input type="hidden" name=(TOOLS_FIELD) value=(Vec::from_iter(patterns).join(" "));
-            button.button.primary name=(name) value=(value) formaction=(visit.url_with(&visit.path, &[(CHOSEN, "1")])) {
+            button.button.primary name=(name) value=(value) formaction=(ctx.url_with(&ctx.path, &[(CHOSEN, "1")])) {
                 @if only_deletes { "Treat as free and delete" } @else { "Treat as free and save" }
             }
         }
@@ -49,12 +49,12 @@ pub(crate) fn offer(visit: &Visit, dry_run: &pb::ApplyResponse, (name, value): (
 }
 
 /// Lists the tools and models that the change stops, and says which of them the button keeps working.
-pub(crate) fn affected(visit: &Visit, dry_run: &pb::ApplyResponse) -> Markup {
-    let own = dry_run.outages.iter().filter(|outage| outage.tenant == visit.tenant);
+pub(crate) fn affected(ctx: &Context, dry_run: &pb::ApplyResponse) -> Markup {
+    let own = dry_run.outages.iter().filter(|outage| outage.tenant == ctx.tenant);
     let items: BTreeSet<&String> = own.flat_map(|outage| &outage.items).collect();
-    let patterns = unpriced(visit, dry_run);
+    let patterns = unpriced(ctx, dry_run);
     let is_freed = |item: &str| covers(&patterns, item);
-    let is_offered = !patterns.is_empty() && visit.may(&pb::prices_methods::PUT_PRICE);
+    let is_offered = !patterns.is_empty() && ctx.may(&pb::prices_methods::PUT_PRICE);
     let left = items.iter().filter(|item| !is_freed(item)).count();
     html! {
         @if !items.is_empty() {
@@ -79,15 +79,15 @@ pub(crate) fn affected(visit: &Visit, dry_run: &pb::ApplyResponse) -> Markup {
 }
 
 /// Adds the prices to the request if the button was pressed. They cover what was offered and is still unpriced in `dry_run`.
-pub(crate) fn add(visit: &Visit, dry_run: &pb::ApplyResponse, request: &mut pb::ApplyRequest) {
-    if !is_chosen(visit) {
+pub(crate) fn add(ctx: &Context, dry_run: &pb::ApplyResponse, request: &mut pb::ApplyRequest) {
+    if !is_chosen(ctx) {
         return;
     }
-    let offered = visit.form.get(TOOLS_FIELD).split_whitespace().collect();
-    for tools in covered_by_both(&offered, &unpriced(visit, dry_run)) {
+    let offered = ctx.form.get(TOOLS_FIELD).split_whitespace().collect();
+    for tools in covered_by_both(&offered, &unpriced(ctx, dry_run)) {
         let digest: String = Sha256::digest(tools).iter().take(3).map(|byte| format!("{byte:02x}")).collect();
         let price = pb::Price {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             id: format!("free-{}-{digest}", slug(tools.trim_end_matches("__*"), "tools")),
             subject: Some(pb::price::Subject::Tools(tools.to_owned())),
             free: vec!["call".to_owned()],

@@ -4,12 +4,12 @@ use maud::{DOCTYPE, Markup, Render, html};
 use only1mcp_design::{Standalone, THEME_COOKIE, Tone, callout, icon, icons, initial, logo};
 
 use crate::assets;
+use crate::context::Context;
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::port::Appearance;
 use crate::session::CSRF_FIELD;
-use crate::visit::Visit;
 use crate::{menu, navigation};
 
 /// A complete HTML document around `body`.
@@ -49,14 +49,14 @@ pub(crate) fn failure(error: &ConsoleError) -> Markup {
     document(title, &Appearance::default(), None, body)
 }
 
-pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup {
-    let appearance = visit.port.appearance(&visit.tenant).unwrap_or_default();
+pub(crate) fn render(ctx: &Context, page: &Page, notice: Option<&str>) -> Markup {
+    let appearance = ctx.port.appearance(&ctx.tenant).unwrap_or_default();
     let body = html! {
         a.skip-link href="#main" { "Skip to content" }
         div.shell {
-            (sidebar(visit, page, &appearance))
+            (sidebar(ctx, page, &appearance))
             div.workspace {
-                (top_bar(visit, page, &appearance))
+                (top_bar(ctx, page, &appearance))
                 main.content.stack #main tabindex="-1" {
                     (heading(page))
                     @if let Some(notice) = notice { (callout(Tone::Success, notice)) }
@@ -64,13 +64,13 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
                 }
             }
         }
-        (palette(visit))
-        form #filter-relay method="post" action=(visit.url("filter")) hidden data-no-draft {
-            input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+        (palette(ctx))
+        form #filter-relay method="post" action=(ctx.url("filter")) hidden data-no-draft {
+            input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
             input type="hidden" name="to";
             input type="hidden" name="query";
         }
-        (crate::expiry::markup(visit, page))
+        (crate::expiry::markup(ctx, page))
         dialog.side-panel #panel aria-label="Details" closedby="any" {
             div.side-panel-head {
                 a data-panel-link href="#main" { "Open as a page" }
@@ -79,26 +79,26 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
             div.stack data-panel-content {}
         }
     };
-    document(&page.title, &appearance, visit.cookie(THEME_COOKIE), body)
+    document(&page.title, &appearance, ctx.cookie(THEME_COOKIE), body)
 }
 
-fn sidebar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
-    let caller = &visit.caller;
+fn sidebar(ctx: &Context, page: &Page, appearance: &Appearance) -> Markup {
+    let caller = &ctx.caller;
     let name = if caller.display_name.is_empty() { &caller.principal } else { &caller.display_name };
     html! {
         aside.sidebar #sidebar popover aria-label="Sidebar" {
             div.brand {
-                a href=(visit.url("")) { (logo(&appearance.name, appearance.logo_url.as_deref())) span { (appearance.name) span.subtext { "Only1MCP" } } }
-                @if let Some(url) = visit.link("tenants", &[]) {
+                a href=(ctx.url("")) { (logo(&appearance.name, appearance.logo_url.as_deref())) span { (appearance.name) span.subtext { "Only1MCP" } } }
+                @if let Some(url) = ctx.link("tenants", &[]) {
                     a.icon-button href=(url) aria-label="Switch tenant" title="Switch tenant" { (icon(icons::LuChevronsUpDown)) }
                 }
             }
-            (navigation::render(visit, page))
+            (navigation::render(ctx, page))
             div.account {
                 span.avatar aria-hidden="true" { (initial(name)) }
                 span.account-name title=(caller.principal) { bdi { (name) } span.subtext { (caller.roles.join(", ")) } }
                 form method="post" action={ (ROOT) "/-/logout" } {
-                    input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+                    input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
                     button.icon-button aria-label="Log out" title="Log out" { (icon(icons::LuLogOut)) }
                 }
             }
@@ -106,13 +106,13 @@ fn sidebar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
     }
 }
 
-fn top_bar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
+fn top_bar(ctx: &Context, page: &Page, appearance: &Appearance) -> Markup {
     html! {
         header.top-bar {
             button.icon-button.menu-button type="button" popovertarget="sidebar" aria-label="Menu" { (icon(icons::LuMenu)) }
             nav aria-label="Breadcrumbs" {
                 ol.breadcrumbs {
-                    li { a href=(visit.url("")) { (appearance.name) } }
+                    li { a href=(ctx.url("")) { (appearance.name) } }
                     @for (text, url) in &page.breadcrumbs { li { a href=(url) { (text) } } }
                     li aria-current="page" { (page.title) }
                 }
@@ -120,7 +120,7 @@ fn top_bar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
             button.search-button type="button" command="show-modal" commandfor="palette" aria-label="Search" {
                 (icon(icons::LuSearch)) span { "Search" } kbd aria-hidden="true" { "/" }
             }
-            (crate::zone::switch(visit))
+            (crate::zone::switch(ctx))
             button.icon-button type="button" data-theme-switch aria-label="Switch theme" title="Switch theme" {
                 (icon(icons::LuSunMoon))
             }
@@ -141,16 +141,16 @@ fn heading(page: &Page) -> Markup {
 }
 
 /// The search dialog. The script filters its list of pages; the form searches records.
-fn palette(visit: &Visit) -> Markup {
+fn palette(ctx: &Context) -> Markup {
     html! {
         dialog.palette #palette aria-label="Search" closedby="any" {
-            form method="post" action=(visit.url("search")) role="search" data-no-draft {
-                input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+            form method="post" action=(ctx.url("search")) role="search" data-no-draft {
+                input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
                 input type="search" name="q" aria-label="Search" autocomplete="off"
                     placeholder="Go to a page, search by name, or paste an ID";
                 div.palette-results {
-                    @for entry in menu::listed().filter(|entry| entry.is_open_to(visit)) {
-                        a href=(visit.url(entry.path)) data-keywords=(entry.keywords) { (icon(entry.icon)) (entry.label) }
+                    @for entry in menu::listed().filter(|entry| entry.is_open_to(ctx)) {
+                        a href=(ctx.url(entry.path)) data-keywords=(entry.keywords) { (icon(entry.icon)) (entry.label) }
                     }
                     button { (icon(icons::LuSearch)) "Search everything" }
                 }

@@ -1,12 +1,13 @@
 //! The web console: pages rendered on the server, from calls to the admin services as the logged-in person.
 //!
 //! This crate reads no state and decides no permission. It keeps nothing between requests, so any node serves any page.
-//! Start at `dispatch.rs` (from a request to a response), `route.rs` (the table of pages) and `visit.rs` (what a handler
+//! Start at `dispatch.rs` (from a request to a response), `route.rs` (the table of pages) and `context.rs` (what a handler
 //! works with). Each directory holds the pages of one audience.
 
 mod assets;
 mod bulk;
 mod carried;
+mod context;
 mod cookie;
 mod derived_id;
 mod dispatch;
@@ -33,7 +34,6 @@ mod session;
 mod task;
 mod text;
 mod time;
-mod visit;
 mod widgets;
 mod zone;
 

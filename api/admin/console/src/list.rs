@@ -8,8 +8,8 @@ use maud::{Markup, Render, html};
 use only1mcp_design::{Heading, Table, TableView, Tone, callout, format, icon, icons};
 
 use crate::bulk::return_field;
+use crate::context::Context;
 use crate::session::CSRF_FIELD;
-use crate::visit::Visit;
 use crate::widgets::{NONCE_FIELD, PAGE_PARAM, PAGE_ROWS, random_id};
 
 /// The largest page of the admin API.
@@ -31,13 +31,13 @@ pub(crate) struct ServerOrder {
 }
 
 impl ServerOrder {
-    fn chosen<'v>(&self, visit: &'v Visit) -> (&'v str, bool) {
-        let asked = parse_sort(visit.query.get(SORT_PARAM));
+    fn chosen<'v>(&self, ctx: &'v Context) -> (&'v str, bool) {
+        let asked = parse_sort(ctx.query.get(SORT_PARAM));
         if self.columns.iter().any(|(_, name)| *name == asked.0) { asked } else { parse_sort(self.default) }
     }
 
-    pub(crate) fn order_by(&self, visit: &Visit) -> String {
-        let (name, is_descending) = self.chosen(visit);
+    pub(crate) fn order_by(&self, ctx: &Context) -> String {
+        let (name, is_descending) = self.chosen(ctx);
         format!("{name}{}", if is_descending { " desc" } else { "" })
     }
 }
@@ -57,7 +57,7 @@ pub(crate) fn is_arrangement(name: &str) -> bool {
 }
 
 pub(crate) struct List<'v> {
-    visit: &'v Visit,
+    ctx: &'v Context,
     table: Table,
     /// Precedes the names of its query parameters.
     prefix: String,
@@ -70,10 +70,10 @@ pub(crate) struct List<'v> {
     bulk: Option<(String, Markup)>,
 }
 
-impl Visit {
+impl Context {
     pub(crate) fn list(&self, table: Table) -> List<'_> {
         List {
-            visit: self,
+            ctx: self,
             table,
             prefix: String::new(),
             nouns: ["row", "rows"].map(str::to_owned),
@@ -139,7 +139,7 @@ impl List<'_> {
     }
 
     fn is_continued(&self) -> bool {
-        self.next_page_token.is_some() && !self.visit.query.get(PAGE_PARAM).is_empty()
+        self.next_page_token.is_some() && !self.ctx.query.get(PAGE_PARAM).is_empty()
     }
 
     fn is_partial(&self) -> bool {
@@ -148,13 +148,13 @@ impl List<'_> {
 
     /// Returns the URL of the list's start, with `changes`.
     fn restart_url(&self, changes: &[(&str, &str)]) -> String {
-        self.visit.here_with(&[changes, &[(self.param(START_PARAM).as_str(), ""), (PAGE_PARAM, "")]].concat())
+        self.ctx.here_with(&[changes, &[(self.param(START_PARAM).as_str(), ""), (PAGE_PARAM, "")]].concat())
     }
 
     fn headings(&self) -> Vec<Option<Heading>> {
         let param = self.param(SORT_PARAM);
-        let asked = parse_sort(self.visit.query.get(&param));
-        let (chosen, is_descending) = self.server_order.map_or(asked, |order| order.chosen(self.visit));
+        let asked = parse_sort(self.ctx.query.get(&param));
+        let (chosen, is_descending) = self.server_order.map_or(asked, |order| order.chosen(self.ctx));
         let heading = |text: &str| {
             let name = match self.server_order {
                 Some(order) => order.columns.iter().find(|(heading, _)| *heading == text)?.1.to_owned(),
@@ -191,11 +191,11 @@ impl List<'_> {
     }
 
     fn foot(&self, start: usize, shown: usize, size: usize) -> Markup {
-        let (visit, param) = (self.visit, self.param(START_PARAM));
-        let at = |row: usize| visit.here_with(&[(&param, &row.to_string())]);
+        let (ctx, param) = (self.ctx, self.param(START_PARAM));
+        let at = |row: usize| ctx.here_with(&[(&param, &row.to_string())]);
         let next = match start + shown < self.table.row_count() {
             true => Some(at(start + shown)),
-            false => self.next_token().map(|token| visit.here_with(&[(&param, ""), (PAGE_PARAM, token)])),
+            false => self.next_token().map(|token| ctx.here_with(&[(&param, ""), (PAGE_PARAM, token)])),
         };
         let texts: Vec<String> = [self.summary(start, shown), self.note.clone()]
             .into_iter()
@@ -223,7 +223,7 @@ impl List<'_> {
 
 impl Render for List<'_> {
     fn render(&self) -> Markup {
-        let (visit, loaded, headings) = (self.visit, self.table.row_count(), self.headings());
+        let (ctx, loaded, headings) = (self.ctx, self.table.row_count(), self.headings());
         let sort = headings
             .iter()
             .enumerate()
@@ -233,9 +233,9 @@ impl Render for List<'_> {
             || (0..loaded).collect(),
             |(column, is_descending)| self.table.order(column, is_descending),
         );
-        let size = if self.is_paged { visit.page_rows() as usize } else { loaded.max(1) };
+        let size = if self.is_paged { ctx.page_rows() as usize } else { loaded.max(1) };
         // Rows may have been deleted since the link was made.
-        let start = visit
+        let start = ctx
             .query
             .get(&self.param(START_PARAM))
             .parse::<usize>()
@@ -247,7 +247,7 @@ impl Render for List<'_> {
         let bulk = self
             .bulk
             .as_ref()
-            .filter(|(path, _)| self.table.has_checkboxes() && visit.may_request(&Method::POST, path));
+            .filter(|(path, _)| self.table.has_checkboxes() && ctx.may_request(&Method::POST, path));
         let form = bulk.map(|_| format!("bulk-{}", random_id()));
         let view = TableView {
             rows,
@@ -264,10 +264,10 @@ impl Render for List<'_> {
                 })) }
             }
             @if let Some((path, controls)) = bulk {
-                form.bulk-bar id=[&form] method="post" action=(visit.url(path)) data-no-draft {
-                    input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+                form.bulk-bar id=[&form] method="post" action=(ctx.url(path)) data-no-draft {
+                    input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
                     input type="hidden" name=(NONCE_FIELD) value=(random_id());
-                    (return_field(visit))
+                    (return_field(ctx))
                     span data-selected-count aria-live="polite" {}
                     (controls)
                 }

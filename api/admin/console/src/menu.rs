@@ -3,7 +3,7 @@
 use http::Method;
 use only1mcp_design::{Icon, icons};
 
-use crate::visit::Visit;
+use crate::context::Context;
 
 pub(crate) struct Entry {
     pub(crate) path: &'static str,
@@ -14,8 +14,8 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    pub(crate) fn is_open_to(&self, visit: &Visit) -> bool {
-        visit.may_request(&Method::GET, self.path)
+    pub(crate) fn is_open_to(&self, ctx: &Context) -> bool {
+        ctx.may_request(&Method::GET, self.path)
     }
 }
 

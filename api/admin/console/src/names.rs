@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use only1mcp_client::AdminClient;
 use only1mcp_proto::admin as pb;
 
+use crate::context::Context;
 use crate::params::segment;
-use crate::visit::Visit;
 
 const NAMES_PER_REQUEST: usize = 1_000;
 
@@ -17,10 +17,10 @@ pub(crate) struct Names(BTreeMap<String, String>);
 
 impl Names {
     /// Looks up `ids`. A name that cannot be read is left out, and the id is shown instead.
-    pub(crate) async fn load(visit: &Visit, ids: BTreeSet<String>) -> Self {
-        let mut names = Self::fetch(&visit.admin, &visit.tenant, ids).await;
-        if visit.caller.tenant == visit.tenant && !visit.caller.display_name.is_empty() {
-            names.0.insert(visit.caller.principal.clone(), visit.caller.display_name.clone());
+    pub(crate) async fn load(ctx: &Context, ids: BTreeSet<String>) -> Self {
+        let mut names = Self::fetch(&ctx.admin, &ctx.tenant, ids).await;
+        if ctx.caller.tenant == ctx.tenant && !ctx.caller.display_name.is_empty() {
+            names.0.insert(ctx.caller.principal.clone(), ctx.caller.display_name.clone());
         }
         names
     }
@@ -44,8 +44,8 @@ impl Names {
     }
 
     /// The name, linked to the person's page. People choose their names, so the id is in the tooltip.
-    pub(crate) fn link(&self, visit: &Visit, id: &str) -> Markup {
-        visit.anchor(
+    pub(crate) fn link(&self, ctx: &Context, id: &str) -> Markup {
+        ctx.anchor(
             &format!("people/{}", segment(id)),
             html! { bdi title=(id) { (only1mcp_text::visible(self.text(id))) } },
         )

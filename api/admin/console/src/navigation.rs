@@ -3,30 +3,30 @@
 use maud::{Markup, html};
 use only1mcp_design::{icon, icons};
 
+use crate::context::Context;
 use crate::menu::{self, Entry, GROUPS, PINNED};
 use crate::page::Page;
-use crate::visit::Visit;
 
 /// With up to so many entries, all groups are open.
 const UNFOLDED_ENTRIES: usize = 14;
 
-pub(crate) fn render(visit: &Visit, page: &Page) -> Markup {
+pub(crate) fn render(ctx: &Context, page: &Page) -> Markup {
     let permitted = |entries: &'static [Entry]| -> Vec<&'static Entry> {
-        entries.iter().filter(|entry| entry.is_open_to(visit)).collect()
+        entries.iter().filter(|entry| entry.is_open_to(ctx)).collect()
     };
     let pinned = permitted(PINNED);
     let groups = GROUPS.iter().map(|(heading, entries)| (*heading, permitted(entries)));
     let groups: Vec<_> = groups.filter(|(_, entries)| !entries.is_empty()).collect();
     let is_folded =
         pinned.len() + groups.iter().map(|(_, entries)| entries.len()).sum::<usize>() > UNFOLDED_ENTRIES;
-    let current = current(&visit.path, page.menu);
+    let current = current(&ctx.path, page.menu);
     let has_current = |entries: &[&Entry]| entries.iter().any(|entry| Some(entry.path) == current);
     let open = groups.iter().position(|(_, entries)| has_current(entries)).unwrap_or_default();
     let list = |entries: &[&Entry]| {
         html! {
             ul {
                 @for entry in entries {
-                    li { a href=(visit.url(entry.path)) aria-current=[(current == Some(entry.path)).then_some("page")] {
+                    li { a href=(ctx.url(entry.path)) aria-current=[(current == Some(entry.path)).then_some("page")] {
                         (icon(entry.icon)) (entry.label)
                     } }
                 }

@@ -9,13 +9,13 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::outlook::{Limit, Status};
 
+use crate::context::Context;
 use crate::finance::money::share;
 use crate::names::Names;
 use crate::params::segment;
 use crate::reasons;
 use crate::text::as_sentence;
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 
 pub(crate) fn badge(outlook: &pb::Outlook) -> Markup {
     let (tone, text) = match (outlook.status(), outlook.reason.as_str()) {
@@ -107,12 +107,12 @@ pub(crate) fn measured(measure: &str, amount: &str) -> String {
 }
 
 /// The card of the limits that count the call; nothing if there are none.
-pub(crate) async fn limits(visit: &Visit, outlook: &pb::Outlook) -> Markup {
+pub(crate) async fn limits(ctx: &Context, outlook: &pb::Outlook) -> Markup {
     if outlook.limits.is_empty() {
         return Markup::default();
     }
     let subjects = outlook.limits.iter().map(|limit| limit.subject.clone());
-    let names = Names::load(visit, subjects.filter(|id| PrincipalId::new(id).is_ok()).collect()).await;
+    let names = Names::load(ctx, subjects.filter(|id| PrincipalId::new(id).is_ok()).collect()).await;
     let mut table = Table::new("Budgets and limits")
         .column("Limit")
         .number("Used")
@@ -131,7 +131,7 @@ pub(crate) async fn limits(visit: &Visit, outlook: &pb::Outlook) -> Markup {
         table.push([
             html! {
                 @if let Some(id) = limit.limit.strip_prefix("budget/").filter(|_| !limit.measure.is_empty()) {
-                    (visit.anchor(&format!("budgets/{}", segment(id)), title.as_str()))
+                    (ctx.anchor(&format!("budgets/{}", segment(id)), title.as_str()))
                 } @else { (title) }
                 @if limit.refuses { " " (only1mcp_design::badge(Tone::Danger, if outlook.recorded { "Refused it" } else { "Refuses it" })) }
                 @if !limit.subject.is_empty() { span.subtext { "For " bdi { (visible(names.text(&limit.subject))) } } }
@@ -144,7 +144,7 @@ pub(crate) async fn limits(visit: &Visit, outlook: &pb::Outlook) -> Markup {
                 @if limit.amount.is_some() && limit.period != "total" { " " span.muted { "per " (limit.period) } }
             },
             percent.map(|percent| meter(&title, percent)).unwrap_or_default(),
-            relative_or_never(limit.period_end_ms, visit.now_ms),
+            relative_or_never(limit.period_end_ms, ctx.now_ms),
         ]);
     }
     let note = if outlook.recorded {

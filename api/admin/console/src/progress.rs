@@ -21,9 +21,9 @@ use only1mcp_proto::grpc::progress::WAIT_HEADER;
 use tokio::time::error::Elapsed;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
 
+use crate::context::Context;
 use crate::dispatch::FRAGMENT_HEADER;
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::{layout, route};
 
 /// A page that is ready by then is sent as usual, with its own status.
@@ -40,9 +40,9 @@ pub(crate) fn without_waiting<T>(message: T) -> tonic::Request<T> {
     request
 }
 
-/// Like tokio's `timeout`, but the time begins again whenever the visit's requests report progress.
+/// Like tokio's `timeout`, but the time begins again whenever the context's admin calls report progress.
 pub(crate) async fn timeout<F: Future>(
-    visit: &Visit,
+    ctx: &Context,
     limit: Duration,
     work: F,
 ) -> Result<F::Output, Elapsed> {
@@ -53,15 +53,13 @@ pub(crate) async fn timeout<F: Future>(
         if ended.is_ok() || Instant::now() >= deadline {
             return ended;
         }
-        if began.elapsed() < POSTPONED_MAX
-            && Box::pin(visit.admin.progress(&visit.progress_id)).await.is_some()
-        {
+        if began.elapsed() < POSTPONED_MAX && Box::pin(ctx.admin.progress(&ctx.progress_id)).await.is_some() {
             deadline = Instant::now() + limit;
         }
     }
 }
 
-/// What is needed to begin the response of a visit.
+/// What is needed to begin the response to a request.
 pub(crate) struct Watch {
     admin: AdminClient,
     id: String,
@@ -72,21 +70,21 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Returns `None` if the response may be something else than markup. Such a request waits without notices.
-    pub(crate) fn of(visit: &Visit, method: &Method) -> Option<Self> {
+    pub(crate) fn of(ctx: &Context, method: &Method) -> Option<Self> {
         let mut frame = None;
-        if !visit.headers.contains_key(FRAGMENT_HEADER) {
-            let (route, _) = route::find(method, &visit.path)?;
+        if !ctx.headers.contains_key(FRAGMENT_HEADER) {
+            let (route, _) = route::find(method, &ctx.path)?;
             // Reports offer their files under the page's path.
-            if !route.shows_progress || !visit.query.get("format").is_empty() {
+            if !route.shows_progress || !ctx.query.get("format").is_empty() {
                 return None;
             }
-            let appearance = visit.port.appearance(&visit.tenant).unwrap_or_default();
-            frame = Some(layout::document("", &appearance, visit.cookie(THEME_COOKIE), "").into_string());
+            let appearance = ctx.port.appearance(&ctx.tenant).unwrap_or_default();
+            frame = Some(layout::document("", &appearance, ctx.cookie(THEME_COOKIE), "").into_string());
         }
         let mut headers = HeaderMap::new();
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
-        visit.session.record_activity(&mut headers);
-        Some(Self { admin: visit.admin.clone(), id: visit.progress_id.clone(), frame, headers })
+        ctx.session.record_activity(&mut headers);
+        Some(Self { admin: ctx.admin.clone(), id: ctx.progress_id.clone(), frame, headers })
     }
 
     /// Returns the response of `work`, or one that begins with its progress.

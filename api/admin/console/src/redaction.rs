@@ -10,11 +10,11 @@ use only1mcp_domain::model::Detector;
 use only1mcp_domain::secret::without_secret;
 use url::form_urlencoded;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::reply::{Outcome, Reply};
 use crate::sso::REPORT_PARAM;
-use crate::visit::Visit;
 use crate::widgets::PAGE_PARAM;
 
 /// Replaces a secret. An empty filter would match everything.
@@ -81,9 +81,9 @@ pub(crate) fn replacement(path: &str, query: &Params) -> Option<String> {
 }
 
 /// Leads to the page `to` with `query`.
-pub(crate) fn submit(visit: &Visit) -> Outcome {
-    let path = visit.form.get("to").strip_prefix(&visit.url("")).and_then(|path| visit.return_url(path));
-    let query = Params::parse(visit.form.raw("query").as_bytes());
+pub(crate) fn submit(ctx: &Context) -> Outcome {
+    let path = ctx.form.get("to").strip_prefix(&ctx.url("")).and_then(|path| ctx.return_url(path));
+    let query = Params::parse(ctx.form.raw("query").as_bytes());
     Reply::redirect(redacted_url(&path.ok_or(ConsoleError::NotFound)?, &query), "")
 }
 

@@ -14,13 +14,13 @@ use maud::{Markup, html};
 use only1mcp_design::zone;
 use only1mcp_proto::admin::WriteResult;
 
+use crate::context::Context;
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
 use crate::layout;
 use crate::page::Page;
 use crate::params::{decode_segment, segment};
 use crate::records::warnings;
-use crate::visit::Visit;
 
 /// Carries a confirmation from a form's response to the next page.
 const NOTICE_COOKIE: &str = "only1mcp-notice";
@@ -65,11 +65,11 @@ impl Reply {
         Page::new("Saved, with warnings").description(notice).add(content).reply()
     }
 
-    pub(crate) fn into_response(self, visit: &Visit) -> Response {
+    pub(crate) fn into_response(self, ctx: &Context) -> Response {
         match self {
             Self::Page(page) => {
-                let notice = visit.cookie(NOTICE_COOKIE).map(decode_segment);
-                let html = layout::render(visit, &page, notice.as_deref());
+                let notice = ctx.cookie(NOTICE_COOKIE).map(decode_segment);
+                let html = layout::render(ctx, &page, notice.as_deref());
                 let response = (page.status, Html(html.into_string())).into_response();
                 if notice.is_some() { with_notice(response, "") } else { response }
             }

@@ -7,17 +7,17 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use only1mcp_proto::grpc;
 
+use crate::context::Context;
 use crate::params::{Params, decode_segment};
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::{
     approvals, compliance, finance, me, models, operations, overview, people, records, search, security,
     upstreams,
 };
 
-pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
+pub(crate) type Handler = for<'a> fn(&'a Context) -> BoxFuture<'a, Outcome>;
 /// Decides from the parameters of a path whether the caller may request it.
-pub(crate) type Guard = fn(&Visit, &Params) -> bool;
+pub(crate) type Guard = fn(&Context, &Params) -> bool;
 
 /// What a route is, without its handler.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,10 +74,10 @@ impl Route {
         self
     }
 
-    pub(crate) fn is_open_to(&self, visit: &Visit, params: &Params) -> bool {
-        (!self.info.is_personal || visit.caller.tenant == visit.tenant)
-            && self.info.needs.iter().all(|need| visit.caller.methods.iter().any(|method| method == need))
-            && (self.guard)(visit, params)
+    pub(crate) fn is_open_to(&self, ctx: &Context, params: &Params) -> bool {
+        (!self.info.is_personal || ctx.caller.tenant == ctx.tenant)
+            && self.info.needs.iter().all(|need| ctx.caller.methods.iter().any(|method| method == need))
+            && (self.guard)(ctx, params)
     }
 
     fn matches(&self, path: &str) -> Option<Params> {

@@ -10,6 +10,7 @@ use rust_decimal::Decimal;
 use sha2::{Digest as _, Sha256};
 use tonic::{Code, Status};
 
+use crate::context::Context;
 pub(crate) use crate::derived_id::{free_id, slug};
 use crate::error::{ConsoleError, metadata};
 use crate::free_prices;
@@ -19,7 +20,6 @@ use crate::records::{colleague, kind_noun};
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::session::CSRF_FIELD;
-use crate::visit::Visit;
 use crate::widgets::NONCE_FIELD;
 
 /// The name of the confirmation's buttons. The other two constants are their values.
@@ -33,7 +33,7 @@ const SEEN_FIELD: &str = "_seen";
 type Fields<'f> = &'f [(&'f str, &'static str)];
 
 pub(crate) struct Task<'v> {
-    visit: &'v Visit,
+    ctx: &'v Context,
     question: String,
     records: Vec<(pb::Record, u64)>,
     deletions: Vec<(pb::RecordName, u64)>,
@@ -75,9 +75,9 @@ impl Saved {
 
 impl<'v> Task<'v> {
     /// `question` is the title of the confirmation.
-    pub(crate) fn new(visit: &'v Visit, question: &str) -> Self {
+    pub(crate) fn new(ctx: &'v Context, question: &str) -> Self {
         let (records, deletions, warnings) = Default::default();
-        Self { visit, question: question.to_owned(), records, deletions, warnings }
+        Self { ctx, question: question.to_owned(), records, deletions, warnings }
     }
 
     /// Adds a record that must not exist yet.
@@ -91,7 +91,7 @@ impl<'v> Task<'v> {
     }
 
     pub(crate) fn delete(&mut self, kind: &str, name: &str, revision: u64) {
-        self.deletions.push((record_name(self.visit, kind, name), revision));
+        self.deletions.push((record_name(self.ctx, kind, name), revision));
     }
 
     /// Adds a warning of the page's own.
@@ -115,7 +115,7 @@ impl<'v> Task<'v> {
     /// Errors: the outcome is unknown, so the same form must be sent again. INVARIANT: P8
     pub(crate) fn save<'a>(&'a self, fields: Fields<'a>) -> BoxFuture<'a, Result<Step, ConsoleError>> {
         Box::pin(async move {
-            if self.visit.form.get(STEP_FIELD) == BACK {
+            if self.ctx.form.get(STEP_FIELD) == BACK {
                 return Ok(Step::Rejected(Rejection::default()));
             }
             match Box::pin(self.attempt()).await {
@@ -130,7 +130,7 @@ impl<'v> Task<'v> {
 
     async fn attempt(&self) -> Result<Step, ConsoleError> {
         // The dry run has the write's command id, so it fails if this form has been saved. INVARIANT: P4, P8
-        let options = Some(pb::WriteOptions { wait: true, ..self.visit.write_options() });
+        let options = Some(pb::WriteOptions { wait: true, ..self.ctx.write_options() });
         let mut request = pb::ApplyRequest { options, ..self.request() };
         let dry_run = self.apply(pb::ApplyRequest { dry_run: true, ..request.clone() }).await?;
         if let Some(rejection) = forbidden(&dry_run) {
@@ -138,20 +138,20 @@ impl<'v> Task<'v> {
         }
         let of_sources = Box::pin(self.source_warnings(&dry_run)).await?;
         let all = [self.warnings.clone(), of_sources, dry_run.warnings.clone()].concat();
-        if !all.is_empty() && self.visit.form.get(SEEN_FIELD) != digest(&all) {
+        if !all.is_empty() && self.ctx.form.get(SEEN_FIELD) != digest(&all) {
             return Ok(Step::Confirm(Box::new(self.confirmation(&all, &dry_run))));
         }
-        free_prices::add(self.visit, &dry_run, &mut request);
+        free_prices::add(self.ctx, &dry_run, &mut request);
         Ok(self.saved(self.apply(request).await?, false))
     }
 
     async fn apply(&self, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
-        let admin = &self.visit.admin;
+        let admin = &self.ctx.admin;
         Box::pin(admin.repeat(|| async { admin.records().apply(request.clone()).await })).await
     }
 
     fn saved(&self, response: pb::ApplyResponse, is_repeat: bool) -> Step {
-        let form_url = self.visit.link(&self.visit.path, &[]).unwrap_or_else(|| self.visit.url(""));
+        let form_url = self.ctx.link(&self.ctx.path, &[]).unwrap_or_else(|| self.ctx.url(""));
         Step::Saved(Box::new(Saved { response, is_repeat, form_url }))
     }
 
@@ -159,7 +159,7 @@ impl<'v> Task<'v> {
         let mut all = Vec::new();
         for difference in &dry_run.differences {
             let (Some(name), Some(_)) = (&difference.name, &difference.before) else { continue };
-            let source = get(self.visit, &name.kind, &name.name).await?.map(|known| known.source);
+            let source = get(self.ctx, &name.kind, &name.name).await?.map(|known| known.source);
             if let Some(source) = source.filter(|source| is_of_files(source)) {
                 let (noun, id) = (kind_noun(&name.kind), &name.name);
                 all.push(format!(
@@ -171,15 +171,15 @@ impl<'v> Task<'v> {
     }
 
     fn confirmation(&self, all: &[String], dry_run: &pb::ApplyResponse) -> Page {
-        let visit = self.visit;
+        let ctx = self.ctx;
         let own = [CSRF_FIELD, NONCE_FIELD, STEP_FIELD, SEEN_FIELD];
         let content = html! {
-            (visit.carry_all(visit.form.iter().filter(|(name, _)| !own.contains(name))))
+            (ctx.carry_all(ctx.form.iter().filter(|(name, _)| !own.contains(name))))
             input type="hidden" name=(SEEN_FIELD) value=(digest(all));
             (warnings(all))
-            (free_prices::affected(visit, dry_run))
+            (free_prices::affected(ctx, dry_run))
             div.actions {
-                @let remedy = free_prices::offer(visit, dry_run, (STEP_FIELD, SAVE));
+                @let remedy = free_prices::offer(ctx, dry_run, (STEP_FIELD, SAVE));
                 (remedy)
                 button.button.primary[remedy.0.is_empty()] name=(STEP_FIELD) value=(SAVE) { "Save anyway" }
                 button.button name=(STEP_FIELD) value=(BACK) formnovalidate { (icon(icons::LuArrowLeft)) "Back to editing" }
@@ -187,7 +187,7 @@ impl<'v> Task<'v> {
         };
         Page::new(&self.question)
             .description("Nothing has changed yet.")
-            .add(html! { div.narrow data-no-draft { (visit.post_form(&visit.path, content)) } })
+            .add(html! { div.narrow data-no-draft { (ctx.post_form(&ctx.path, content)) } })
     }
 
     async fn rejection(&self, status: Status, fields: Fields<'_>) -> Result<Rejection, ConsoleError> {
@@ -199,7 +199,7 @@ impl<'v> Task<'v> {
         let content = if metadata(&status, "expected_revision") == "0" {
             html! { "Nothing was saved, because the " (noun) " " code { (name) } " already exists." }
         } else {
-            let who = Box::pin(colleague(self.visit, &kind, &name)).await;
+            let who = Box::pin(colleague(self.ctx, &kind, &name)).await;
             html! { (who) " changed the " (noun) " " code { (name) } " in the meantime. Nothing was saved. Check it, then save again." }
         };
         Ok(Rejection::above(StatusCode::CONFLICT, callout(Tone::Danger, content)))
@@ -229,27 +229,27 @@ fn digest(warnings: &[String]) -> String {
 }
 
 /// Returns whether this submission comes from the confirmation.
-pub(crate) fn is_continued(visit: &Visit) -> bool {
-    !visit.form.get(SEEN_FIELD).is_empty()
+pub(crate) fn is_continued(ctx: &Context) -> bool {
+    !ctx.form.get(SEEN_FIELD).is_empty()
 }
 
 pub(crate) fn plain(record: m::plain_record::Kind) -> pb::record::Kind {
     pb::record::Kind::Plain(m::PlainRecord { kind: Some(record) })
 }
 
-fn record_name(visit: &Visit, kind: &str, name: &str) -> pb::RecordName {
-    pb::RecordName { kind: kind.to_owned(), tenant: visit.tenant.clone(), name: name.to_owned() }
+fn record_name(ctx: &Context, kind: &str, name: &str) -> pb::RecordName {
+    pb::RecordName { kind: kind.to_owned(), tenant: ctx.tenant.clone(), name: name.to_owned() }
 }
 
 /// Returns a record of the visited tenant, or `None` if it does not exist.
 pub(crate) async fn get(
-    visit: &Visit,
+    ctx: &Context,
     kind: &str,
     name: &str,
 ) -> Result<Option<pb::KnownRecord>, ConsoleError> {
-    let admin = &visit.admin;
+    let admin = &ctx.admin;
     let request =
-        pb::GetRecordRequest { consistency: admin.consistency(), name: Some(record_name(visit, kind, name)) };
+        pb::GetRecordRequest { consistency: admin.consistency(), name: Some(record_name(ctx, kind, name)) };
     match Box::pin(admin.repeat(|| async { admin.records().get_record(request.clone()).await })).await {
         Err(status) if status.code() == Code::NotFound => Ok(None),
         found => Ok(found?.record),

@@ -5,8 +5,8 @@ use only1mcp_design::format;
 use only1mcp_proto::admin::GrantUsage;
 use only1mcp_reviews::last_use;
 
+use crate::context::Context;
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 pub(crate) const MINUTE_MS: u64 = 60_000;
 pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -20,14 +20,14 @@ const FISCAL_PERIODS: [(&str, &str); 4] = [
 ];
 
 /// Returns the fiscal periods to offer, with their labels.
-pub(crate) fn fiscal_periods(visit: &Visit) -> &'static [(&'static str, &'static str)] {
-    if visit.calendar.has_fiscal_year() { &FISCAL_PERIODS } else { &[] }
+pub(crate) fn fiscal_periods(ctx: &Context) -> &'static [(&'static str, &'static str)] {
+    if ctx.calendar.has_fiscal_year() { &FISCAL_PERIODS } else { &[] }
 }
 
 /// Says which days a period covers, and which day it names but leaves out. Empty if `text` is not a period.
-pub(crate) fn covered_days(visit: &Visit, text: &str) -> String {
-    let days = visit.calendar.parse(text, visit.now_ms).map(|range| visit.calendar.describe(range));
-    let notice = visit.calendar.exclusion_notice(text, visit.now_ms).map(|notice| format!(". {notice}"));
+pub(crate) fn covered_days(ctx: &Context, text: &str) -> String {
+    let days = ctx.calendar.parse(text, ctx.now_ms).map(|range| ctx.calendar.describe(range));
+    let notice = ctx.calendar.exclusion_notice(text, ctx.now_ms).map(|notice| format!(". {notice}"));
     days.map(|days| capitalized(&days) + &notice.unwrap_or_default()).unwrap_or_default()
 }
 

@@ -4,8 +4,8 @@ use http::Method;
 use maud::{Markup, Render, html};
 use only1mcp_design::{Card, code_block, dialog, icon, icons};
 
+use crate::context::Context;
 use crate::session::CSRF_FIELD;
-use crate::visit::Visit;
 
 /// The form field that makes each rendering of a form a write of its own.
 pub(crate) const NONCE_FIELD: &str = "_nonce";
@@ -21,7 +21,7 @@ pub(crate) fn random_id() -> String {
         .unwrap_or_default()
 }
 
-impl Visit {
+impl Context {
     /// A form that posts to `path`, or nothing if the caller may not submit it. Its children are stacked with a gap.
     pub(crate) fn post_form(&self, path: &str, content: impl Render) -> Markup {
         html! {

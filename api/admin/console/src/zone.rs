@@ -11,8 +11,8 @@ use only1mcp_design::{Field, icon, icons, zone};
 use only1mcp_text::time::{TimeZone, in_zone, rfc3339};
 use only1mcp_text::time_in_zone;
 
+use crate::context::{Context, cookie};
 use crate::params::Params;
-use crate::visit::{Visit, cookie};
 
 /// The browser's zone. `zone.js` sets both cookies.
 const ZONE_COOKIE: &str = "only1mcp-zone";
@@ -29,9 +29,9 @@ pub(crate) fn of_viewer(headers: &HeaderMap) -> TimeZone {
 }
 
 /// The button that names the zone, and switches between the browser's and UTC.
-pub(crate) fn switch(visit: &Visit) -> Markup {
-    let (name, browser) = (zone::name(), of_browser(&visit.headers));
-    let may_reload = visit.form.iter().next().is_none();
+pub(crate) fn switch(ctx: &Context) -> Markup {
+    let (name, browser) = (zone::name(), of_browser(&ctx.headers));
+    let may_reload = ctx.form.iter().next().is_none();
     let own = browser.as_ref().and_then(TimeZone::iana_name).unwrap_or("UTC");
     let other = [own, "UTC"].into_iter().find(|other| may_reload && *other != name);
     html! {

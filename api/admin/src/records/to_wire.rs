@@ -42,7 +42,9 @@ impl RecordPresenter<'_> {
             AnyRecord::Incident(incident) => {
                 Some(AnyRecord::Incident(open_incident(self.core, state, incident)))
             }
-            AnyRecord::Matter(instance) => Some(AnyRecord::Matter(open_instance(self.core, state, instance))),
+            AnyRecord::AlertInstance(instance) => {
+                Some(AnyRecord::AlertInstance(open_instance(self.core, state, instance)))
+            }
             AnyRecord::Approval(approval) => {
                 Some(AnyRecord::Approval(open_approval(self.core, state, approval)))
             }

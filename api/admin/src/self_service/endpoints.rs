@@ -20,7 +20,7 @@ pub(crate) async fn get(
     let view = core.read(call, message.consistency, tenant).await?;
     let state = &view.state;
     let login_address = state.browser_providers(tenant).next().map(|provider| provider.address.clone());
-    let of_catalogue = state.catalogue(tenant).map(|one| one.address.clone()).filter(|one| !one.is_empty());
+    let of_catalog = state.catalog(tenant).map(|one| one.address.clone()).filter(|one| !one.is_empty());
     let domain = state.tenants.get(tenant).and_then(|record| record.value.custom_domain.as_ref());
     let of_domain = domain.map(|domain| format!("https://{domain}"));
     let holdings = Holdings::of(state, tenant, principal, view.now);
@@ -31,7 +31,7 @@ pub(crate) async fn get(
     let servers = servers.filter(|server| upstreams.iter().any(|upstream| server.draws_on(&upstream.id)));
     Ok(pb::GetOwnEndpointsResponse {
         read: core.read_info(&view),
-        address: of_catalogue.or_else(|| login_address.clone()).or(of_domain).unwrap_or_default(),
+        address: of_catalog.or_else(|| login_address.clone()).or(of_domain).unwrap_or_default(),
         login_address: login_address.unwrap_or_default(),
         virtual_servers: servers
             .map(|server| VirtualServer { id: server.id.to_string(), title: server.title.clone() })

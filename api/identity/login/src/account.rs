@@ -31,9 +31,9 @@ const NOTICE_S: u64 = 90 * 24 * 3_600;
 pub(crate) async fn begin(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &request)?;
     let asked = AuthRequest::new(&site)?;
     let page = site.page("Log in to your account").text("Manage your logins and second factors.");
     Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
@@ -61,7 +61,7 @@ impl PendingLogin<'_> {
         let Self { site, key, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
         let console =
-            self.flow.console_url(site, &self.visit.host, "").filter(|_| self.flow.has_public_console());
+            self.flow.console_url(site, &self.request.host, "").filter(|_| self.flow.has_public_console());
         let mut page = site
             .page("Your account")
             .text(&format!("You are logged in as {}.", only1mcp_text::isolated(holder.name())))
@@ -104,7 +104,7 @@ impl PendingLogin<'_> {
 
     /// Notifies the person of an impersonation, once per browser.
     pub(crate) fn notice(&self) -> Option<Answer> {
-        self.latest_run_as().filter(|key| self.visit.cookie(NOTED) != Some(key.id.as_str()))?;
+        self.latest_run_as().filter(|key| self.request.cookie(NOTED) != Some(key.id.as_str()))?;
         let page = self
             .with_impersonators(self.site.page("An administrator acted in your name").outcome(Tone::Warning));
         Some(
@@ -124,24 +124,24 @@ impl PendingLogin<'_> {
 
     pub(crate) async fn end_one(&self) -> Result<Answer, StepError> {
         if let Some(key) =
-            self.other_logins().into_iter().find(|key| key.id.as_str() == self.visit.get("login"))
+            self.other_logins().into_iter().find(|key| key.id.as_str() == self.request.get("login"))
         {
-            self.flow.store.end(key, self.visit).await.map_err(|_| StepError::Unavailable)?;
+            self.flow.store.end(key, self.request).await.map_err(|_| StepError::Unavailable)?;
         }
         Ok(self.again())
     }
 
     /// Ends all logins here, and then the one at the provider if it has an address for that.
     pub(crate) async fn log_out(&self) -> Result<Answer, StepError> {
-        let Self { flow, site, visit, .. } = self;
+        let Self { flow, site, request, .. } = self;
         if site.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION {
-            flow.store.end_sessions(&self.key, visit).await.map_err(|_| StepError::Unavailable)?;
+            flow.store.end_sessions(&self.key, request).await.map_err(|_| StepError::Unavailable)?;
         }
         for key in self.other_logins().into_iter().chain([&self.key]) {
-            flow.store.end(key, visit).await.map_err(|_| StepError::Unavailable)?;
+            flow.store.end(key, request).await.map_err(|_| StepError::Unavailable)?;
         }
         let id_token: Option<String> =
-            visit.cookie(ID_TOKEN).and_then(|kept| site.cipher.open(Purpose::IdToken, kept));
+            request.cookie(ID_TOKEN).and_then(|kept| site.cipher.open(Purpose::IdToken, kept));
         let is_its = |text: &&str| {
             only1mcp_identity::Token::parse(text)
                 .is_some_and(|token| *token.issuer() == self.provider.realm())

@@ -152,8 +152,8 @@ impl AuthRequest {
 
 impl Site {
     /// Returns the request that this browser keeps under the id.
-    pub(crate) fn kept(&self, visit: &HttpRequest, id: &str) -> Option<AuthRequest> {
-        let cookie = visit.long_cookie(&cookie_name(id))?;
+    pub(crate) fn kept(&self, request: &HttpRequest, id: &str) -> Option<AuthRequest> {
+        let cookie = request.long_cookie(&cookie_name(id))?;
         let kept = [Purpose::Request, Purpose::TestRequest]
             .into_iter()
             .find_map(|purpose| self.cipher.open(purpose, &cookie));
@@ -161,8 +161,8 @@ impl Site {
     }
 
     /// Like [`Site::kept`], but only before the person is authenticated.
-    pub(crate) fn asked(&self, visit: &HttpRequest, id: &str) -> Result<AuthRequest, Answer> {
-        self.kept(visit, id).filter(|asked| asked.login.is_none()).ok_or_else(|| self.expired())
+    pub(crate) fn asked(&self, request: &HttpRequest, id: &str) -> Result<AuthRequest, Answer> {
+        self.kept(request, id).filter(|asked| asked.login.is_none()).ok_or_else(|| self.expired())
     }
 
     pub(crate) fn expired(&self) -> Answer {

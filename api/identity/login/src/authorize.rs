@@ -25,12 +25,12 @@ use crate::site::Site;
 pub(crate) async fn ask(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    http_request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &http_request)?;
     let bad = |what: &str| site.problem(StatusCode::BAD_REQUEST, what);
     // No redirect before the client and its redirect URI are validated.
-    let client_id = visit.get("client_id");
+    let client_id = http_request.get("client_id");
     let document = Url::parse(client_id).ok();
     let client: Client = if document.is_some() {
         let found = flow.documents.client(&site, client_id).await;
@@ -40,7 +40,7 @@ pub(crate) async fn ask(
             "Your application is no longer registered here. Remove this server from it and add it again.";
         site.cipher.open(Purpose::Client, client_id).ok_or_else(|| bad(what))?
     };
-    let redirect = client.redirect(visit.get("redirect_uri"));
+    let redirect = client.redirect(http_request.get("redirect_uri"));
     let redirect =
         redirect.ok_or_else(|| bad("Your application uses a redirect URI that it did not register."))?;
     let asked = AuthRequest {
@@ -48,9 +48,9 @@ pub(crate) async fn ask(
         client_id: short(client_id),
         document_agent: document.is_some().then(|| AgentId::self_registered(client_id).to_string()),
         redirect: Some(redirect),
-        state: visit.get("state").to_owned(),
-        challenge: visit.get("code_challenge").to_owned(),
-        resource: site.resource(visit.get("resource")).unwrap_or_default(),
+        state: http_request.get("state").to_owned(),
+        challenge: http_request.get("code_challenge").to_owned(),
+        resource: site.resource(http_request.get("resource")).unwrap_or_default(),
         ..AuthRequest::new(&site)?
     };
     // Registration is open, so a redirect always requires a click (RFC 9700, 4.11.2).
@@ -60,10 +60,10 @@ pub(crate) async fn ask(
         }
         _ => bad(&format!("Your application's request was rejected ({error}): {why}.")),
     };
-    if visit.get("response_type") != "code" {
+    if http_request.get("response_type") != "code" {
         return Ok(refused("unsupported_response_type", "only the response type code is supported"));
     }
-    if visit.get("code_challenge_method") != "S256" || asked.challenge.is_empty() {
+    if http_request.get("code_challenge_method") != "S256" || asked.challenge.is_empty() {
         return Ok(refused("invalid_request", "a code_challenge with the method S256 is required"));
     }
     if asked.resource.is_empty() {
@@ -118,17 +118,17 @@ pub(crate) fn with_providers<'s>(page: Page<'s>, site: &Site, asked: &AuthReques
 pub(crate) async fn submit_consent(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    http_request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
-    let asked = site.asked(&visit, visit.get("request"))?;
-    let Some(provider) = site.provider(visit.get("provider")) else {
+    let site = flow.store.site(&tenant, &http_request)?;
+    let asked = site.asked(&http_request, http_request.get("request"))?;
+    let Some(provider) = site.provider(http_request.get("provider")) else {
         return Ok(asked.back(
             &site,
             &[("error", "access_denied"), ("error_description", "the user denied the request")],
         ));
     };
-    flow.authenticate_at(&site, &asked, provider, &visit).await
+    flow.authenticate_at(&site, &asked, provider, &http_request).await
 }
 
 impl BrowserFlow {
@@ -138,12 +138,12 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         provider: &Provider,
-        visit: &HttpRequest,
+        http_request: &HttpRequest,
     ) -> Result<Answer, Answer> {
         if matches!(provider.protocol(), Protocol::Ldap | Protocol::Password) {
             return Ok(password::page(site, asked, provider, ""));
         }
-        self.send_to_provider(site, asked, provider, visit).await
+        self.send_to_provider(site, asked, provider, http_request).await
     }
 
     pub(crate) async fn send_to_provider(
@@ -151,14 +151,14 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         provider: &Provider,
-        visit: &HttpRequest,
+        http_request: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let voucher = self.providers.open(provider).await;
         let request = voucher.and_then(|voucher| voucher.login_request(&asked.ties(&site.secret), site.now));
         let request = request.map_err(|error| {
             asked
                 .fail_test(site, error.cause())
-                .unwrap_or_else(|| self.unreachable(site, provider, visit, &error))
+                .unwrap_or_else(|| self.unreachable(site, provider, http_request, &error))
         });
         Ok(match request? {
             LoginRequest::Redirect(url) => see_other(&url),
@@ -174,11 +174,11 @@ impl BrowserFlow {
         &self,
         site: &Site,
         provider: &Provider,
-        visit: &HttpRequest,
+        http_request: &HttpRequest,
         error: &ProviderError,
     ) -> Answer {
         tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "the identity provider is unusable");
-        self.port.failed(Some(provider), visit.source, error.cause());
+        self.port.failed(Some(provider), http_request.source, error.cause());
         site.problem(
             StatusCode::BAD_GATEWAY,
             "Your identity provider cannot be reached. Try again in a minute.",

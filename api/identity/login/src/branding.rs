@@ -96,21 +96,21 @@ pub(crate) fn logo_image(state: &state::State, tenant: &str, wanted_version: &st
 pub(crate) async fn logo(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, StatusCode> {
-    logo_image(&store.port.state().0, &tenant, visit.get("v")).ok_or(StatusCode::NOT_FOUND)
+    logo_image(&store.port.state().0, &tenant, request.get("v")).ok_or(StatusCode::NOT_FOUND)
 }
 
 pub(crate) async fn styles(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Answer {
     let state = store.port.state().0;
     let color = TenantId::new(&tenant).map(|id| color(&state, &id).to_owned()).unwrap_or_default();
     let text = [only1mcp_design::STYLES, PAGE_STYLES, &only1mcp_design::accent_styles(&color)].concat();
     // The page may have come from a node with another version or state.
-    let is_current = visit.get("v") == version([STYLES_VERSION.as_str(), &color]);
+    let is_current = request.get("v") == version([STYLES_VERSION.as_str(), &color]);
     let headers = [
         (CONTENT_TYPE, "text/css; charset=utf-8"),
         (CACHE_CONTROL, if is_current { FOREVER } else { "no-store" }),

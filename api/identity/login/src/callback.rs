@@ -17,31 +17,31 @@ use crate::site::Site;
 pub(crate) async fn with_code(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
-    let asked = site.asked(&visit, visit.get("state"))?;
-    Box::pin(flow.handle_callback(&site, &asked, (&provider, visit.get("code")), &visit)).await
+    let site = flow.store.site(&tenant, &request)?;
+    let asked = site.asked(&request, request.get("state"))?;
+    Box::pin(flow.handle_callback(&site, &asked, (&provider, request.get("code")), &request)).await
 }
 
 pub(crate) async fn with_assertion(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
-    let (id, response) = (visit.get("RelayState"), visit.get("SAMLResponse"));
+    let site = flow.store.site(&tenant, &request)?;
+    let (id, response) = (request.get("RelayState"), request.get("SAMLResponse"));
     // Browsers leave cookies out of a form that another site sends, so a page of this one sends it again.
-    let without_request = site.provider(&provider).filter(|_| site.kept(&visit, id).is_none());
-    if without_request.is_some() && visit.get("again").is_empty() {
+    let without_request = site.provider(&provider).filter(|_| site.kept(&request, id).is_none());
+    if without_request.is_some() && request.get("again").is_empty() {
         let form = Form::to(&site.path(&format!("login/{provider}"))).hidden("again", "yes");
         let form = form.hidden("RelayState", id).hidden("SAMLResponse", response).button("Continue");
         return Ok(site.page("One moment").form(form).at_once().done());
     }
     if let Some(provider) = without_request.filter(|provider| provider.idp_initiated) {
-        return Box::pin(flow.handle_unsolicited(&site, provider, response, &visit)).await;
+        return Box::pin(flow.handle_unsolicited(&site, provider, response, &request)).await;
     }
-    Box::pin(flow.handle_callback(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
+    Box::pin(flow.handle_callback(&site, &site.asked(&request, id)?, (&provider, response), &request)).await
 }
 
 impl BrowserFlow {
@@ -50,30 +50,31 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         (provider, answer): (&str, &str),
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let provider = site
             .provider(provider)
             .ok_or_else(|| site.refused("This identity provider is no longer available."))?;
         // Another server's answer must not be taken for this one's (RFC 9207).
         let has_issuer = provider.protocol() == Protocol::OpenId && !provider.is_github();
-        if has_issuer && !visit.get("iss").is_empty() && !same_issuer(visit.get("iss"), &provider.realm()) {
+        if has_issuer && !request.get("iss").is_empty() && !same_issuer(request.get("iss"), &provider.realm())
+        {
             let cause = "the response names another issuer";
-            self.port.failed(Some(provider), visit.source, cause);
+            self.port.failed(Some(provider), request.source, cause);
             let page = site.refused("The response came from a different provider than the one you chose.");
             return Err(asked.fail_test(site, cause).unwrap_or_else(|| asked.forget(site, page)));
         }
         if answer.is_empty() {
-            return self.handle_provider_error(site, asked, provider, visit).await;
+            return self.handle_provider_error(site, asked, provider, request).await;
         }
         let person = async {
             self.providers.open(provider).await?.person(answer, &asked.ties(&site.secret), site.now).await
         };
         let person = person.await.map_err(|error| {
-            let page = self.reject(site, provider, visit, &error);
+            let page = self.reject(site, provider, request, &error);
             asked.fail_test(site, error.cause()).unwrap_or_else(|| asked.forget(site, page))
         })?;
-        self.begin_login(site, asked, (provider, &person), visit).await
+        self.begin_login(site, asked, (provider, &person), request).await
     }
 
     /// Passes the provider's own error on to the audit trail, and to the client or the person.
@@ -82,19 +83,19 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         provider: &Provider,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Answer, Answer> {
-        let error = Some(visit.get("error")).filter(|error| !error.is_empty()).unwrap_or("no code");
+        let error = Some(request.get("error")).filter(|error| !error.is_empty()).unwrap_or("no code");
         if error == "invalid_scope"
             && !asked.without_optional_scopes
             && self.providers.open(provider).await.is_ok_and(|voucher| voucher.has_optional_scopes())
         {
             let asked = AuthRequest { without_optional_scopes: true, ..asked.clone() };
-            return Ok(asked.keep(site, self.send_to_provider(site, &asked, provider, visit).await?));
+            return Ok(asked.keep(site, self.send_to_provider(site, &asked, provider, request).await?));
         }
-        let cause = reported(error, visit.get("error_description"));
+        let cause = reported(error, request.get("error_description"));
         tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = reported(error, ""), "login failed");
-        self.port.failed(Some(provider), visit.source, &cause);
+        self.port.failed(Some(provider), request.source, &cause);
         let description = format!("the provider denied the login ({cause})");
         if let Some(report) = asked.fail_test(site, &description) {
             return Ok(report);
@@ -111,21 +112,27 @@ impl BrowserFlow {
         site: &Site,
         provider: &Provider,
         response: &str,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let verified = async { self.providers.open(provider).await?.unsolicited(response, site.now).await };
         let (person, assertion) =
-            verified.await.map_err(|error| self.reject(site, provider, visit, &error))?;
+            verified.await.map_err(|error| self.reject(site, provider, request, &error))?;
         // The login is named after the request, and a name is given once: no node accepts the assertion again.
         let id =
             secret::mac(&site.secret, &format!("assertion\n{} {} {assertion}", provider.tenant, provider.id));
         let asked = AuthRequest { id: id.to_string(), ..AuthRequest::new(site)? };
-        self.begin_login(site, &asked, (provider, &person), visit).await
+        self.begin_login(site, &asked, (provider, &person), request).await
     }
 
-    fn reject(&self, site: &Site, provider: &Provider, visit: &HttpRequest, error: &ProviderError) -> Answer {
+    fn reject(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        request: &HttpRequest,
+        error: &ProviderError,
+    ) -> Answer {
         tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "login failed");
-        self.port.failed(Some(provider), visit.source, error.cause());
+        self.port.failed(Some(provider), request.source, error.cause());
         site.refused(&match error {
             ProviderError::Refused(_) | ProviderError::Denied { .. } => format!("You cannot log in: {error}."),
             ProviderError::Unusable(_) => {

@@ -54,23 +54,24 @@ impl LoginStore {
     pub(crate) async fn complete_login(
         &self,
         attempt: &LoginAttempt<'_>,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<u64, LoginError> {
         // Two logins of a new person at the same time: the second one finds what the first one made.
         for _ in 0..3 {
             let login = self.new_login(attempt).inspect_err(|why| {
                 let cause = if let LoginError::Refused(why) = why { why } else { "the node is unavailable" };
-                self.port.failed(Some(attempt.provider), visit.source, cause);
+                self.port.failed(Some(attempt.provider), request.source, cause);
             })?;
             let owner = login.key.principal.clone();
-            let entry = self.entry(&attempt.provider.tenant, &owner, visit, Command::LogIn(Box::new(login)));
+            let entry =
+                self.entry(&attempt.provider.tenant, &owner, request, Command::LogIn(Box::new(login)));
             match self.port.propose(entry).await {
                 Ok(index) => return Ok(index),
                 Err(ProposalError::Rejected(Rejection::AlreadyExists { kind, .. })) if kind != "api key" => {
                     self.port.catch_up().await;
                 }
                 Err(ProposalError::Rejected(why)) => {
-                    self.port.failed(Some(attempt.provider), visit.source, &why.to_string());
+                    self.port.failed(Some(attempt.provider), request.source, &why.to_string());
                     return Err(LoginError::Refused(why.to_string()));
                 }
                 Err(ProposalError::Unavailable(why)) => {
@@ -194,15 +195,15 @@ impl LoginStore {
     }
 
     /// Ends a login, in the person's name.
-    pub(crate) async fn end(&self, key: &ApiKey, visit: &HttpRequest) -> Result<(), Answer> {
+    pub(crate) async fn end(&self, key: &ApiKey, request: &HttpRequest) -> Result<(), Answer> {
         let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
-        self.propose_ending(self.entry_by(key, visit, revoke)).await
+        self.propose_ending(self.entry_by(key, request, revoke)).await
     }
 
     /// Ends the console sessions of API keys, and the external tokens, of the login's user.
-    pub(crate) async fn end_sessions(&self, key: &ApiKey, visit: &HttpRequest) -> Result<(), Answer> {
+    pub(crate) async fn end_sessions(&self, key: &ApiKey, request: &HttpRequest) -> Result<(), Answer> {
         let end = Command::EndSessions { tenant: key.tenant.clone(), principal: key.principal.clone() };
-        self.propose_ending(self.entry_by(key, visit, end)).await
+        self.propose_ending(self.entry_by(key, request, end)).await
     }
 
     async fn propose_ending(&self, entry: Entry) -> Result<(), Answer> {
@@ -214,8 +215,8 @@ impl LoginStore {
     }
 
     /// Like [`LoginStore::entry`], by the authority of a key.
-    pub(crate) fn entry_by(&self, key: &ApiKey, visit: &HttpRequest, command: Command) -> Entry {
-        let entry = self.entry(&key.tenant, &key.principal, visit, command);
+    pub(crate) fn entry_by(&self, key: &ApiKey, request: &HttpRequest, command: Command) -> Entry {
+        let entry = self.entry(&key.tenant, &key.principal, request, command);
         Entry { actor: Actor { key: Some(key.id.clone()), via: Via::ApiKey, ..entry.actor }, ..entry }
     }
 
@@ -224,7 +225,7 @@ impl LoginStore {
         &self,
         tenant: &TenantId,
         person: &PrincipalId,
-        visit: &HttpRequest,
+        request: &HttpRequest,
         command: Command,
     ) -> Entry {
         Entry {
@@ -233,8 +234,8 @@ impl LoginStore {
                 principal: person.clone(),
                 key: None,
                 via: Via::Node(self.port.node()),
-                ip: visit.source,
-                user_agent: visit.user_agent.clone(),
+                ip: request.source,
+                user_agent: request.user_agent.clone(),
                 personal: None,
                 request_id: String::new(),
                 conditions_met: None,

@@ -23,7 +23,7 @@ use crate::token::{CODE_MS, Code};
 /// A request of an authenticated person whose login is not yet handed to a client.
 pub(crate) struct PendingLogin<'g> {
     pub(crate) flow: &'g BrowserFlow,
-    pub(crate) visit: &'g HttpRequest,
+    pub(crate) request: &'g HttpRequest,
     pub(crate) site: Site,
     pub(crate) asked: AuthRequest,
     pub(crate) provider: Provider,
@@ -38,7 +38,7 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         (provider, person): (&Provider, &Person),
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Answer, Answer> {
         // The provider may have just provisioned the person through another node.
         if !self.port.catch_up().await {
@@ -61,7 +61,7 @@ impl BrowserFlow {
             tools: Vec::new(),
             agent: asked.agent(),
         };
-        self.store.complete_login(&attempt, visit).await.map_err(|why| match why {
+        self.store.complete_login(&attempt, request).await.map_err(|why| match why {
             LoginError::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),
             LoginError::Unavailable => site.unavailable(),
         })?;
@@ -70,7 +70,7 @@ impl BrowserFlow {
             until: site.now.0 + limits::LOGIN_STEPS_MS,
             ..asked.clone()
         };
-        let pending = self.pending(site.tenant.id.as_str(), asked, visit)?;
+        let pending = self.pending(site.tenant.id.as_str(), asked, request)?;
         if is_for_client && !pending.login.waits && pending.notice().is_none() {
             return Box::pin(pending.continue_login()).await;
         }
@@ -82,9 +82,9 @@ impl BrowserFlow {
         &'g self,
         tenant: &str,
         asked: AuthRequest,
-        visit: &'g HttpRequest,
+        request: &'g HttpRequest,
     ) -> Result<PendingLogin<'g>, Answer> {
-        let site = self.store.site(tenant, visit)?;
+        let site = self.store.site(tenant, request)?;
         // Once a client has the login, the browser has it no more.
         let found =
             asked.login.as_ref().and_then(|id| site.login(id)).filter(|(_, login)| login.renewals == 0);
@@ -92,36 +92,40 @@ impl BrowserFlow {
             Some((key.clone(), login.clone(), site.provider(login.provider.as_str())?.clone()))
         });
         let (key, login, provider) = found.ok_or_else(|| site.expired())?;
-        Ok(PendingLogin { flow: self, visit, site, asked, provider, key, login })
+        Ok(PendingLogin { flow: self, request, site, asked, provider, key, login })
     }
 
     async fn resume_login<'g>(
         &'g self,
         tenant: &str,
-        visit: &'g HttpRequest,
+        request: &'g HttpRequest,
     ) -> Result<PendingLogin<'g>, Answer> {
-        let site = self.store.site(tenant, visit)?;
-        let asked = site.kept(visit, visit.get("request")).filter(|asked| asked.login.is_some());
+        let site = self.store.site(tenant, request)?;
+        let asked = site.kept(request, request.get("request")).filter(|asked| asked.login.is_some());
         let asked = asked.ok_or_else(|| site.expired())?;
         // The step before may have been on another node. INVARIANT: P4
-        if self.port.catch_up().await { self.pending(tenant, asked, visit) } else { Err(site.unavailable()) }
+        if self.port.catch_up().await {
+            self.pending(tenant, asked, request)
+        } else {
+            Err(site.unavailable())
+        }
     }
 }
 
 pub(crate) async fn show(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    Box::pin(flow.resume_login(&tenant, &visit).await?.continue_login()).await
+    Box::pin(flow.resume_login(&tenant, &request).await?.continue_login()).await
 }
 
 pub(crate) async fn act(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let pending = flow.resume_login(&tenant, &visit).await?;
+    let pending = flow.resume_login(&tenant, &request).await?;
     match Box::pin(pending.act()).await {
         Ok(answer) => Ok(answer),
         Err(StepError::Unavailable) => Err(pending.site.unavailable()),
@@ -133,7 +137,7 @@ pub(crate) async fn act(
 impl PendingLogin<'_> {
     pub(crate) fn holder(&self) -> Result<Credentials<'_>, StepError> {
         let holder =
-            Credentials::open(self.flow, (&self.site, &self.provider), &self.key.principal, self.visit)?;
+            Credentials::open(self.flow, (&self.site, &self.provider), &self.key.principal, self.request)?;
         Ok(Credentials { login: Some(self.key.id.clone()), ..holder })
     }
 
@@ -152,8 +156,8 @@ impl PendingLogin<'_> {
             self.site.state.credential(&self.key.tenant, &self.key.principal).has_second_factor();
         let in_account = !self.login.waits && !self.asked.is_for_client();
         let may_add = in_account || (self.login.waits && !has_factor);
-        let method = Method::parse(self.visit.get("method"));
-        match (self.visit.get("do"), method) {
+        let method = Method::parse(self.request.get("method"));
+        match (self.request.get("do"), method) {
             ("show", Some(method)) if self.login.waits => self.show_factor(method).await,
             ("send", _) if self.login.waits => self.send_code().await,
             ("begin", Some(method)) if may_add => self.begin_factor(method).await,

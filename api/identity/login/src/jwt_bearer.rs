@@ -21,9 +21,13 @@ pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-
 impl TokenIssuer {
     /// Creates a login that lasts as long as one access token. Assertions are short-lived, so a deactivated person
     /// loses access soon.
-    pub(crate) async fn jwt_bearer_grant(&self, site: &Site, visit: &HttpRequest) -> Result<Answer, Answer> {
+    pub(crate) async fn jwt_bearer_grant(
+        &self,
+        site: &Site,
+        request: &HttpRequest,
+    ) -> Result<Answer, Answer> {
         let invalid = |why: &str| refuse("invalid_grant", &format!("the assertion is rejected: {why}"));
-        let token = Token::parse(visit.get("assertion")).ok_or_else(|| invalid("it is not a JWT"))?;
+        let token = Token::parse(request.get("assertion")).ok_or_else(|| invalid("it is not a JWT"))?;
         // Another record for the same issuer must not lift the scopes.
         let provider = site
             .state
@@ -33,22 +37,22 @@ impl TokenIssuer {
         let provider = provider.ok_or_else(|| invalid("this tenant does not know its issuer"))?;
         let vouched = self.tokens.verify_assertion(provider, &token, &site.issuer, site.now).await;
         let vouched = vouched.map_err(|why| {
-            self.port.failed(Some(provider), visit.source, &format!("the assertion: {why}"));
+            self.port.failed(Some(provider), request.source, &format!("the assertion: {why}"));
             invalid(&why.to_string())
         })?;
-        if !["", vouched.client_id.as_str()].contains(&visit.client_id().as_str()) {
+        if !["", vouched.client_id.as_str()].contains(&request.client_id().as_str()) {
             return Err(invalid("it is for another client"));
         }
-        let resource = resource(site, &vouched.resources, visit.get("resource"))
+        let resource = resource(site, &vouched.resources, request.get("resource"))
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
-        let (scope, tools) = granted_scope(provider, &vouched.scopes, visit.get("scope"))?.unzip();
+        let (scope, tools) = granted_scope(provider, &vouched.scopes, request.get("scope"))?.unzip();
         let cause = format!("{} vouched {}", token.issuer(), vouched.id);
         // Another node may have revoked its earlier token a moment ago.
         if site.state.api_keys.contains_key(&login_id(&site.state, &cause)) && !self.port.catch_up().await {
             return Err(later("no majority of the cluster answers"));
         }
         let key = self.next_login_id(&cause).map_err(|why| {
-            self.port.failed(Some(provider), visit.source, why);
+            self.port.failed(Some(provider), request.source, why);
             invalid(why)
         })?;
         let (person, client, lasts_ms) = (&vouched.person, &vouched.client_id, site.token_ms());
@@ -67,7 +71,7 @@ impl TokenIssuer {
             tools: tools.unwrap_or_default(),
             agent: vouched.agent.clone(),
         };
-        let index = self.store.complete_login(&attempt, visit).await.map_err(|why| match why {
+        let index = self.store.complete_login(&attempt, request).await.map_err(|why| match why {
             LoginError::Refused(why) => invalid(&why),
             LoginError::Unavailable => later("no majority of the cluster answers"),
         })?;

@@ -17,12 +17,12 @@ use crate::token::TokenIssuer;
 pub(crate) async fn logout(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = token_issuer.store.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &request)?;
     let provider = site.state.login_providers(&site.tenant.id).find(|known| known.id.as_str() == provider);
     let provider = provider.ok_or_else(|| refuse("invalid_request", "there is no such provider"))?;
-    let token = Token::parse(visit.get("logout_token"));
+    let token = Token::parse(request.get("logout_token"));
     let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is not a JWT"))?;
     let ended = token_issuer.tokens.logged_out(provider, &token, site.now).await;
     let ended = ended.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
@@ -47,7 +47,7 @@ pub(crate) async fn logout(
         }
     };
     for key in open {
-        token_issuer.store.end(key, &visit).await?;
+        token_issuer.store.end(key, &request).await?;
     }
     Ok(ok(StatusCode::OK, &json!({})))
 }

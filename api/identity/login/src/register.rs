@@ -37,10 +37,10 @@ struct Registration {
 pub(crate) async fn register(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = store.site(&tenant, &visit)?;
-    let client = Client::read(&visit.body).map_err(|(error, why)| refuse(error, &why))?;
+    let site = store.site(&tenant, &request)?;
+    let client = Client::read(&request.body).map_err(|(error, why)| refuse(error, &why))?;
     let id = site
         .cipher
         .seal(Purpose::Client, &client)

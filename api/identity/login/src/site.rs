@@ -40,7 +40,7 @@ pub(crate) struct Site {
 
 impl LoginStore {
     /// Errors: the tenant has no browser login.
-    pub(crate) fn site(&self, tenant: &str, visit: &HttpRequest) -> Result<Site, Answer> {
+    pub(crate) fn site(&self, tenant: &str, request: &HttpRequest) -> Result<Site, Answer> {
         let none = || {
             let why = json!({"error": "login is not available here: use an API key"});
             ok(StatusCode::NOT_FOUND, &why)
@@ -53,10 +53,10 @@ impl LoginStore {
             let host = provider.address.split_once("://").map(|(_, host)| host.to_owned());
             host.unwrap_or_default()
         };
-        let here = providers.iter().find(|provider| host(provider).eq_ignore_ascii_case(&visit.host));
+        let here = providers.iter().find(|provider| host(provider).eq_ignore_ascii_case(&request.host));
         let address = here.or(providers.first()).map(|provider| provider.address.clone()).ok_or_else(none)?;
         let site = Site::new(state, now, &id, &address).ok_or_else(none)?;
-        Ok(Site { theme: visit.cookie(THEME_COOKIE).and_then(theme), ..site })
+        Ok(Site { theme: request.cookie(THEME_COOKIE).and_then(theme), ..site })
     }
 }
 
@@ -147,9 +147,9 @@ impl Site {
 pub(crate) async fn metadata(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let issuer = store.site(&tenant, &visit)?.issuer;
+    let issuer = store.site(&tenant, &request)?.issuer;
     let at = |path: &str| format!("{issuer}/{path}");
     let body = json!({
         "issuer": issuer,
@@ -177,9 +177,9 @@ pub(crate) async fn metadata(
 pub(crate) async fn saml_metadata(
     State(store): State<Arc<LoginStore>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = store.site(&tenant, &visit)?;
+    let site = store.site(&tenant, &request)?;
     let provider = site.provider(&provider).filter(|provider| provider.protocol() == Protocol::Saml);
     let provider = provider
         .ok_or_else(|| ok(StatusCode::NOT_FOUND, &json!({"error": "there is no such SAML provider"})))?;

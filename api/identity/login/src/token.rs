@@ -92,17 +92,17 @@ impl RenewalError {
 pub(crate) async fn token(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = token_issuer.store.site(&tenant, &visit)?;
-    let used = match visit.get("grant_type") {
-        "authorization_code" => from_code(&site, &visit)?,
+    let site = token_issuer.store.site(&tenant, &request)?;
+    let used = match request.get("grant_type") {
+        "authorization_code" => from_code(&site, &request)?,
         "refresh_token" => {
-            let used: Option<Refresh> = site.cipher.open(Purpose::Refresh, visit.get("refresh_token"));
+            let used: Option<Refresh> = site.cipher.open(Purpose::Refresh, request.get("refresh_token"));
             used.ok_or_else(|| invalid("the refresh token was not issued by this server: log in again"))?
         }
-        "client_credentials" => return token_issuer.client_credentials_grant(&site, &visit).await,
-        JWT_BEARER_GRANT => return token_issuer.jwt_bearer_grant(&site, &visit).await,
+        "client_credentials" => return token_issuer.client_credentials_grant(&site, &request).await,
+        JWT_BEARER_GRANT => return token_issuer.jwt_bearer_grant(&site, &request).await,
         _ => {
             return Err(refuse(
                 "unsupported_grant_type",
@@ -110,22 +110,22 @@ pub(crate) async fn token(
             ));
         }
     };
-    if short(&visit.client_id()) != used.client_id {
+    if short(&request.client_id()) != used.client_id {
         return Err(invalid("it was issued to another client"));
     }
-    token_issuer.renew(&tenant, &visit, used).await
+    token_issuer.renew(&tenant, &request, used).await
 }
 
 /// Checks a client's code. It counts as the first refresh token.
-fn from_code(site: &Site, visit: &HttpRequest) -> Result<Refresh, Answer> {
-    let code: Option<Code> = site.cipher.open(Purpose::Code, visit.get("code"));
+fn from_code(site: &Site, request: &HttpRequest) -> Result<Refresh, Answer> {
+    let code: Option<Code> = site.cipher.open(Purpose::Code, request.get("code"));
     let code = code.filter(|code| site.now.0 < code.until).ok_or_else(|| invalid("the code has expired"))?;
-    let verifier = URL_SAFE_NO_PAD.encode(Sha256::digest(visit.get("code_verifier").as_bytes()));
+    let verifier = URL_SAFE_NO_PAD.encode(Sha256::digest(request.get("code_verifier").as_bytes()));
     if verifier != code.challenge {
         return Err(invalid("the code_verifier does not match the code_challenge"));
     }
     // Addresses are compared, not their spellings: `https://app.example` is `https://app.example/`.
-    let given = visit.get("redirect_uri");
+    let given = request.get("redirect_uri");
     if !given.is_empty() && !Url::parse(given).is_ok_and(|url| url.as_str() == code.redirect) {
         return Err(invalid("the redirect_uri does not match"));
     }
@@ -153,14 +153,14 @@ impl TokenIssuer {
         })
     }
 
-    async fn renew(&self, tenant: &str, visit: &HttpRequest, used: Refresh) -> Result<Answer, Answer> {
+    async fn renew(&self, tenant: &str, request: &HttpRequest, used: Refresh) -> Result<Answer, Answer> {
         // Another node may have committed the login a moment ago.
         self.port.wait(used.index).await;
-        let site = self.store.site(tenant, visit)?;
-        let committed = self.commit_renewal(&site, &used.key, used.renewals, visit).await;
+        let site = self.store.site(tenant, request)?;
+        let committed = self.commit_renewal(&site, &used.key, used.renewals, request).await;
         let index = committed.map_err(RenewalError::answer)?;
         // The login ended if the token was an old one, or the provider refused.
-        let site = self.store.site(tenant, visit)?;
+        let site = self.store.site(tenant, request)?;
         let (key, _) = site.login(&used.key).ok_or_else(|| RenewalError::Ended.answer())?;
         self.issue_tokens(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
     }
@@ -172,7 +172,7 @@ impl TokenIssuer {
         site: &Site,
         key: &str,
         renewals: u64,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<u64, RenewalError> {
         let (key, login) = site.login(key).ok_or(RenewalError::Ended)?;
         let provider =
@@ -188,7 +188,7 @@ impl TokenIssuer {
             Some(Err(())) => {
                 let unavailable =
                     |_| RenewalError::Unavailable("no majority of the cluster answers".to_owned());
-                self.store.end(key, visit).await.map_err(unavailable)?;
+                self.store.end(key, request).await.map_err(unavailable)?;
                 return Err(RenewalError::Ended);
             }
             // The gateway's own people have no groups, so what `*` gives now is all there is to know.
@@ -199,35 +199,35 @@ impl TokenIssuer {
         let (tenant, id) = (site.tenant.id.clone(), key.id.clone());
         let renewal = Renewal { tenant, key: id, renewals, groups, refused, provider_token };
         let command = Command::RenewLogin(Box::new(renewal));
-        Ok(self.port.propose(self.store.entry(&site.tenant.id, &key.principal, visit, command)).await?)
+        Ok(self.port.propose(self.store.entry(&site.tenant.id, &key.principal, request, command)).await?)
     }
 
     /// Returns a service's API key: its client secret, or the one that its signed assertion proves (RFC 7523).
     async fn authenticate_client<'s>(
         &self,
         site: &'s Site,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<(&'s ApiKey, Option<AgentId>), String> {
-        if let Some(assertion) = Token::parse(visit.get("client_assertion")) {
+        if let Some(assertion) = Token::parse(request.get("client_assertion")) {
             return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
                 |why| {
-                    self.port.failed(None, visit.source, "");
+                    self.port.failed(None, request.source, "");
                     format!("the client_assertion is not valid: {why}")
                 },
             );
         }
-        let key = self.port.authenticate(&visit.client_secret(), visit.source);
+        let key = self.port.authenticate(&request.client_secret(), request.source);
         let key = key.and_then(|id| site.state.api_keys.get(&id)).map(|record| &record.value);
         key.filter(|key| key.tenant == site.tenant.id)
             .map(|key| (key, None))
             .ok_or_else(|| "the client_secret is not an API key of this tenant".to_owned())
     }
 
-    async fn client_credentials_grant(&self, site: &Site, visit: &HttpRequest) -> Result<Answer, Answer> {
+    async fn client_credentials_grant(&self, site: &Site, request: &HttpRequest) -> Result<Answer, Answer> {
         let (key, agent) =
-            self.authenticate_client(site, visit).await.map_err(|why| refuse("invalid_client", &why))?;
+            self.authenticate_client(site, request).await.map_err(|why| refuse("invalid_client", &why))?;
         let resource =
-            site.resource(visit.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
+            site.resource(request.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource = resource
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
         let (access, seconds) = self.sign(site, key, resource, 0, agent)?;
@@ -319,19 +319,20 @@ impl TokenIssuer {
 pub(crate) async fn revoke(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = token_issuer.store.site(&tenant, &visit)?;
-    let given: Option<Refresh> = site.cipher.open(Purpose::Refresh, visit.get("token"));
-    let access = || token_issuer.own.verify(&site.state, &Token::parse(visit.get("token"))?, site.now)?.ok();
+    let site = token_issuer.store.site(&tenant, &request)?;
+    let given: Option<Refresh> = site.cipher.open(Purpose::Refresh, request.get("token"));
+    let access =
+        || token_issuer.own.verify(&site.state, &Token::parse(request.get("token"))?, site.now)?.ok();
     let given = given
         .map(|given| (given.key, given.index))
         .or_else(|| access().map(|access| (access.sid, access.idx)));
     if let Some((key, index)) = given {
         token_issuer.port.wait(index).await;
-        let site = token_issuer.store.site(&tenant, &visit)?;
+        let site = token_issuer.store.site(&tenant, &request)?;
         if let Some((key, _)) = site.login(&key) {
-            token_issuer.store.end(key, &visit).await?;
+            token_issuer.store.end(key, &request).await?;
         }
     }
     // Revoking an invalid token succeeds (RFC 7009, 2.2).
@@ -342,9 +343,9 @@ pub(crate) async fn revoke(
 pub(crate) async fn keys(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = token_issuer.store.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &request)?;
     let keys = token_issuer.own.listed(&site.state, &site.tenant.id, site.now);
     keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("no signing key is available"))
 }

@@ -13,7 +13,7 @@ use tokio::sync::SetOnce;
 use tokio::time::timeout;
 
 use crate::call::{Admitter, GatewayCall, Running, Target, run};
-use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
+use crate::catalog::{CALL_TOOL, Catalog, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
 use crate::delivery::Deliveries;
 use crate::json::{
@@ -87,7 +87,7 @@ pub(crate) struct Dispatcher {
     pub(crate) tracer: Arc<Tracer>,
     pub(crate) store: Arc<SessionStore>,
     pub(crate) pool: Arc<UpstreamPool>,
-    pub(crate) catalogue: Arc<Catalogue>,
+    pub(crate) catalog: Arc<Catalog>,
 }
 
 impl Dispatcher {
@@ -97,7 +97,7 @@ impl Dispatcher {
         tracer: &Arc<Tracer>,
         store: &Arc<SessionStore>,
         pool: &Arc<UpstreamPool>,
-        catalogue: &Arc<Catalogue>,
+        catalog: &Arc<Catalog>,
     ) -> Arc<Self> {
         Arc::new(Self {
             parked: ParkedCalls::default(),
@@ -119,7 +119,7 @@ impl Dispatcher {
             tracer: tracer.clone(),
             store: store.clone(),
             pool: pool.clone(),
-            catalogue: catalogue.clone(),
+            catalog: catalog.clone(),
         })
     }
 
@@ -141,8 +141,8 @@ impl Dispatcher {
                 if concerns_task || matches!(method.as_str(), "logging/setLevel" | "subscriptions/listen") {
                     return true;
                 }
-                let searches = params
-                    .is_some_and(|params| self.catalogue.is_own_tool(caller, method, params, FIND_TOOLS));
+                let searches =
+                    params.is_some_and(|params| self.catalog.is_own_tool(caller, method, params, FIND_TOOLS));
                 if ListKind::of_method(method).is_some() || method == "server/discover" || searches {
                     return self.has_session_upstreams(caller);
                 }
@@ -204,7 +204,7 @@ impl Dispatcher {
         };
         if let Some(kind) = ListKind::of_method(method) {
             let _awaited_at_shutdown = self.lifecycle.calls.token();
-            let page = Box::pin(self.catalogue.list(&sender.caller, sender.session.as_ref(), kind, &params));
+            let page = Box::pin(self.catalog.list(&sender.caller, sender.session.as_ref(), kind, &params));
             return page.await.map_or_else(fail, |page| Reply::Now(object_response(&id.raw, &page)));
         }
         match method {
@@ -219,10 +219,10 @@ impl Dispatcher {
                     )
                 })
             }
-            _ if self.catalogue.is_own_tool(&sender.caller, method, &params, FIND_TOOLS) => {
-                done(Ok(Box::pin(self.catalogue.find_tools(sender, &params)).await))
+            _ if self.catalog.is_own_tool(&sender.caller, method, &params, FIND_TOOLS) => {
+                done(Ok(Box::pin(self.catalog.find_tools(sender, &params)).await))
             }
-            _ if self.catalogue.is_own_tool(&sender.caller, method, &params, CALL_TOOL) => {
+            _ if self.catalog.is_own_tool(&sender.caller, method, &params, CALL_TOOL) => {
                 done(Ok(tool_text("give the name of a tool that find_tools has found", true)))
             }
             "initialize" => fail(RpcError::new(code::INVALID_REQUEST, "the session is already initialized")),
@@ -230,11 +230,11 @@ impl Dispatcher {
                 None => fail(RpcError::no_such_method(method)),
                 Some(method) => match Target::read(method, params, sender.caller.server.as_deref()) {
                     Ok(target) if target.own_name == LOG_IN && method == Method::CallTool => {
-                        done(Box::pin(self.catalogue.log_in(sender, &target)).await)
+                        done(Box::pin(self.catalog.log_in(sender, &target)).await)
                     }
                     Ok(mut target) => {
-                        if self.catalogue.needs_resolving(&sender.caller, &target) {
-                            Box::pin(self.catalogue.resolve_tool(sender, &mut target)).await;
+                        if self.catalog.needs_resolving(&sender.caller, &target) {
+                            Box::pin(self.catalog.resolve_tool(sender, &mut target)).await;
                         }
                         self.start_call(sender, id, target)
                     }

@@ -14,7 +14,7 @@ use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use crate::adoption::{Adopter, share_copies};
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
 use crate::http::{
@@ -44,7 +44,7 @@ pub struct Gateway {
     shared: Arc<Shared>,
     store: Arc<SessionStore>,
     pool: Arc<UpstreamPool>,
-    catalogue: Arc<Catalogue>,
+    catalog: Arc<Catalog>,
     frontend: Arc<Frontend>,
 }
 
@@ -60,11 +60,11 @@ impl Gateway {
         let tracer = Tracer::new(&shared);
         let store = SessionStore::new(&shared, &placement);
         let pool = UpstreamPool::new(&shared, &placement, &store);
-        let catalogue = Catalogue::new(&shared, &pool);
-        let dispatcher = Dispatcher::new(&shared, &placement, &tracer, &store, &pool, &catalogue);
+        let catalog = Catalog::new(&shared, &pool);
+        let dispatcher = Dispatcher::new(&shared, &placement, &tracer, &store, &pool, &catalog);
         let adopter = Adopter::new(&shared, &store, &pool, &dispatcher);
-        let frontend = Frontend::new(&shared, &placement, &store, &catalogue, &dispatcher, &adopter);
-        let reconciler = Reconciler::new(&shared, &store, &pool, &catalogue, &dispatcher);
+        let frontend = Frontend::new(&shared, &placement, &store, &catalog, &dispatcher, &adopter);
+        let reconciler = Reconciler::new(&shared, &store, &pool, &catalog, &dispatcher);
 
         // Subscribed before the task starts, so that nothing sent after `new` returns is missed.
         let effects = shared.cluster.effects();
@@ -77,7 +77,7 @@ impl Gateway {
             let export = move |tracer| crate::trace::export(tracer, collector.clone());
             lifecycle.keep(supervisor.until_done("export_traces", tracer, export));
         }
-        Self { shared: Arc::new(shared), store, pool, catalogue, frontend }
+        Self { shared: Arc::new(shared), store, pool, catalog, frontend }
     }
 
     /// Serves `POST`, `GET` and `DELETE` on `[/t/{tenant}][/s/{server}]/mcp`, and the registry. Reads the
@@ -143,7 +143,7 @@ impl Gateway {
     }
 
     /// Lists the tools in `tenant` of a caller that is already authenticated. Returns a JSON-RPC response, whose result
-    /// `catalogue/inventory.rs` describes.
+    /// `catalog/inventory.rs` describes.
     pub fn list_tools_as(
         &self,
         caller: Caller,
@@ -184,17 +184,17 @@ impl Gateway {
     /// Connects once to `upstream`, whose secrets must be filled in, and lists its tools. The result also counts
     /// towards the upstream's health.
     pub fn probe(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
-        Box::pin(probe(&self.catalogue, upstream, until))
+        Box::pin(probe(&self.catalog, upstream, until))
     }
 
     /// Like [`Gateway::probe`], for a definition that is not stored. It leaves nothing behind.
     pub fn probe_unsaved(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
-        Box::pin(probe_unsaved(&self.catalogue, upstream, until))
+        Box::pin(probe_unsaved(&self.catalog, upstream, until))
     }
 
     /// Returns the definitions that [`Gateway::probe_unsaved`] is trying.
     pub fn unsaved_upstreams(&self) -> Vec<Arc<Upstream>> {
-        self.catalogue.pool.unsaved_upstreams()
+        self.catalog.pool.unsaved_upstreams()
     }
 
     /// Asks a checker whether it can find what its record asks for. Returns a warning if not.

@@ -8,7 +8,7 @@
 
 mod adoption;
 mod call;
-mod catalogue;
+mod catalog;
 mod config;
 mod cookies;
 mod crypto;

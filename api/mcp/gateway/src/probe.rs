@@ -6,7 +6,7 @@ use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
 use only1mcp_outbound::Cause;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::ms;
 use crate::pool::Slot;
 use crate::protocol::{ListKind, fetch};
@@ -31,16 +31,16 @@ pub struct ProbeFailure {
 
 /// Tries an upstream and returns by `until`. A trial that takes longer continues in the background, and the upstream's
 /// health shows its result later. A launcher that was stopped half-way would have to download its server again.
-pub(crate) async fn probe(catalogue: &Arc<Catalogue>, upstream: Upstream, until: Instant) -> Probe {
+pub(crate) async fn probe(catalog: &Arc<Catalog>, upstream: Upstream, until: Instant) -> Probe {
     let upstream = Arc::new(upstream);
-    let slot = catalogue.pool.trial_slot(&upstream);
-    let (task_catalogue, task_slot) = (catalogue.clone(), slot.clone());
-    let tools = catalogue.lifecycle.tasks.spawn(async move {
+    let slot = catalog.pool.trial_slot(&upstream);
+    let (task_catalog, task_slot) = (catalog.clone(), slot.clone());
+    let tools = catalog.lifecycle.tasks.spawn(async move {
         let tools = tokio::select! {
-            tools = tools(&task_catalogue, &task_slot) => tools,
-            () = task_catalogue.lifecycle.stop.cancelled() => Err(UpstreamError::Closed),
+            tools = tools(&task_catalog, &task_slot) => tools,
+            () = task_catalog.lifecycle.stop.cancelled() => Err(UpstreamError::Closed),
         };
-        task_catalogue.pool.finish_trial(&task_slot, tools.is_ok());
+        task_catalog.pool.finish_trial(&task_slot, tools.is_ok());
         tools
     });
     let tools = match timeout_at(until, tools).await {
@@ -57,9 +57,9 @@ pub(crate) async fn probe(catalogue: &Arc<Catalogue>, upstream: Upstream, until:
 }
 
 /// Tries an upstream that has no record. Its connection or process ends with the trial, and nothing is pinned.
-pub(crate) async fn probe_unsaved(catalogue: &Arc<Catalogue>, upstream: Upstream, until: Instant) -> Probe {
-    let slot = catalogue.pool.unsaved_slot(upstream);
-    let listed = timeout_at(until, Box::pin(tools(catalogue, &slot))).await;
+pub(crate) async fn probe_unsaved(catalog: &Arc<Catalog>, upstream: Upstream, until: Instant) -> Probe {
+    let slot = catalog.pool.unsaved_slot(upstream);
+    let listed = timeout_at(until, Box::pin(tools(catalog, &slot))).await;
     slot.close();
     let upstream = &slot.state.upstream;
     let tools = match listed {
@@ -74,22 +74,22 @@ pub(crate) async fn probe_unsaved(catalogue: &Arc<Catalogue>, upstream: Upstream
     Probe { tools, left_out: slot.state.report(0).left_out }
 }
 
-async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<String>, UpstreamError> {
-    let connection = match catalogue.pool.connect(slot, None).await {
+async fn tools(catalog: &Arc<Catalog>, slot: &Arc<Slot>) -> Result<Vec<String>, UpstreamError> {
+    let connection = match catalog.pool.connect(slot, None).await {
         // An earlier connection attempt has just failed, which says nothing about this one.
         Err(UpstreamError::BackingOff { retry_ms, .. }) => {
             sleep(ms(retry_ms)).await;
-            catalogue.pool.connect(slot, None).await?
+            catalog.pool.connect(slot, None).await?
         }
         connected => connected?,
     };
     connection.drop_cached_list(ListKind::Tools);
     let listed =
-        timeout(ms(catalogue.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalogue.config));
+        timeout(ms(catalog.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalog.config));
     let listed = listed.await.map_err(|_| UpstreamError::TimedOut)??;
-    if !slot.state.is_unsaved && catalogue.cluster.state().is_pinned(&slot.state.upstream) {
+    if !slot.state.is_unsaved && catalog.cluster.state().is_pinned(&slot.state.upstream) {
         connection.drop_cached_list(ListKind::Prompts);
-        Box::pin(catalogue.review_upstream(&connection)).await;
+        Box::pin(catalog.review_upstream(&connection)).await;
     }
     Ok(listed.items.iter().map(|tool| tool.own_name.clone()).collect())
 }

@@ -9,7 +9,7 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{Duration, Instant};
 
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::{Config, ms};
 use crate::dispatch::Dispatcher;
 use crate::json::is_temporary;
@@ -42,7 +42,7 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
                 reconciler.recheck(tenant.as_ref());
             }
             Ok(Effect::UpstreamsChanged { tenant }) => reconciler.upstreams_changed(&tenant),
-            Ok(Effect::SettingsChanged) => reconciler.catalogue.pin_existing_upstreams(),
+            Ok(Effect::SettingsChanged) => reconciler.catalog.pin_existing_upstreams(),
             Ok(Effect::SessionClosed { session }) => {
                 reconciler.store.close_session(session, &EndReason::SessionClosed);
                 reconciler.store.copies.remove(session);
@@ -104,7 +104,7 @@ pub(crate) struct Reconciler {
     cluster: Arc<dyn ClusterView>,
     store: Arc<SessionStore>,
     pool: Arc<UpstreamPool>,
-    catalogue: Arc<Catalogue>,
+    catalog: Arc<Catalog>,
     dispatcher: Arc<Dispatcher>,
 }
 
@@ -113,7 +113,7 @@ impl Reconciler {
         shared: &Shared,
         store: &Arc<SessionStore>,
         pool: &Arc<UpstreamPool>,
-        catalogue: &Arc<Catalogue>,
+        catalog: &Arc<Catalog>,
         dispatcher: &Arc<Dispatcher>,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -124,7 +124,7 @@ impl Reconciler {
             cluster: shared.cluster.clone(),
             store: store.clone(),
             pool: pool.clone(),
-            catalogue: catalogue.clone(),
+            catalog: catalog.clone(),
             dispatcher: dispatcher.clone(),
         })
     }

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use only1mcp_domain::model::AlertSource;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
-use only1mcp_proto::model::{Alert, Matter};
+use only1mcp_proto::model::{Alert, AlertInstance};
 use serde_json::json;
 
 use super::alert_replay::{self, ReplayArgs};
@@ -76,9 +76,9 @@ pub(super) async fn alerts(session: &Session, tenant: &str) -> anyhow::Result<Ve
     Ok(stored.into_iter().filter_map(|known| as_alert(known.record?)).collect())
 }
 
-async fn instances(session: &Session, tenant: &str) -> anyhow::Result<Vec<Matter>> {
+async fn instances(session: &Session, tenant: &str) -> anyhow::Result<Vec<AlertInstance>> {
     let as_instance = |known: pb::KnownRecord| match plain_kind(known.record?)? {
-        Kind::Matter(instance) => Some(instance),
+        Kind::AlertInstance(instance) => Some(instance),
         _ => None,
     };
     Ok(crate::records::list(session, "matter", tenant).await?.into_iter().filter_map(as_instance).collect())

@@ -15,7 +15,7 @@ use only1mcp_storage::Key32;
 use super::keys::{EncryptError, PersonalKeys};
 use super::reasons::{NOT_STORED, encrypt, encrypt_deterministic};
 
-/// Whether an item is more than a name from a catalogue. A name with `[` could pass for erasable text, which readers decrypt.
+/// Whether an item is more than a name from a catalog. A name with `[` could pass for erasable text, which readers decrypt.
 fn is_free_text(kind: ItemKind, item: &str) -> bool {
     match kind {
         ItemKind::Resource => true,

@@ -1,11 +1,11 @@
 //! Adds to the fixture what feature levels 13 and 14 introduced: the handling of an upstream, its pins and logins, a virtual
-//! server, and a catalogue.
+//! server, and a catalog.
 
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Via};
 use only1mcp_domain::ids::{NodeId, RecordId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::*;
-use only1mcp_domain::model::{Catalogue, VirtualServer};
+use only1mcp_domain::model::{Catalog, VirtualServer};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::world::{START_MS, World};
@@ -43,7 +43,7 @@ pub async fn add(world: &mut World) {
     let name = RecordId::new("browser").unwrap();
     let records = [
         VirtualServer::of_upstream(tenant.clone(), name.clone()).into(),
-        Catalogue { pin_tools: Some(true), ..Catalogue::new(tenant.clone(), name) }.into(),
+        Catalog { pin_tools: Some(true), ..Catalog::new(tenant.clone(), name) }.into(),
     ];
     let list = records
         .map(|record| RecordChange {
@@ -79,5 +79,5 @@ pub async fn add(world: &mut World) {
     };
     world.command(1, Command::KeepTokens(Box::new(change)), Via::Node(NodeId(1))).await;
     let plain = &world.handle(1).state().plain;
-    assert_eq!((plain.tool_pins.len(), plain.upstream_logins.len(), plain.catalogues.len()), (2, 1, 1));
+    assert_eq!((plain.tool_pins.len(), plain.upstream_logins.len(), plain.catalogs.len()), (2, 1, 1));
 }

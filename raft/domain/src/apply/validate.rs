@@ -143,7 +143,7 @@ pub(super) fn constraints(state: &State, constraints: &Constraints) -> Check {
     }
     if let Some(servers) = &constraints.allowed_servers {
         ensure(
-            state.feature_level() >= limits::FEATURE_LEVEL_CATALOGUE,
+            state.feature_level() >= limits::FEATURE_LEVEL_CATALOG,
             "allowed_servers",
             "needs feature level 14",
         )?;

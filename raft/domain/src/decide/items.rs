@@ -174,7 +174,7 @@ impl State {
         if let Some(found) = self.plain.virtual_servers.get(&key) {
             return Some(found.value.clone());
         }
-        self.catalogue(tenant)?.published.iter().find(|id| *id == name)?;
+        self.catalog(tenant)?.published.iter().find(|id| *id == name)?;
         let upstream = upstream_in(self, tenant, &UpstreamId::new(name).ok()?);
         let description = upstream.filter(|upstream| !upstream.is_model_provider())?.description.clone();
         Some(VirtualServer { description, ..VirtualServer::of_upstream(key.0, key.1) })

@@ -13,7 +13,7 @@ mod backup;
 mod baseline;
 mod budget;
 mod call_conditions;
-mod catalogue;
+mod catalog;
 mod chargeback;
 mod check_result;
 mod checker;
@@ -99,7 +99,7 @@ pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
 };
-pub use catalogue::Catalogue;
+pub use catalog::Catalog;
 pub use chargeback::{
     CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
     statement_number,

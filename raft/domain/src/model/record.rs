@@ -10,7 +10,7 @@ use crate::model::Incident;
 use crate::model::ModelAlias;
 use crate::model::ProcessingActivity;
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
+    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalog, ClosedMonth,
     Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
@@ -66,7 +66,7 @@ macro_rules! for_all_kinds {
                 /// What alerts have learned about keys and principals.
                 Baseline(Baseline) in baselines;
                 /// How a tenant's tools are presented to clients.
-                Catalogue(Catalogue) in catalogues;
+                Catalog(Catalog) in catalogs;
                 /// The recorded results of control checks.
                 CheckResult(CheckResult) in check_results;
                 /// Services that inspection rules ask about the content of calls.
@@ -100,7 +100,7 @@ macro_rules! for_all_kinds {
                 /// Redactions of tool results.
                 Mask(Mask) in masks;
                 /// Alert instances.
-                Matter(AlertInstance) in alert_instances;
+                AlertInstance(AlertInstance) in alert_instances;
                 /// Names for models and their fallbacks.
                 ModelAlias(ModelAlias) in model_aliases;
                 /// Rules on client addresses, all in the tenant `system`.

@@ -18,7 +18,7 @@ pub struct VirtualServer {
     /// What clients see instead, by real name.
     pub names: BTreeMap<String, String>,
     pub descriptions: BTreeMap<String, String>,
-    /// As in [`super::Catalogue`]; a `tools_max` of 0 takes both from there.
+    /// As in [`super::Catalog`]; a `tools_max` of 0 takes both from there.
     pub tools_max: u32,
     pub most_used: u32,
 }

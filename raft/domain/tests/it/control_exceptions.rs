@@ -154,9 +154,9 @@ const MONITORING: &[Scenario] = &[
 
 #[rustfmt::skip]
 const CONFIGURATION: &[Scenario] = &[
-    ("drift.unpinned", |it| it.put(Catalogue { pin_tools: None, ..pinning(acme()) })),
-    ("drift.unpinned", |it| it.put(upstream("acme", "wiki")).put(Catalogue { unpinned: vec!["wiki".into()], ..pinning(acme()) })),
-    ("drift.shared_unpinned", |it| it.put(shared()).put(Catalogue { pin_tools: Some(false), ..pinning(TenantId::system()) })),
+    ("drift.unpinned", |it| it.put(Catalog { pin_tools: None, ..pinning(acme()) })),
+    ("drift.unpinned", |it| it.put(upstream("acme", "wiki")).put(Catalog { unpinned: vec!["wiki".into()], ..pinning(acme()) })),
+    ("drift.shared_unpinned", |it| it.put(shared()).put(Catalog { pin_tools: Some(false), ..pinning(TenantId::system()) })),
     ("drift.changed", |it| it.list_tools(acme(), "files", Look::Later, r#"{"title":"New"}"#)),
     ("drift.changed", |it| {
         it.put(shared()).list_tools(TenantId::system(), "common", Look::First, "{}");

@@ -181,8 +181,8 @@ pub fn passwords() -> Provider {
     }
 }
 
-pub fn pinning(tenant: TenantId) -> Catalogue {
-    Catalogue { pin_tools: Some(true), ..Catalogue::new(tenant, id("default")) }
+pub fn pinning(tenant: TenantId) -> Catalog {
+    Catalog { pin_tools: Some(true), ..Catalog::new(tenant, id("default")) }
 }
 
 pub fn activity() -> ProcessingActivity {

@@ -214,7 +214,7 @@ fn user_of_a_disabled_provider_gets_no_password() {
 fn user_deleted_by_scim_keeps_nothing_and_never_returns() {
     assert_closed(&with_eve(), |world| {
         world.must(put(grant("acme", "direct", "eve", "admin")));
-        world.must(put(crate::catalogue::with_oauth(|_| {})));
+        world.must(put(crate::catalog::with_oauth(|_| {})));
         let connect = Command::KeepTokens(Box::new(TokenChange {
             tenant: tenant_id("acme"),
             principal: principal_id("eve"),

@@ -27,7 +27,7 @@ mod archive_keys;
 mod attribution;
 mod backup_job;
 mod budget_levels;
-mod catalogue;
+mod catalog;
 mod chain;
 mod changes;
 mod checkers;

@@ -192,7 +192,7 @@ fn provider_is_not_listed_pinned_or_published_and_has_no_decoys() {
     let (mut world, tenant) = (at_level(FEATURE_LEVEL_MODELS), tenant_id("acme"));
     world.must(put(azure()));
     world.must(put(upstream("acme", "files")));
-    world.must(put(Catalogue {
+    world.must(put(Catalog {
         address: "https://gateway.test".into(),
         namespace: "com.example".into(),
         published: vec!["files".into(), "llm".into()],

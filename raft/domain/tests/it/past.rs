@@ -10,7 +10,7 @@ use only1mcp_domain::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PA
 use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, FORGET_PER_ENTRY_MAX};
 use only1mcp_domain::model::*;
 use only1mcp_domain::model::{
-    AnyRecord, Catalogue, HistoryUnavailable, LoginPolicy, PolicyHistoryRow, PreviousRecord, Project, Version,
+    AnyRecord, Catalog, HistoryUnavailable, LoginPolicy, PolicyHistoryRow, PreviousRecord, Project, Version,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
@@ -87,7 +87,7 @@ fn change_something(world: &mut World, mut below: impl FnMut(usize) -> usize) {
                     tools,
                 }),
             );
-            put(Catalogue { pin_tools: Some(flag), ..Catalogue::new(tenant_id("system"), default) })
+            put(Catalog { pin_tools: Some(flag), ..Catalog::new(tenant_id("system"), default) })
         }
     };
     world.submit(&operator(), command);

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
-use only1mcp_domain::model::{Catalogue, Look, ObservedTool, PinKind, ToolObservation, ToolPin};
+use only1mcp_domain::model::{Catalog, Look, ObservedTool, PinKind, ToolObservation, ToolPin};
 
 use crate::apply_world::*;
 use crate::approvals::id;
@@ -11,7 +11,7 @@ use crate::oracle_rule_records::acme;
 
 fn pinning_at(level: u32) -> World {
     let mut world = at_level(level);
-    world.must(put(Catalogue { pin_tools: Some(true), ..Catalogue::new(acme(), id("default")) }));
+    world.must(put(Catalog { pin_tools: Some(true), ..Catalog::new(acme(), id("default")) }));
     world
 }
 

@@ -5,7 +5,7 @@ use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
 
 use crate::apply_world::*;
-use crate::catalogue::with_oauth;
+use crate::catalog::with_oauth;
 use crate::logins::{at_level, put};
 
 fn key(header: &str, prefix: &str) -> PersonalKey {

@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 
 use super::tables::{COMMANDS, LEADS, PHRASES};
+use crate::context::Context;
 use crate::text::with_code;
-use crate::visit::Visit;
 
 /// Begins a target that is a field.
 const FIELD_PREFIX: char = '#';
@@ -17,17 +17,17 @@ pub(crate) fn plain(text: &str) -> String {
 }
 
 /// Links to the pages that the reader may open.
-pub(crate) fn render(visit: &Visit, text: &str) -> Markup {
-    render_with(visit, text, &|_, label| html! { (label) })
+pub(crate) fn render(ctx: &Context, text: &str) -> Markup {
+    render_with(ctx, text, &|_, label| html! { (label) })
 }
 
 /// `field` renders the link to a field, from its path and the link's text.
-pub(crate) fn render_with(visit: &Visit, text: &str, field: &dyn Fn(&str, &str) -> Markup) -> Markup {
+pub(crate) fn render_with(ctx: &Context, text: &str, field: &dyn Fn(&str, &str) -> Markup) -> Markup {
     html! {
         @for (text, target) in parts(text) {
             @if let Some(path) = target.strip_prefix(FIELD_PREFIX) { (field(path, text)) }
             @else if target.is_empty() { (with_code(text)) }
-            @else { span.advice { (visit.anchor(target, text)) } }
+            @else { span.advice { (ctx.anchor(target, text)) } }
         }
     }
 }

@@ -10,13 +10,13 @@ use tonic::{Code, Status};
 
 use super::offers;
 use super::words;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::{Params, segment};
 use crate::people::permission_list;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const DURATIONS_MS: [u64; 9] = [
@@ -80,18 +80,18 @@ pub(super) fn approvers(offer: &pb::OfferInfo) -> String {
     words::approvers(&offer.approver_roles, &offer.approver_principals, &offer.names)
 }
 
-fn duration_field(visit: &Visit, offers: &[&pb::OfferInfo]) -> Field {
+fn duration_field(ctx: &Context, offers: &[&pb::OfferInfo]) -> Field {
     let longest = offers.iter().map(|offer| offer.for_ms_max).max().unwrap_or_default();
     let choices = DURATIONS_MS.into_iter().filter(|ms| *ms < longest).chain([longest]);
-    let chosen = visit.form.get("duration").parse().unwrap_or(longest.min(HOUR_MS));
+    let chosen = ctx.form.get("duration").parse().unwrap_or(longest.min(HOUR_MS));
     Field::select("duration", "Duration", choices.map(|ms| (ms.to_string(), words::lasting(ms))))
         .value(&chosen.to_string())
 }
 
-fn form(visit: &Visit, wanted: Wanted<'_>, offers: &[&pb::OfferInfo], rejection: &Rejection) -> Markup {
+fn form(ctx: &Context, wanted: Wanted<'_>, offers: &[&pb::OfferInfo], rejection: &Rejection) -> Markup {
     let is_emergency = matches!(wanted, Wanted::BreakGlass(_));
     let tool = wanted.name().split_once('*').map(|(start, _)| {
-        let typed = Some(visit.form.get("name")).filter(|name| !name.is_empty());
+        let typed = Some(ctx.form.get("name")).filter(|name| !name.is_empty());
         let hint = format!("The full name of one tool that matches {}.", visible(wanted.name()));
         Field::text("name", "Tool")
             .value(typed.unwrap_or(start))
@@ -101,17 +101,17 @@ fn form(visit: &Visit, wanted: Wanted<'_>, offers: &[&pb::OfferInfo], rejection:
             .required()
     });
     let reason = Field::text_area("reason", "Reason", 3)
-        .value(visit.form.get("reason"))
+        .value(ctx.form.get("reason"))
         .hint("Name the task, ticket or incident. The audit log keeps it.")
         .error(rejection.error("reason"))
         .required();
     let fields = html! {
         input type="hidden" name=(wanted.param()) value=(wanted.name());
         @if let Some(tool) = tool { (tool) }
-        (duration_field(visit, offers).error(rejection.error("duration")))
+        (duration_field(ctx, offers).error(rejection.error("duration")))
         (reason)
         div.actions.decision {
-            a.button href=(visit.url("me/access")) { "Cancel" }
+            a.button href=(ctx.url("me/access")) { "Cancel" }
             button.button.primary.danger[is_emergency] { @if is_emergency { "Take the role now" } @else { "Send request" } }
         }
     };
@@ -121,11 +121,11 @@ fn form(visit: &Visit, wanted: Wanted<'_>, offers: &[&pb::OfferInfo], rejection:
         Wanted::BreakGlass(_) => &["break-glass", "--role"],
     };
     let command = [command, &[wanted.name(), "--reason", "REASON"]].concat();
-    html! { (visit.post_form("me/access", fields)) (ctl_command(&command)) }
+    html! { (ctx.post_form("me/access", fields)) (ctl_command(&command)) }
 }
 
 pub(super) fn page(
-    visit: &Visit,
+    ctx: &Context,
     wanted: Wanted<'_>,
     all: &[pb::OfferInfo],
     rejection: &Rejection,
@@ -150,7 +150,7 @@ pub(super) fn page(
     let warning = "Nobody approves this. You get the role at once, and a critical security event records your name and reason.";
     let content = html! {
         div.with-aside {
-            (Card::new("").body(form(visit, wanted, &offers, rejection)))
+            (Card::new("").body(form(ctx, wanted, &offers, rejection)))
             div.stack {
                 (terms.fold(Card::new("Terms"), |card, terms| card.body(terms)))
                 @if let Some(role) = role {
@@ -159,41 +159,41 @@ pub(super) fn page(
             }
         }
     };
-    offers::frame(visit, &title)
+    offers::frame(ctx, &title)
         .status(rejection.status)
-        .parent("Request access", visit.url("me/access"))
+        .parent("Request access", ctx.url("me/access"))
         .add(&rejection.callout)
         .add(html! { @if is_emergency { (callout(Tone::Warning, warning)) } @else { (advice) } })
         .add(content)
         .reply()
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let shown = Wanted::of(&visit.form)
-        .ok_or_else(|| ConsoleError::Invalid("Choose a role or a tool.".to_owned()))?;
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let shown =
+        Wanted::of(&ctx.form).ok_or_else(|| ConsoleError::Invalid("Choose a role or a tool.".to_owned()))?;
     let wanted = match shown {
-        Wanted::Tool(pattern) if pattern.contains('*') => Wanted::Tool(visit.form.get("name")),
+        Wanted::Tool(pattern) if pattern.contains('*') => Wanted::Tool(ctx.form.get("name")),
         named => named,
     };
-    let offers = offers::load(visit).await?;
+    let offers = offers::load(ctx).await?;
     if shown.offers(&offers).is_empty() {
         return Err(ConsoleError::Invalid(format!(
             "{} is not offered to you.",
             words::title(shown.param(), shown.name())
         )));
     }
-    let rejection = match visit.form.get("duration").parse() {
+    let rejection = match ctx.form.get("duration").parse() {
         _ if wanted.offers(&offers).is_empty() => Rejection::at("name", "This tool is not offered to you."),
-        _ if visit.form.get("reason").is_empty() => Rejection::at("reason", "Say why you need this access."),
+        _ if ctx.form.get("reason").is_empty() => Rejection::at("reason", "Say why you need this access."),
         Err(_) => Rejection::at("duration", "Choose one of the durations."),
-        Ok(for_ms) => match Box::pin(send(visit, wanted, for_ms)).await {
+        Ok(for_ms) => match Box::pin(send(ctx, wanted, for_ms)).await {
             Ok(id) => {
                 let notice = if matches!(wanted, Wanted::BreakGlass(_)) {
                     "You have the role. End the access when you are done."
                 } else {
                     ""
                 };
-                return Reply::redirect(visit.url(&format!("approvals/{}", segment(&id))), notice);
+                return Reply::redirect(ctx.url(&format!("approvals/{}", segment(&id))), notice);
             }
             Err(status) if status.code() == Code::AlreadyExists => Rejection::at(
                 "reason",
@@ -209,23 +209,23 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
             }
         },
     };
-    page(visit, shown, &offers, &rejection, Markup::default())
+    page(ctx, shown, &offers, &rejection, Markup::default())
 }
 
 /// Returns the id of the request.
-async fn send(visit: &Visit, wanted: Wanted<'_>, for_ms: u64) -> Result<String, Status> {
-    let (options, tenant) = (Some(visit.write_options()), visit.tenant.clone());
-    let reason = words::one_line(visit.form.get("reason"));
+async fn send(ctx: &Context, wanted: Wanted<'_>, for_ms: u64) -> Result<String, Status> {
+    let (options, tenant) = (Some(ctx.write_options()), ctx.tenant.clone());
+    let reason = words::one_line(ctx.form.get("reason"));
     let wanted = match wanted {
         Wanted::Tool(tool) => Named::Tool(tool.to_owned()),
         Wanted::Role(role) => Named::Role(role.to_owned()),
         Wanted::BreakGlass(role) => {
             let request = pb::BreakGlassRequest { options, tenant, role: role.to_owned(), for_ms, reason };
-            let send = || async { visit.admin.approvals().break_glass(request.clone()).await };
-            return Ok(visit.admin.repeat(send).await?.id);
+            let send = || async { ctx.admin.approvals().break_glass(request.clone()).await };
+            return Ok(ctx.admin.repeat(send).await?.id);
         }
     };
     let request = pb::AskForAccessRequest { options, tenant, wanted: Some(wanted), for_ms, reason };
-    let send = || async { visit.admin.approvals().ask_for_access(request.clone()).await };
-    Ok(visit.admin.repeat(send).await?.id)
+    let send = || async { ctx.admin.approvals().ask_for_access(request.clone()).await };
+    Ok(ctx.admin.repeat(send).await?.id)
 }

@@ -9,55 +9,55 @@ use pb::decide_approval_request::Verdict;
 use super::inbox::View;
 use super::request::{self, Request};
 use super::words;
+use crate::context::Context;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 pub(super) fn form(
-    visit: &Visit,
+    ctx: &Context,
     approval: &pb::ApprovalInfo,
     view: &ApprovalView<'_>,
     rejection: &Rejection,
 ) -> Card {
     let fields =
-        view.decision_fields(|field, name| field.value(visit.form.get(name)).error(rejection.error(name)));
+        view.decision_fields(|field, name| field.value(ctx.form.get(name)).error(rejection.error(name)));
     let command =
-        ctl_command(&["approval", "approve", &approval.id, "--tenant", &visit.tenant, "--reason", "COMMENT"]);
-    Card::new("Your decision").body(html! { (visit.post_form(&words::path(approval), fields)) (command) })
+        ctl_command(&["approval", "approve", &approval.id, "--tenant", &ctx.tenant, "--reason", "COMMENT"]);
+    Card::new("Your decision").body(html! { (ctx.post_form(&words::path(approval), fields)) (command) })
 }
 
-pub(super) async fn decide(visit: &Visit) -> Outcome {
+pub(super) async fn decide(ctx: &Context) -> Outcome {
     // A request that is gone is still sent on: this form may have decided it, and its response may have been lost.
-    let before = Request::load(visit).await?;
+    let before = Request::load(ctx).await?;
     let is_blind = before
         .as_ref()
-        .is_some_and(|request| request.approval.may_decide && request.view(visit).is_unreadable());
-    let rejection = match ApprovalDecision::read(|name| visit.form.get(name), is_blind) {
+        .is_some_and(|request| request.approval.may_decide && request.view(ctx).is_unreadable());
+    let rejection = match ApprovalDecision::read(|name| ctx.form.get(name), is_blind) {
         Err((field, problem)) => Rejection::at(field, problem),
         Ok(ApprovalDecision { approves, comment, standing_ms }) => {
             let verdict = if approves { Verdict::Approve } else { Verdict::Refuse };
             let decision = pb::DecideApprovalRequest {
-                options: Some(visit.write_options()),
-                tenant: visit.tenant.clone(),
-                id: visit.params.get("id").to_owned(),
+                options: Some(ctx.write_options()),
+                tenant: ctx.tenant.clone(),
+                id: ctx.params.get("id").to_owned(),
                 verdict: verdict.into(),
                 reason: comment,
                 standing_ms,
                 on_behalf_of: String::new(),
             };
-            let send = || async { visit.admin.approvals().decide_approval(decision.clone()).await };
-            match Box::pin(visit.admin.repeat(send)).await {
+            let send = || async { ctx.admin.approvals().decide_approval(decision.clone()).await };
+            match Box::pin(ctx.admin.repeat(send)).await {
                 Ok(_) => {
-                    return Reply::redirect(View::ToDecide.url(visit), notice(verdict, before.as_deref()));
+                    return Reply::redirect(View::ToDecide.url(ctx), notice(verdict, before.as_deref()));
                 }
                 Err(status) => Rejection::of(status, &[("reason", "comment"), ("standing_ms", "duration")])?,
             }
         }
     };
     match before {
-        Some(request) => Box::pin(request.page(visit, &rejection)).await,
-        None => request::gone(visit),
+        Some(request) => Box::pin(request.page(ctx, &rejection)).await,
+        None => request::gone(ctx),
     }
 }
 
@@ -68,7 +68,7 @@ fn notice(verdict: Verdict, request: Option<&Request>) -> String {
     format!("You {verb} the request of {requester}: {}.", words::title(&approval.kind, &approval.wanted))
 }
 
-pub(super) fn withdraw_button(visit: &Visit, approval: &pb::ApprovalInfo) -> Markup {
+pub(super) fn withdraw_button(ctx: &Context, approval: &pb::ApprovalInfo) -> Markup {
     let (label, question, effect) = match approval.status.as_str() {
         // An approver rejects a waiting request instead, so that the requester learns why.
         _ if !approval.may_end || approval.may_decide => return Markup::default(),
@@ -81,8 +81,8 @@ pub(super) fn withdraw_button(visit: &Visit, approval: &pb::ApprovalInfo) -> Mar
         ),
         _ => ("End access", "End this access now?", "The grant is revoked on all nodes."),
     };
-    let command = ctl_command(&["approval", "withdraw", &approval.id, "--tenant", &visit.tenant]);
-    visit.confirm(
+    let command = ctl_command(&["approval", "withdraw", &approval.id, "--tenant", &ctx.tenant]);
+    ctx.confirm(
         &format!("{}/withdraw", words::path(approval)),
         "danger",
         label,
@@ -91,18 +91,18 @@ pub(super) fn withdraw_button(visit: &Visit, approval: &pb::ApprovalInfo) -> Mar
     )
 }
 
-pub(super) async fn withdraw(visit: &Visit) -> Outcome {
+pub(super) async fn withdraw(ctx: &Context) -> Outcome {
     let request = pb::EndApprovalRequest {
-        options: Some(visit.write_options()),
-        tenant: visit.tenant.clone(),
-        id: visit.params.get("id").to_owned(),
+        options: Some(ctx.write_options()),
+        tenant: ctx.tenant.clone(),
+        id: ctx.params.get("id").to_owned(),
     };
-    let send = || async { visit.admin.approvals().end_approval(request.clone()).await };
-    match visit.admin.repeat(send).await {
-        Err(status) if status.code() == tonic::Code::NotFound => request::gone(visit),
+    let send = || async { ctx.admin.approvals().end_approval(request.clone()).await };
+    match ctx.admin.repeat(send).await {
+        Err(status) if status.code() == tonic::Code::NotFound => request::gone(ctx),
         Err(status) => Err(status.into()),
         Ok(_) => {
-            Reply::redirect(visit.url("approvals"), "The request is withdrawn, with any access that it gave.")
+            Reply::redirect(ctx.url("approvals"), "The request is withdrawn, with any access that it gave.")
         }
     }
 }

@@ -10,12 +10,12 @@ use only1mcp_text::visible;
 
 use super::inbox;
 use super::words;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::reply::{Outcome, Reply};
 use crate::security::unfinished_search;
 use crate::time::DAY_MS;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
 const REQUESTER_DAYS: u64 = 90;
@@ -47,8 +47,8 @@ impl<'e> Decision<'e> {
         self.detail("approver").strip_prefix(tenant)?.strip_prefix('/')
     }
 
-    fn link(&self, visit: &Visit) -> Markup {
-        visit.anchor(
+    fn link(&self, ctx: &Context) -> Markup {
+        ctx.anchor(
             &format!("audit/events/{}", self.index),
             words::title(self.detail("wanted"), self.detail("name")),
         )
@@ -63,49 +63,49 @@ impl<'e> Decision<'e> {
     }
 }
 
-fn filter(visit: &Visit) -> pb::AuditFilter {
+fn filter(ctx: &Context) -> pb::AuditFilter {
     let fields =
         [("action", "approval.approve|approval.refuse|approval.break_glass"), ("outcome", "success")];
     let fields = BTreeMap::from(fields.map(|(name, pattern)| (name.to_owned(), pattern.to_owned())));
-    pb::AuditFilter { tenant: visit.tenant.clone(), fields, ..Default::default() }
+    pb::AuditFilter { tenant: ctx.tenant.clone(), fields, ..Default::default() }
 }
 
 async fn query(
-    visit: &Visit,
+    ctx: &Context,
     request: pb::QueryAuditRequest,
 ) -> Result<pb::QueryAuditResponse, ConsoleError> {
-    Ok(visit.admin.repeat(|| async { visit.admin.audit().query_audit(request.clone()).await }).await?)
+    Ok(ctx.admin.repeat(|| async { ctx.admin.audit().query_audit(request.clone()).await }).await?)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(list(visit)).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(list(ctx)).await?));
     }
-    let (counts, list) = tokio::try_join!(Box::pin(inbox::counts(visit)), Box::pin(list(visit)))?;
-    inbox::frame(visit, &counts, None).add(list).reply()
+    let (counts, list) = tokio::try_join!(Box::pin(inbox::counts(ctx)), Box::pin(list(ctx)))?;
+    inbox::frame(ctx, &counts, None).add(list).reply()
 }
 
-async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
+async fn list(ctx: &Context) -> Result<Markup, ConsoleError> {
     // A page is named by the index of its newest event, and by the token of a search that it continues.
-    let (to_index, page_token) = visit.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
+    let (to_index, page_token) = ctx.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
     let to_index: u64 = to_index.parse().unwrap_or_default();
     let request = pb::QueryAuditRequest {
-        filter: Some(pb::AuditFilter { to_index, ..filter(visit) }),
+        filter: Some(pb::AuditFilter { to_index, ..filter(ctx) }),
         // One more shows whether there is a next page. A token only says that older events were not searched.
         page_size: PAGE_ROWS + 1,
         page_token: page_token.to_owned(),
-        search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { PAGE_SEARCH_MS },
+        search_ms: if ctx.is_fragment() { DEFERRED_SEARCH_MS } else { PAGE_SEARCH_MS },
         ..Default::default()
     };
-    let response = query(visit, request).await?;
+    let response = query(ctx, request).await?;
     let mut decisions = Decision::all(&response);
     let next = decisions.get(PAGE_ROWS as usize).map(|first| format!("{}.", first.index)).unwrap_or_default();
     decisions.truncate(PAGE_ROWS as usize);
     let is_unfinished = next.is_empty() && !response.next_page_token.is_empty();
     let people =
-        decisions.iter().flat_map(|one| [Some(one.detail("principal")), one.approver_in(&visit.tenant)]);
+        decisions.iter().flat_map(|one| [Some(one.detail("principal")), one.approver_in(&ctx.tenant)]);
     let ids = people.flatten().map(str::to_owned).collect();
-    let names = Names::load(visit, ids).await;
+    let names = Names::load(ctx, ids).await;
     let empty = match is_unfinished {
         false => Empty::new(
             icons::LuHistory,
@@ -123,39 +123,39 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
         .empty(empty);
     for decision in &decisions {
         table.push([
-            html! { (decision.link(visit)) span.subtext.clamp { (visible(decision.detail("why"))) } },
-            names.link(visit, decision.detail("principal")),
+            html! { (decision.link(ctx)) span.subtext.clamp { (visible(decision.detail("why"))) } },
+            names.link(ctx, decision.detail("principal")),
             decision.badge(),
-            match decision.approver_in(&visit.tenant) {
-                Some(id) => names.link(visit, id),
+            match decision.approver_in(&ctx.tenant) {
+                Some(id) => names.link(ctx, id),
                 None => html! { (foreign_actor(decision.detail("approver"))) },
             },
             format::time(decision.event.log_time_ms),
         ]);
     }
     let longer =
-        (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "decisions")]));
+        (is_unfinished && !ctx.is_fragment()).then(|| ctx.here_with(&[(FRAGMENT_PARAM, "decisions")]));
     let rest = format!("{to_index}.{}", response.next_page_token);
     Ok(html! {
         div.stack data-load=[&longer] {
-            @if is_unfinished { (unfinished_search(visit, response.reached_ms, &rest, longer.is_some(), "")) }
-            (panel(table).flush(visit.pagination("", &next)))
+            @if is_unfinished { (unfinished_search(ctx, response.reached_ms, &rest, longer.is_some(), "")) }
+            (panel(table).flush(ctx.pagination("", &next)))
         }
     })
 }
 
 /// The recent decisions on one person's requests, for the page of a request.
-pub(super) async fn of_requester(visit: &Visit) -> Outcome {
-    let mut filter = filter(visit);
-    filter.fields.insert("details.principal".to_owned(), visit.params.get("principal").to_owned());
-    filter.from_ms = visit.now_ms.saturating_sub(REQUESTER_DAYS * DAY_MS);
+pub(super) async fn of_requester(ctx: &Context) -> Outcome {
+    let mut filter = filter(ctx);
+    filter.fields.insert("details.principal".to_owned(), ctx.params.get("principal").to_owned());
+    filter.from_ms = ctx.now_ms.saturating_sub(REQUESTER_DAYS * DAY_MS);
     let request = pb::QueryAuditRequest {
         filter: Some(filter),
         page_size: REQUESTER_ROWS,
         search_ms: DEFERRED_SEARCH_MS,
         ..Default::default()
     };
-    let response = query(visit, request).await?;
+    let response = query(ctx, request).await?;
     let decisions = Decision::all(&response);
     Ok(Reply::Fragment(html! {
         div.card-body {
@@ -164,7 +164,7 @@ pub(super) async fn of_requester(visit: &Visit) -> Outcome {
                 ul.entries {
                     @for decision in &decisions {
                         li {
-                            div { (decision.link(visit)) span.subtext { (format::relative(decision.event.log_time_ms, visit.now_ms)) } }
+                            div { (decision.link(ctx)) span.subtext { (format::relative(decision.event.log_time_ms, ctx.now_ms)) } }
                             (decision.badge())
                         }
                     }

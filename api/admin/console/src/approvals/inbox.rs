@@ -8,11 +8,11 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::words;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::{List, WINDOW_ROWS};
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,11 +24,11 @@ pub(super) enum View {
 }
 
 impl View {
-    fn open_to(visit: &Visit) -> Vec<Self> {
+    fn open_to(ctx: &Context) -> Vec<Self> {
         let views = [
             (Self::ToDecide, true),
-            (Self::Mine, visit.caller.tenant == visit.tenant),
-            (Self::Waiting, visit.has(&Permission::GlobalRead)),
+            (Self::Mine, ctx.caller.tenant == ctx.tenant),
+            (Self::Waiting, ctx.has(&Permission::GlobalRead)),
             (Self::Decided, true),
         ];
         views.into_iter().filter_map(|(view, is_open)| is_open.then_some(view)).collect()
@@ -44,20 +44,20 @@ impl View {
         }
     }
 
-    pub(super) fn url(self, visit: &Visit) -> String {
-        visit.url_with("approvals", &[("view", self.names().0)])
+    pub(super) fn url(self, ctx: &Context) -> String {
+        ctx.url_with("approvals", &[("view", self.names().0)])
     }
 
     pub(super) async fn list(
         self,
-        visit: &Visit,
+        ctx: &Context,
         page_size: u32,
         page_token: &str,
     ) -> Result<pb::ListApprovalsResponse, ConsoleError> {
         let request = pb::ListApprovalsRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             to_decide: self == Self::ToDecide,
-            principal: if self == Self::Mine { visit.caller.principal.clone() } else { String::new() },
+            principal: if self == Self::Mine { ctx.caller.principal.clone() } else { String::new() },
             status: if self == Self::Waiting { "waiting" } else { "" }.to_owned(),
             decided: self == Self::Decided,
             newest_first: true,
@@ -65,10 +65,10 @@ impl View {
             page_token: page_token.to_owned(),
             ..Default::default()
         };
-        Ok(visit.admin.approvals().list_approvals(request).await?.into_inner())
+        Ok(ctx.admin.approvals().list_approvals(request).await?.into_inner())
     }
 
-    fn empty(self, visit: &Visit) -> Empty {
+    fn empty(self, ctx: &Context) -> Empty {
         match self {
             Self::ToDecide => Empty::new(
                 icons::LuInbox,
@@ -80,7 +80,7 @@ impl View {
                 "You have no open requests",
                 "Request temporary access to a role or a tool. Your calls that need an approval appear here, too.",
             )
-            .action(visit.link_button("me/access", "", "See what you can request")),
+            .action(ctx.link_button("me/access", "", "See what you can request")),
             Self::Waiting => Empty::new(
                 icons::LuInbox,
                 "No request is waiting",
@@ -96,14 +96,14 @@ impl View {
 }
 
 /// The views that the viewer has, each with its number of requests.
-pub(super) async fn counts(visit: &Visit) -> Result<Vec<(View, u64)>, ConsoleError> {
-    let views = View::open_to(visit);
-    let lists = try_join_all(views.iter().map(|view| view.list(visit, 1, ""))).await?;
+pub(super) async fn counts(ctx: &Context) -> Result<Vec<(View, u64)>, ConsoleError> {
+    let views = View::open_to(ctx);
+    let lists = try_join_all(views.iter().map(|view| view.list(ctx, 1, ""))).await?;
     Ok(views.into_iter().zip(lists.iter().map(|list| list.total)).collect())
 }
 
 /// Returns the head of all lists. Without a `current` view, the history is shown.
-pub(super) fn frame(visit: &Visit, counts: &[(View, u64)], current: Option<View>) -> Page {
+pub(super) fn frame(ctx: &Context, counts: &[(View, u64)], current: Option<View>) -> Page {
     let label = |(view, count): &(View, u64)| match (view.names().1, *count) {
         (label, 0) => label.to_owned(),
         (label, count) => format!("{label} ({})", format::count(count)),
@@ -112,28 +112,28 @@ pub(super) fn frame(visit: &Visit, counts: &[(View, u64)], current: Option<View>
     let views = counts
         .iter()
         .zip(&labels)
-        .map(|((view, _), label)| (label.as_str(), view.url(visit), current == Some(*view)));
-    let history = visit.link("approvals/history", &[]).map(|url| ("History", url, current.is_none()));
+        .map(|((view, _), label)| (label.as_str(), view.url(ctx), current == Some(*view)));
+    let history = ctx.link("approvals/history", &[]).map(|url| ("History", url, current.is_none()));
     Page::new("Approvals")
         .description("Calls and temporary access that need a second person's decision.")
-        .action(visit.link_button("me/access", "", "Request access"))
+        .action(ctx.link_button("me/access", "", "Request access"))
         .add(tabs("Approvals", views.chain(history)))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let counts = counts(visit).await?;
-    let named = counts.iter().find(|(view, _)| view.names().0 == visit.query.get("view"));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let counts = counts(ctx).await?;
+    let named = counts.iter().find(|(view, _)| view.names().0 == ctx.query.get("view"));
     let busy = counts.iter().find(|(view, count)| *count > 0 && *view != View::Decided);
     let view = named.or(busy).map_or(View::ToDecide, |(view, _)| *view);
-    let list = view.list(visit, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let list = view.list(ctx, WINDOW_ROWS, ctx.query.get(PAGE_PARAM)).await?;
     let rows =
-        table(visit, &list.approvals, view.empty(visit)).total(Some(list.total)).next(&list.next_page_token);
+        table(ctx, &list.approvals, view.empty(ctx)).total(Some(list.total)).next(&list.next_page_token);
     let card = panel(html! { div.requests { (rows) } });
-    frame(visit, &counts, Some(view)).add(card).reply()
+    frame(ctx, &counts, Some(view)).add(card).reply()
 }
 
 /// A list of requests. In `.requests` on a phone, each row is one large link.
-pub(super) fn table<'v>(visit: &'v Visit, approvals: &[pb::ApprovalInfo], empty: impl Render) -> List<'v> {
+pub(super) fn table<'v>(ctx: &'v Context, approvals: &[pb::ApprovalInfo], empty: impl Render) -> List<'v> {
     let mut table = Table::new("Requests")
         .column("Request")
         .column("Requester")
@@ -144,17 +144,17 @@ pub(super) fn table<'v>(visit: &'v Visit, approvals: &[pb::ApprovalInfo], empty:
     for approval in approvals {
         table.push([
             html! {
-                a href=(visit.url(&words::path(approval))) {
+                a href=(ctx.url(&words::path(approval))) {
                     (words::title(&approval.kind, &approval.wanted))
                     @if approval.for_ms > 0 { " for " (words::lasting(approval.for_ms)) }
                 }
                 @if !approval.reason.is_empty() { span.subtext.clamp { (visible(&approval.reason)) } }
             },
             html! { bdi title=(approval.principal) { (words::name(&approval.names, &approval.principal)) } },
-            format::relative(approval.asked_at_ms, visit.now_ms),
-            format::relative(approval.ends_at_ms, visit.now_ms),
+            format::relative(approval.asked_at_ms, ctx.now_ms),
+            format::relative(approval.ends_at_ms, ctx.now_ms),
             words::status(approval),
         ]);
     }
-    visit.list(table).nouns("request", "requests")
+    ctx.list(table).nouns("request", "requests")
 }

@@ -15,16 +15,16 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("approvals", |visit| Box::pin(inbox::show(visit))).needs(&rpc::LIST_APPROVALS),
-        Route::get("approvals/history", |visit| Box::pin(history::show(visit)))
+        Route::get("approvals", |ctx| Box::pin(inbox::show(ctx))).needs(&rpc::LIST_APPROVALS),
+        Route::get("approvals/history", |ctx| Box::pin(history::show(ctx)))
             .needs(&audit_methods::QUERY_AUDIT),
-        Route::get("approvals/history/{principal}", |visit| Box::pin(history::of_requester(visit)))
+        Route::get("approvals/history/{principal}", |ctx| Box::pin(history::of_requester(ctx)))
             .needs(&audit_methods::QUERY_AUDIT),
-        Route::get("approvals/{id}", |visit| Box::pin(request::show(visit))).needs(&rpc::GET_APPROVAL),
-        Route::post("approvals/{id}", |visit| Box::pin(decide::decide(visit))).needs(&rpc::DECIDE_APPROVAL),
-        Route::post("approvals/{id}/withdraw", |visit| Box::pin(decide::withdraw(visit)))
+        Route::get("approvals/{id}", |ctx| Box::pin(request::show(ctx))).needs(&rpc::GET_APPROVAL),
+        Route::post("approvals/{id}", |ctx| Box::pin(decide::decide(ctx))).needs(&rpc::DECIDE_APPROVAL),
+        Route::post("approvals/{id}/withdraw", |ctx| Box::pin(decide::withdraw(ctx)))
             .needs(&rpc::END_APPROVAL),
-        Route::get("me/access", |visit| Box::pin(offers::show(visit))).needs(&rpc::LIST_OFFERS).personal(),
-        Route::post("me/access", |visit| Box::pin(ask::submit(visit))).needs(&rpc::ASK_FOR_ACCESS).personal(),
+        Route::get("me/access", |ctx| Box::pin(offers::show(ctx))).needs(&rpc::LIST_OFFERS).personal(),
+        Route::post("me/access", |ctx| Box::pin(ask::submit(ctx))).needs(&rpc::ASK_FOR_ACCESS).personal(),
     ]
 }

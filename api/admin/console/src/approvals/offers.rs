@@ -9,13 +9,13 @@ use only1mcp_text::visible;
 use super::ask::{self, Wanted};
 use super::inbox::{self, View};
 use super::words;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reasons;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
 /// The rows of a table of offers. The search finds the others.
@@ -64,43 +64,43 @@ impl<'o> Item<'o> {
     }
 }
 
-pub(super) async fn load(visit: &Visit) -> Result<Vec<pb::OfferInfo>, ConsoleError> {
-    let request = pb::ListOffersRequest { tenant: visit.tenant.clone(), ..Default::default() };
-    Ok(visit.admin.approvals().list_offers(request).await?.into_inner().offers)
+pub(super) async fn load(ctx: &Context) -> Result<Vec<pb::OfferInfo>, ConsoleError> {
+    let request = pb::ListOffersRequest { tenant: ctx.tenant.clone(), ..Default::default() };
+    Ok(ctx.admin.approvals().list_offers(request).await?.into_inner().offers)
 }
 
-pub(super) fn frame(visit: &Visit, title: &str) -> Page {
-    Page::new(title).menu("approvals").parent("Approvals", visit.url("approvals"))
+pub(super) fn frame(ctx: &Context, title: &str) -> Page {
+    Page::new(title).menu("approvals").parent("Approvals", ctx.url("approvals"))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let offers = load(visit).await?;
-    let wanted = Wanted::of(&visit.query);
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let offers = load(ctx).await?;
+    let wanted = Wanted::of(&ctx.query);
     let advice = match wanted {
-        Some(Wanted::Tool(tool)) if !tool.contains('*') => Box::pin(advice(visit, tool)).await,
+        Some(Wanted::Tool(tool)) if !tool.contains('*') => Box::pin(advice(ctx, tool)).await,
         _ => Markup::default(),
     };
     match wanted {
         Some(wanted) if !wanted.offers(&offers).is_empty() => {
-            ask::page(visit, wanted, &offers, &Rejection::default(), advice)
+            ask::page(ctx, wanted, &offers, &Rejection::default(), advice)
         }
-        Some(Wanted::Tool(tool)) => Box::pin(tool_not_offered(visit, tool, &offers, advice)).await,
+        Some(Wanted::Tool(tool)) => Box::pin(tool_not_offered(ctx, tool, &offers, advice)).await,
         Some(wanted) => {
             let text = format!("The role {} is not offered to you.", visible(wanted.name()));
-            Box::pin(list(visit, &offers, callout(Tone::Warning, text))).await
+            Box::pin(list(ctx, &offers, callout(Tone::Warning, text))).await
         }
-        None => Box::pin(list(visit, &offers, advice)).await,
+        None => Box::pin(list(ctx, &offers, advice)).await,
     }
 }
 
-async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome {
-    let own = View::Mine.list(visit, WINDOW_ROWS, "").await?.approvals;
-    let (mut items, search) = (Item::all(offers), visit.query.get("q"));
+async fn list(ctx: &Context, offers: &[pb::OfferInfo], note: Markup) -> Outcome {
+    let own = View::Mine.list(ctx, WINDOW_ROWS, "").await?.approvals;
+    let (mut items, search) = (Item::all(offers), ctx.query.get("q"));
     let mut page =
-        frame(visit, "Request access").description("Get a role or a tool for a limited time.").add(note);
+        frame(ctx, "Request access").description("Get a role or a tool for a limited time.").add(note);
     if items.len() > ROWS_WITHOUT_SEARCH {
         page = page.add(
-            visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Role or tool")),
+            ctx.filters(Field::input("search", "q", "Search").value(search).placeholder("Role or tool")),
         );
     }
     items.retain(|item| item.has_text(&search.to_lowercase()));
@@ -113,25 +113,25 @@ async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome 
         ),
         false => Empty::new(icons::LuSearchX, "No offer matches", "Try another word."),
     };
-    let create = visit.link_button("new/access_offer", "", "Create an access offer");
-    page = page.add(with_table(Card::new("Roles and tools"), visit, &ordinary, empty.action(create)));
+    let create = ctx.link_button("new/access_offer", "", "Create an access offer");
+    page = page.add(with_table(Card::new("Roles and tools"), ctx, &ordinary, empty.action(create)));
     if !emergency.is_empty() {
         let card = Card::new("Break-glass")
             .note("For emergencies: you get the role at once, and a critical security event is recorded.");
-        page = page.add(with_table(card, visit, &emergency, Markup::default()));
+        page = page.add(with_table(card, ctx, &emergency, Markup::default()));
     }
     if !own.is_empty() {
-        let list = inbox::table(visit, &own, Markup::default());
+        let list = inbox::table(ctx, &own, Markup::default());
         page = page.add(Card::new("My requests").flush(html! { div.requests { (list) } }));
     }
     page.reply()
 }
 
-fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render) -> Card {
+fn with_table(card: Card, ctx: &Context, items: &[Item<'_>], empty: impl Render) -> Card {
     let mut table =
         Table::new("Offers").column("Access").column("Approvers").column("Duration").actions().empty(empty);
     for Item { wanted, role, offer } in items.iter().take(ROWS_MAX) {
-        let url = visit.url_with("me/access", &[(wanted.param(), wanted.name())]);
+        let url = ctx.url_with("me/access", &[(wanted.param(), wanted.name())]);
         let name =
             role.map(|role| role.name.as_str()).filter(|name| !name.is_empty()).unwrap_or(wanted.name());
         let (kind, name) = (if role.is_some() { "Role" } else { "Tools" }, visible(name));
@@ -152,10 +152,10 @@ fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render)
 }
 
 /// Says so if a grant is not what keeps the viewer from calling the tool.
-async fn advice(visit: &Visit, tool: &str) -> Markup {
+async fn advice(ctx: &Context, tool: &str) -> Markup {
     let action = Some(pb::question::Action::Execute(tool.to_owned()));
-    let question = Some(pb::Question { tenant: visit.tenant.clone(), action, ..Default::default() });
-    let response = visit.admin.decisions().check(pb::CheckRequest { question, ..Default::default() }).await;
+    let question = Some(pb::Question { tenant: ctx.tenant.clone(), action, ..Default::default() });
+    let response = ctx.admin.decisions().check(pb::CheckRequest { question, ..Default::default() }).await;
     let Some(verdict) = response.ok().and_then(|response| response.into_inner().verdict) else {
         return Markup::default();
     };
@@ -173,24 +173,24 @@ async fn advice(visit: &Visit, tool: &str) -> Markup {
     }
 }
 
-async fn tool_not_offered(visit: &Visit, tool: &str, offers: &[pb::OfferInfo], advice: Markup) -> Outcome {
+async fn tool_not_offered(ctx: &Context, tool: &str, offers: &[pb::OfferInfo], advice: Markup) -> Outcome {
     let name = visible(tool);
-    let page = frame(visit, &format!("Request access to {name}"))
-        .action(visit.link_button("me/access", "", "All offers"))
+    let page = frame(ctx, &format!("Request access to {name}"))
+        .action(ctx.link_button("me/access", "", "All offers"))
         .add(advice);
     let mut roles = Item::all(offers);
     roles.retain(|item| !item.offer.break_glass && item.role_allows(tool));
     if !roles.is_empty() {
         let card = Card::new("Roles that include this tool")
             .note("The tool is not offered by itself, but you can request one of these.");
-        return page.add(with_table(card, visit, &roles, Markup::default())).reply();
+        return page.add(with_table(card, ctx, &roles, Markup::default())).reply();
     }
     let text = "Ask an administrator: anyone who can assign roles can grant you one that includes it.";
     let message = format!(
         "Please give me ({}, tenant {}) access to the tool {name}.",
-        visit.caller.principal, visit.tenant
+        ctx.caller.principal, ctx.tenant
     );
-    let administrators = administrators(visit).await?;
+    let administrators = administrators(ctx).await?;
     let card = panel(Empty::new(icons::LuHand, "This tool is not offered to you", text)).body(html! {
         @if !administrators.is_empty() { p { "Administrators: " (administrators.join(", ")) } }
         p.muted { "You can send them this message:" }
@@ -200,17 +200,17 @@ async fn tool_not_offered(visit: &Visit, tool: &str, offers: &[pb::OfferInfo], a
 }
 
 /// Returns some administrators by name, if the viewer may list people.
-async fn administrators(visit: &Visit) -> Result<Vec<String>, ConsoleError> {
-    if !visit.may(&pb::principals_methods::LIST_PRINCIPALS) {
+async fn administrators(ctx: &Context) -> Result<Vec<String>, ConsoleError> {
+    if !ctx.may(&pb::principals_methods::LIST_PRINCIPALS) {
         return Ok(Vec::new());
     }
     let request = pb::ListPrincipalsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         role: "admin".to_owned(),
         enabled: Some(true),
         page_size: ADMINISTRATORS_NAMED,
         ..Default::default()
     };
-    let records = visit.admin.principals().list_principals(request).await?.into_inner().records;
+    let records = ctx.admin.principals().list_principals(request).await?.into_inner().records;
     Ok(records.iter().filter_map(|record| record.principal.as_ref()).map(crate::people::name).collect())
 }

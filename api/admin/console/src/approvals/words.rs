@@ -8,8 +8,8 @@ pub(super) use only1mcp_login::approval_words::{lasting, one_line, title};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::params::segment;
-use crate::visit::Visit;
 
 pub(super) fn status(approval: &pb::ApprovalInfo) -> Markup {
     approval_words::status(&approval.status, &approval.kind)
@@ -19,8 +19,8 @@ pub(super) fn path(approval: &pb::ApprovalInfo) -> String {
     format!("approvals/{}", segment(&approval.id))
 }
 
-pub(super) fn is_own(visit: &Visit, approval: &pb::ApprovalInfo) -> bool {
-    visit.caller.tenant == approval.tenant && visit.caller.principal == approval.principal
+pub(super) fn is_own(ctx: &Context, approval: &pb::ApprovalInfo) -> bool {
+    ctx.caller.tenant == approval.tenant && ctx.caller.principal == approval.principal
 }
 
 pub(super) fn name(names: &BTreeMap<String, String>, id: &str) -> String {
@@ -40,8 +40,8 @@ pub(super) fn approvers(roles: &[String], principals: &[String], names: &BTreeMa
 }
 
 /// A person's name, linked to their page. People choose their names, so the id is in the tooltip.
-pub(super) fn person(visit: &Visit, approval: &pb::ApprovalInfo, id: &str) -> Markup {
-    visit.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (name(&approval.names, id)) } })
+pub(super) fn person(ctx: &Context, approval: &pb::ApprovalInfo, id: &str) -> Markup {
+    ctx.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (name(&approval.names, id)) } })
 }
 
 #[cfg(test)]

@@ -11,13 +11,13 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::data_access_reports_methods::LIST_DATA_ACCESS;
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::route::Route;
 use crate::security::period;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 use crate::zone::date_input;
 
@@ -31,72 +31,69 @@ const UNATTRIBUTED: &str = "The answers of the following calls yielded no subjec
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(PATH, |visit| Box::pin(show(visit))).needs(&LIST_DATA_ACCESS),
-        Route::post(PATH, |visit| Box::pin(show(visit))).shows_progress(true).needs(&LIST_DATA_ACCESS),
+        Route::get(PATH, |ctx| Box::pin(show(ctx))).needs(&LIST_DATA_ACCESS),
+        Route::post(PATH, |ctx| Box::pin(show(ctx))).shows_progress(true).needs(&LIST_DATA_ACCESS),
     ]
 }
 
-async fn show(visit: &Visit) -> Outcome {
-    let is_posted = visit.form.iter().next().is_some();
-    let given = if is_posted { &visit.form } else { &visit.query };
+async fn show(ctx: &Context) -> Outcome {
+    let is_posted = ctx.form.iter().next().is_some();
+    let given = if is_posted { &ctx.form } else { &ctx.query };
     let class = DataClass::parse(given.get("class")).unwrap_or(DataClass::Health);
     let mut page = Page::new("Data access")
         .description(
             "Lists the calls that named a patient or customer in the data that is declared for their tools.",
         )
-        .add(form(visit, class));
+        .add(form(ctx, class));
     for (kind, label) in RELATED {
-        page = page.action(visit.link_button(&format!("records/{kind}"), "", label));
+        page = page.action(ctx.link_button(&format!("records/{kind}"), "", label));
     }
     if !is_posted {
         return page.reply();
     }
-    match Box::pin(results(visit, class)).await {
+    match Box::pin(results(ctx, class)).await {
         Ok(results) => page.add(results).reply(),
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
-fn form(visit: &Visit, class: DataClass) -> Card {
+fn form(ctx: &Context, class: DataClass) -> Card {
     let classes = [(DataClass::Health.name(), "Patient"), (DataClass::Personal.name(), "Customer")];
     let fields = html! {
         (Field::select("class", "Data subject", classes).value(class.name()))
-        (Field::text("subject", "Id").required().value(visit.form.get("subject"))
+        (Field::text("subject", "Id").required().value(ctx.form.get("subject"))
             .hint("As it appears in calls. The audit log records this search with a hash of the id."))
-        (date_input("from", "From", time_ms(visit.form.get("from")).ok()))
-        (date_input("to", "Before", time_ms(visit.form.get("to")).ok()))
+        (date_input("from", "From", time_ms(ctx.form.get("from")).ok()))
+        (date_input("to", "Before", time_ms(ctx.form.get("to")).ok()))
         (Field::select("unknown", "Calls with unknown subjects", [("show", "Show"), ("hide", "Hide")])
-            .value(visit.form.get("unknown")))
+            .value(ctx.form.get("unknown")))
         div.actions { button.button.primary { "Search" } }
     };
     let option = if class == DataClass::Health { "--patient" } else { "--customer" };
-    let command = ["compliance", "data-access", "--tenant", visit.tenant.as_str(), option, "-"];
-    Card::new("").body(html! { (visit.post_form(PATH, fields)) (ctl_command(&command)) })
+    let command = ["compliance", "data-access", "--tenant", ctx.tenant.as_str(), option, "-"];
+    Card::new("").body(html! { (ctx.post_form(PATH, fields)) (ctl_command(&command)) })
 }
 
-async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError> {
-    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.form, period::ALL, visit.now_ms)?;
-    let named_only = visit.form.get("unknown") == "hide";
+async fn results(ctx: &Context, class: DataClass) -> Result<Markup, ConsoleError> {
+    let (from_ms, to_ms) = period::parse(&ctx.calendar, &ctx.form, period::ALL, ctx.now_ms)?;
+    let named_only = ctx.form.get("unknown") == "hide";
     let request = pb::ListDataAccessRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
         data_class: class.name().to_owned(),
-        subject_id: visit.form.get("subject").to_owned(),
+        subject_id: ctx.form.get("subject").to_owned(),
         from_ms,
         to_ms,
         page_size: PAGE_SIZE,
-        page_token: visit.form.get("page").to_owned(),
+        page_token: ctx.form.get("page").to_owned(),
         named_only,
     };
-    let found = visit.admin.data_access().list_data_access(request).await?.into_inner();
-    let own = found
-        .accesses
-        .iter()
-        .chain(&found.unattributed)
-        .filter(|entry| entry.principal_tenant == visit.tenant);
+    let found = ctx.admin.data_access().list_data_access(request).await?.into_inner();
+    let own =
+        found.accesses.iter().chain(&found.unattributed).filter(|entry| entry.principal_tenant == ctx.tenant);
     let callers: BTreeSet<String> = own.map(|entry| entry.principal.clone()).collect();
-    let names = Names::load(visit, callers).await;
-    let is_whole = found.next_page_token.is_empty() && visit.form.get("page").is_empty();
+    let names = Names::load(ctx, callers).await;
+    let is_whole = found.next_page_token.is_empty() && ctx.form.get("page").is_empty();
     let (title, text) = if is_whole && (named_only || !found.unattributed.is_empty()) {
         ("No call named this id", "Calls with unknown subjects may still have returned this person's data.")
     } else if is_whole {
@@ -108,9 +105,9 @@ async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError
         ("No call in this part named this id", "Other parts of the audit log may have some.")
     };
     let named =
-        table("Accesses", visit, &names, &found.accesses).empty(Empty::new(icons::LuUserSearch, title, text));
+        table("Accesses", ctx, &names, &found.accesses).empty(Empty::new(icons::LuUserSearch, title, text));
     let next = html! {
-        @for name in FIELDS { input type="hidden" name=(name) value=(visit.form.get(name)); }
+        @for name in FIELDS { input type="hidden" name=(name) value=(ctx.form.get(name)); }
         input type="hidden" name="page" value=(found.next_page_token);
         div.actions { button.button { "Continue" } }
     };
@@ -119,17 +116,17 @@ async fn results(visit: &Visit, class: DataClass) -> Result<Markup, ConsoleError
             (panel(named))
             @if !found.unattributed.is_empty() {
                 (callout(Tone::Warning, UNATTRIBUTED))
-                (panel(table("Calls with unknown subjects", visit, &names, &found.unattributed)))
+                (panel(table("Calls with unknown subjects", ctx, &names, &found.unattributed)))
             }
             @if !found.next_page_token.is_empty() {
                 (callout(Tone::Info, "The list is not complete: later calls have not been searched yet."))
-                (visit.post_form(PATH, next))
+                (ctx.post_form(PATH, next))
             }
         }
     })
 }
 
-fn table(label: &str, visit: &Visit, names: &Names, entries: &[pb::DataAccessEntry]) -> Table {
+fn table(label: &str, ctx: &Context, names: &Names, entries: &[pb::DataAccessEntry]) -> Table {
     let mut table = Table::new(label)
         .column("Time")
         .column("Caller")
@@ -138,17 +135,17 @@ fn table(label: &str, visit: &Visit, names: &Names, entries: &[pb::DataAccessEnt
         .column("Found in")
         .column("Outcome");
     for entry in entries {
-        table.push(cells(visit, names, entry));
+        table.push(cells(ctx, names, entry));
     }
     table
 }
 
-fn cells(visit: &Visit, names: &Names, entry: &pb::DataAccessEntry) -> [Markup; 6] {
+fn cells(ctx: &Context, names: &Names, entry: &pb::DataAccessEntry) -> [Markup; 6] {
     let caller = html! {
         @if entry.principal.is_empty() {
             span.muted { "Expired" }
-        } @else if entry.principal_tenant == visit.tenant {
-            (names.link(visit, &entry.principal))
+        } @else if entry.principal_tenant == ctx.tenant {
+            (names.link(ctx, &entry.principal))
         } @else {
             (foreign_actor(&format!("{}/{}", entry.principal_tenant, entry.principal)))
         }
@@ -157,7 +154,7 @@ fn cells(visit: &Visit, names: &Names, entry: &pb::DataAccessEntry) -> [Markup; 
     let or_muted =
         |text: &str, absent: &str| html! { @if text.is_empty() { span.muted { (absent) } } @else { (text) } };
     [
-        visit.anchor(&format!("audit/events/{}", entry.audit_index), format::time(entry.at_ms)),
+        ctx.anchor(&format!("audit/events/{}", entry.audit_index), format::time(entry.at_ms)),
         caller,
         html! { code { (visible(&entry.item)) } },
         or_muted(&entry.purpose, "None stated"),

@@ -13,10 +13,10 @@ use pb::export_evidence_pack_response::Part;
 use tokio::task::spawn_blocking;
 use tonic::{Status, Streaming};
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::route::Route;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const DOWNLOAD: &str = "compliance/packs/download";
@@ -33,17 +33,16 @@ const RECENT_PERIODS: [&str; 8] = [
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("compliance/packs", |visit| Box::pin(async move { show(visit) }))
-            .needs(&EXPORT_EVIDENCE_PACK),
-        Route::post(DOWNLOAD, |visit| Box::pin(download(visit))).needs(&EXPORT_EVIDENCE_PACK),
+        Route::get("compliance/packs", |ctx| Box::pin(async move { show(ctx) })).needs(&EXPORT_EVIDENCE_PACK),
+        Route::post(DOWNLOAD, |ctx| Box::pin(download(ctx))).needs(&EXPORT_EVIDENCE_PACK),
     ]
 }
 
-fn show(visit: &Visit) -> Outcome {
-    let calendar = &visit.calendar;
+fn show(ctx: &Context) -> Outcome {
+    let calendar = &ctx.calendar;
     let mut periods: Vec<String> = Vec::new();
     for name in
-        RECENT_PERIODS.iter().filter_map(|text| Some(calendar.name(calendar.named(text, visit.now_ms)?)))
+        RECENT_PERIODS.iter().filter_map(|text| Some(calendar.name(calendar.named(text, ctx.now_ms)?)))
     {
         if !periods.contains(&name) {
             periods.push(name);
@@ -71,12 +70,12 @@ fn show(visit: &Visit) -> Outcome {
             (ctl_command(&["audit", "keys", "--file", "keys.json"]))
             p { "With them, " code { "only1mcp audit verify --pack DIRECTORY --keys keys.json" } " finds any change to the unpacked files." }
             p { "With an export of the trail as " code { "--file" } ", it also finds any event that a table leaves out:" }
-            (ctl_command(&["audit", "export", "--tenant", &visit.tenant, "--file", "audit.jsonl"]))
+            (ctl_command(&["audit", "export", "--tenant", &ctx.tenant, "--file", "audit.jsonl"]))
         }
     };
     Page::new("Evidence packs")
         .description("A report, tables and a signed manifest for one framework and period. An auditor can verify them without a server.")
-        .add(Card::new("Export").body(visit.post_form(DOWNLOAD, fields)))
+        .add(Card::new("Export").body(ctx.post_form(DOWNLOAD, fields)))
         .add(Card::new("Verify").body(verify))
         .reply()
 }
@@ -87,20 +86,20 @@ struct Download {
     archive: ZipWriter,
 }
 
-async fn download(visit: &Visit) -> Outcome {
+async fn download(ctx: &Context) -> Outcome {
     let request = pb::ExportEvidencePackRequest {
-        tenant: visit.tenant.clone(),
-        framework: visit.form.get("framework").to_owned(),
-        period: visit.form.get("period").to_owned(),
-        without_calls: visit.form.get("without_calls") == "true",
+        tenant: ctx.tenant.clone(),
+        framework: ctx.form.get("framework").to_owned(),
+        period: ctx.form.get("period").to_owned(),
+        without_calls: ctx.form.get("without_calls") == "true",
     };
-    let attempt = || async { visit.admin.evidence_packs().export_evidence_pack(request.clone()).await };
-    let mut parts = Box::pin(visit.admin.repeat(attempt)).await?;
+    let attempt = || async { ctx.admin.evidence_packs().export_evidence_pack(request.clone()).await };
+    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
     let Some(Part::Name(directory)) = parts.message().await?.and_then(|message| message.part) else {
         return Err(Status::internal("the pack begins without its name").into());
     };
     let file_name = format!("{directory}.zip");
-    let download = Box::new(Download { parts, directory, archive: ZipWriter::new(visit.now_ms) });
+    let download = Box::new(Download { parts, directory, archive: ZipWriter::new(ctx.now_ms) });
     // An error aborts the response, so that an incomplete archive never looks complete.
     let chunks = stream::try_unfold(Some(download), |rest: Option<Box<Download>>| async move {
         match rest {

@@ -11,6 +11,7 @@ use only1mcp_domain::model::Framework;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::{PARAMETER_PREFIX, parameters_in, result_card, result_csv};
 use crate::page::Page;
@@ -18,32 +19,31 @@ use crate::params::{Params, segment};
 use crate::reply::Outcome;
 use crate::route::Route;
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 const PATH: &str = "compliance/reports";
 
 pub(super) fn routes() -> Vec<Route> {
     let routes = [
-        Route::get(PATH, |visit| Box::pin(list(visit))),
-        Route::get("compliance/reports/{id}", |visit| Box::pin(show(visit))),
-        Route::post("compliance/reports/{id}", |visit| Box::pin(run(visit))).shows_progress(true),
-        Route::post("compliance/reports/{id}/csv", |visit| Box::pin(download(visit))),
+        Route::get(PATH, |ctx| Box::pin(list(ctx))),
+        Route::get("compliance/reports/{id}", |ctx| Box::pin(show(ctx))),
+        Route::post("compliance/reports/{id}", |ctx| Box::pin(run(ctx))).shows_progress(true),
+        Route::post("compliance/reports/{id}/csv", |ctx| Box::pin(download(ctx))),
     ];
     routes.into_iter().map(|route| route.guard(may_read)).collect()
 }
 
-fn may_read(visit: &Visit, _: &Params) -> bool {
-    visit.kinds.iter().any(|kind| kind.name == "framework" && kind.may_read)
+fn may_read(ctx: &Context, _: &Params) -> bool {
+    ctx.kinds.iter().any(|kind| kind.name == "framework" && kind.may_read)
 }
 
 fn path_of(report: &FrameworkReport) -> String {
     format!("{PATH}/{}", segment(&report.id))
 }
 
-async fn list(visit: &Visit) -> Outcome {
-    let frameworks = visit.admin.frameworks(&visit.tenant).await?;
-    let reports = visit.admin.framework_reports(&frameworks, None).await?;
+async fn list(ctx: &Context) -> Outcome {
+    let frameworks = ctx.admin.frameworks(&ctx.tenant).await?;
+    let reports = ctx.admin.framework_reports(&frameworks, None).await?;
     let text =
         "Apply a file such as compliance-reports.yaml, or add schedules and saved queries to a framework.";
     let table = Table::new("Reports").column("Report").column("Framework").column("Frequency");
@@ -51,7 +51,7 @@ async fn list(visit: &Visit) -> Outcome {
         table.column("Next delivery").empty(Empty::new(icons::LuFileText, "No reports yet", text));
     for report in &reports {
         table.push([
-            visit.anchor(&path_of(report), &report.id),
+            ctx.anchor(&path_of(report), &report.id),
             html! { (report.framework) },
             html! { (capitalized(&report.frequency.replace('_', " "))) },
             next_delivery(report),
@@ -59,9 +59,9 @@ async fn list(visit: &Visit) -> Outcome {
     }
     let page = Page::new("Reports")
         .description("The SQL reports and the controls of this tenant's compliance frameworks.")
-        .action(visit.link_button("new/framework", "", html! { (icon(icons::LuPlus)) "New framework" }))
-        .add(panel(visit.list(table).nouns("report", "reports")));
-    frameworks.iter().fold(page, |page, framework| page.add(framework_card(visit, framework))).reply()
+        .action(ctx.link_button("new/framework", "", html! { (icon(icons::LuPlus)) "New framework" }))
+        .add(panel(ctx.list(table).nouns("report", "reports")));
+    frameworks.iter().fold(page, |page, framework| page.add(framework_card(ctx, framework))).reply()
 }
 
 fn next_delivery(report: &FrameworkReport) -> Markup {
@@ -74,7 +74,7 @@ fn next_delivery(report: &FrameworkReport) -> Markup {
     }
 }
 
-fn framework_card(visit: &Visit, framework: &Framework) -> Card {
+fn framework_card(ctx: &Context, framework: &Framework) -> Card {
     let sections = framework.report_sections.join(" · ");
     let settings = [
         ("Standard", framework.standard()),
@@ -98,23 +98,23 @@ fn framework_card(visit: &Visit, framework: &Framework) -> Card {
     }
     let record = format!("records/framework/{}", segment(framework.id.as_str()));
     Card::new(framework.id.as_str())
-        .action(visit.link_button(&record, "small", "Open record"))
+        .action(ctx.link_button(&record, "small", "Open record"))
         .flush(html! { div.card-body { (settings) } @if !framework.controls.is_empty() { (table) } })
 }
 
-async fn find(visit: &Visit) -> Result<FrameworkReport, ConsoleError> {
-    let frameworks = visit.admin.frameworks(&visit.tenant).await?;
-    let reports = visit.admin.framework_reports(&frameworks, Some(visit.params.raw("id"))).await?;
+async fn find(ctx: &Context) -> Result<FrameworkReport, ConsoleError> {
+    let frameworks = ctx.admin.frameworks(&ctx.tenant).await?;
+    let reports = ctx.admin.framework_reports(&frameworks, Some(ctx.params.raw("id"))).await?;
     reports.into_iter().next().ok_or(ConsoleError::NotFound)
 }
 
 /// Returns the parameters that the form has values for.
-fn entered(visit: &Visit) -> BTreeMap<String, String> {
-    parameters_in(&visit.form).into_iter().filter(|(_, value)| !value.is_empty()).collect()
+fn entered(ctx: &Context) -> BTreeMap<String, String> {
+    parameters_in(&ctx.form).into_iter().filter(|(_, value)| !value.is_empty()).collect()
 }
 
-fn page(visit: &Visit, report: &FrameworkReport) -> Page {
-    let (path, entered) = (path_of(report), entered(visit));
+fn page(ctx: &Context, report: &FrameworkReport) -> Page {
+    let (path, entered) = (path_of(report), entered(ctx));
     let value = |name: &String| entered.get(name).or_else(|| report.defaults.get(name)).cloned();
     let values: Vec<(String, String)> = report
         .parameter_names()
@@ -132,52 +132,52 @@ fn page(visit: &Visit, report: &FrameworkReport) -> Page {
         }
         div.actions {
             button.button.primary { (icon(icons::LuPlay)) "Run" }
-            button.button formaction=(visit.url(&format!("{path}/csv"))) data-download {
+            button.button formaction=(ctx.url(&format!("{path}/csv"))) data-download {
                 (icon(icons::LuDownload)) "Download CSV"
             }
         }
     };
     let options: Vec<String> = values.iter().map(|(name, value)| format!("--param={name}={value}")).collect();
     let mut command =
-        vec!["compliance", "report", "run", report.id.as_str(), "--tenant", visit.tenant.as_str()];
+        vec!["compliance", "report", "run", report.id.as_str(), "--tenant", ctx.tenant.as_str()];
     command.extend(options.iter().map(String::as_str));
     Page::new(&report.id)
-        .parent("Reports", visit.url(PATH))
+        .parent("Reports", ctx.url(PATH))
         .description("The query runs with your permissions, and each run is an audit event.")
-        .add(Card::new("").body(html! { (visit.post_form(&path, form)) (ctl_command(&command)) }))
+        .add(Card::new("").body(html! { (ctx.post_form(&path, form)) (ctl_command(&command)) }))
 }
 
 async fn start(
-    visit: &Visit,
+    ctx: &Context,
     report: &FrameworkReport,
     time_limit_ms: u64,
 ) -> Result<Box<QueryRows>, ConsoleError> {
-    let parameters = report.parameters(&entered(visit)).map_err(ConsoleError::Invalid)?;
-    let (tenant, query) = (visit.tenant.clone(), report.query.clone());
+    let parameters = report.parameters(&entered(ctx)).map_err(ConsoleError::Invalid)?;
+    let (tenant, query) = (ctx.tenant.clone(), report.query.clone());
     let request = tonic::Request::new(pb::RunQueryRequest { tenant, query, parameters, time_limit_ms });
-    Ok(Box::new(Box::pin(visit.admin.query(request)).await?))
+    Ok(Box::new(Box::pin(ctx.admin.query(request)).await?))
 }
 
-fn failed(visit: &Visit, report: &FrameworkReport, error: &ConsoleError) -> Outcome {
+fn failed(ctx: &Context, report: &FrameworkReport, error: &ConsoleError) -> Outcome {
     let status = if error.status().is_server_error() { error.status() } else { StatusCode::BAD_REQUEST };
-    page(visit, report).add(error.callout()).status(status).reply()
+    page(ctx, report).add(error.callout()).status(status).reply()
 }
 
-async fn show(visit: &Visit) -> Outcome {
-    page(visit, &Box::pin(find(visit)).await?).reply()
+async fn show(ctx: &Context) -> Outcome {
+    page(ctx, &Box::pin(find(ctx)).await?).reply()
 }
 
-async fn run(visit: &Visit) -> Outcome {
-    let report = Box::pin(find(visit)).await?;
-    let result = async { result_card(start(visit, &report, 0).await?).await };
+async fn run(ctx: &Context) -> Outcome {
+    let report = Box::pin(find(ctx)).await?;
+    let result = async { result_card(start(ctx, &report, 0).await?).await };
     match Box::pin(result).await {
-        Ok(card) => page(visit, &report).add(card).reply(),
-        Err(error) => failed(visit, &report, &error),
+        Ok(card) => page(ctx, &report).add(card).reply(),
+        Err(error) => failed(ctx, &report, &error),
     }
 }
 
-async fn download(visit: &Visit) -> Outcome {
-    let report = Box::pin(find(visit)).await?;
-    let begun = async { result_csv(start(visit, &report, SQL_TIME_MS_MAX).await?, &report.id).await };
-    Box::pin(begun).await.or_else(|error| failed(visit, &report, &error))
+async fn download(ctx: &Context) -> Outcome {
+    let report = Box::pin(find(ctx)).await?;
+    let begun = async { result_csv(start(ctx, &report, SQL_TIME_MS_MAX).await?, &report.id).await };
+    Box::pin(begun).await.or_else(|error| failed(ctx, &report, &error))
 }

@@ -6,35 +6,34 @@ use only1mcp_domain::model::CheckStatus;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::controls_methods::GET_CONTROL_STATUS;
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::route::Route;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const PATH: &str = "compliance";
 const FRAMEWORK_PARAM: &str = "framework";
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![Route::get(PATH, |visit| Box::pin(show(visit))).needs(&GET_CONTROL_STATUS)]
+    vec![Route::get(PATH, |ctx| Box::pin(show(ctx))).needs(&GET_CONTROL_STATUS)]
 }
 
-async fn show(visit: &Visit) -> Outcome {
-    let framework = visit.query.get(FRAMEWORK_PARAM);
+async fn show(ctx: &Context) -> Outcome {
+    let framework = ctx.query.get(FRAMEWORK_PARAM);
     let request = pb::GetControlStatusRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
         framework: framework.to_owned(),
     };
-    let status = visit.admin.controls().get_control_status(request).await?.into_inner();
+    let status = ctx.admin.controls().get_control_status(request).await?.into_inner();
     let standards = status.standards.iter().map(|one| (one.name.as_str(), one.id.as_str()));
     let links = [("Your frameworks", "")].into_iter().chain(standards);
-    let links =
-        links.map(|(name, id)| (name, visit.url_with(PATH, &[(FRAMEWORK_PARAM, id)]), id == framework));
+    let links = links.map(|(name, id)| (name, ctx.url_with(PATH, &[(FRAMEWORK_PARAM, id)]), id == framework));
     let mut page = Page::new("Controls")
         .description(&status.notice)
-        .action(visit.link_button(
+        .action(ctx.link_button(
             "new/evidence_document",
             "primary",
             html! { (icon(icons::LuPlus)) "Attach evidence" },
@@ -43,16 +42,16 @@ async fn show(visit: &Visit) -> Outcome {
     if !status.monitored {
         let text = html! {
             "Changes of status are not recorded, because this tenant has no framework. "
-            (visit.link_button("new/framework", "small", "Add a framework"))
+            (ctx.link_button("new/framework", "small", "Add a framework"))
         };
         page = page.add(callout(Tone::Warning, text));
     }
-    page = page.add(figures(&status)).add(checks(visit, &status));
+    page = page.add(figures(&status)).add(checks(ctx, &status));
     for standard in &status.standards {
         page = page.add(controls(&status, standard));
     }
-    page.add(evidence(visit, &status))
-        .add(ctl_command(&["compliance", "status", "--tenant", &visit.tenant]))
+    page.add(evidence(ctx, &status))
+        .add(ctl_command(&["compliance", "status", "--tenant", &ctx.tenant]))
         .reply()
 }
 
@@ -79,7 +78,7 @@ fn figures(status: &pb::GetControlStatusResponse) -> Markup {
     html! { @if !status.controls.is_empty() { (stats(figures)) } }
 }
 
-fn checks(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
+fn checks(ctx: &Context, status: &pb::GetControlStatusResponse) -> Card {
     let mut table =
         Table::new("Checks").column("Check").column("Status").column("Finding and remedy").column("Since");
     let mut checks: Vec<&pb::ControlCheck> = status.checks.iter().collect();
@@ -90,13 +89,13 @@ fn checks(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
         table.push([
             html! { (check.title) },
             status_badge(&check.status),
-            html! { (check.finding) @if !check.remedy.is_empty() { span.subtext { (crate::advice::render(visit, &check.remedy)) } } },
-            html! { @if check.since_ms > 0 { (format::relative(check.since_ms, visit.now_ms)) } @else { span.muted { "Not recorded" } } },
+            html! { (check.finding) @if !check.remedy.is_empty() { span.subtext { (crate::advice::render(ctx, &check.remedy)) } } },
+            html! { @if check.since_ms > 0 { (format::relative(check.since_ms, ctx.now_ms)) } @else { span.muted { "Not recorded" } } },
         ]);
     }
     Card::new("Checks")
         .note("They ran for this page, against the current configuration.")
-        .flush(visit.list(table).nouns("check", "checks").unpaged())
+        .flush(ctx.list(table).nouns("check", "checks").unpaged())
 }
 
 /// Returns nothing for a standard that is not shown.
@@ -128,7 +127,7 @@ fn controls(status: &pb::GetControlStatusResponse, standard: &pb::ComplianceStan
 }
 
 /// A reference stays text, because it may be any URL.
-fn evidence(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
+fn evidence(ctx: &Context, status: &pb::GetControlStatusResponse) -> Card {
     let text = "Attach a penetration test or a provider's certificate by its reference and hash.";
     let table = Table::new("Outside evidence")
         .column("Document")
@@ -139,14 +138,14 @@ fn evidence(visit: &Visit, status: &pb::GetControlStatusResponse) -> Card {
     for document in &status.evidence {
         let path = format!("records/evidence_document/{}", segment(&document.id));
         table.push([
-            html! { (visit.anchor(&path, &document.title)) span.subtext { (document.issuer) } },
+            html! { (ctx.anchor(&path, &document.title)) span.subtext { (document.issuer) } },
             html! { (document.controls.join(", ")) },
             html! { (document.reference) },
             html! {
                 (format::date(document.expires_at_ms))
-                @if document.expires_at_ms <= visit.now_ms { " " (badge(Tone::Danger, "Expired")) }
+                @if document.expires_at_ms <= ctx.now_ms { " " (badge(Tone::Danger, "Expired")) }
             },
         ]);
     }
-    Card::new("Outside evidence").flush(visit.list(table).nouns("item", "items").named("evidence"))
+    Card::new("Outside evidence").flush(ctx.list(table).nouns("item", "items").named("evidence"))
 }

@@ -7,11 +7,11 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_login::LoginOptions;
 
 use super::target::Target;
+use crate::context::cookie;
 use crate::dispatch::{Console, ROOT};
 use crate::layout;
 use crate::origin::host;
 use crate::session::CSRF_FIELD;
-use crate::visit::cookie;
 
 const TITLE: &str = "Log in to the console";
 

@@ -10,11 +10,11 @@ use only1mcp_text::visible;
 use super::frame::USAGE;
 use super::keys::{name, own_keys};
 use super::tools::request_access;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
 use crate::time::DAY_MS;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost.";
@@ -33,65 +33,62 @@ const LIFTED_BY_ACCESS: [Reason; 8] = [
     Reason::EnvironmentNotAllowed,
 ];
 
-async fn list(visit: &Visit, refused_only: bool) -> Result<pb::ListOwnCallsResponse, ConsoleError> {
+async fn list(ctx: &Context, refused_only: bool) -> Result<pb::ListOwnCallsResponse, ConsoleError> {
     let request = pb::ListOwnCallsRequest {
         consistency: None,
-        from_ms: visit.now_ms.saturating_sub(PERIOD_MS),
+        from_ms: ctx.now_ms.saturating_sub(PERIOD_MS),
         refused_only,
         page_size: ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
     };
-    Ok(visit
-        .admin
-        .repeat(|| async { visit.admin.self_service().list_own_calls(request.clone()).await })
-        .await?)
+    Ok(ctx.admin.repeat(|| async { ctx.admin.self_service().list_own_calls(request.clone()).await }).await?)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(card(visit).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(card(ctx).await?));
     }
     let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);
     USAGE
-        .page(visit, DESCRIPTION)
-        .add(visit.filters(outcomes.value(visit.query.get("outcome"))))
-        .add(deferred("your calls", &visit.here_with(&[(FRAGMENT_PARAM, "list")])))
+        .page(ctx, DESCRIPTION)
+        .add(ctx.filters(outcomes.value(ctx.query.get("outcome"))))
+        .add(deferred("your calls", &ctx.here_with(&[(FRAGMENT_PARAM, "list")])))
         .reply()
 }
 
-async fn card(visit: &Visit) -> Result<Markup, ConsoleError> {
-    let refused_only = visit.query.get("outcome") == "refused";
-    let (listed, own) = Box::pin(try_join(list(visit, refused_only), own_keys(visit))).await?;
+async fn card(ctx: &Context) -> Result<Markup, ConsoleError> {
+    let refused_only = ctx.query.get("outcome") == "refused";
+    let (listed, own) = Box::pin(try_join(list(ctx, refused_only), own_keys(ctx))).await?;
     let table =
         Table::new("Recent calls").column("Time").column("Tool").column("Result").column("Key or client");
-    let mut table = table.number("Duration").actions().empty(empty(visit, refused_only, &listed));
+    let mut table = table.number("Duration").actions().empty(empty(ctx, refused_only, &listed));
     for call in &listed.calls {
         let key =
             own.records.iter().filter_map(|record| record.key.as_ref()).find(|key| key.id == call.key_id);
         table.push([
             format::time(call.at_ms),
             html! { code { (visible(&call.item)) } @if call.kind != "tool" { span.subtext { (call.kind) } } },
-            result(visit, call),
+            result(ctx, call),
             html! {
                 @if let Some(key) = key { (name(key)) } @else { code.muted { (call.key_id) } }
                 @if call.run_as { span.subtext { "Somebody else, acting as you" } }
             },
             html! { (call.duration_ms.map(format::duration).unwrap_or_default()) },
-            next_step(visit, call),
+            next_step(ctx, call),
         ]);
     }
     let summary = if listed.calls.is_empty() { "" } else { "The last 30 days, newest first" };
-    Ok(panel(table).flush(visit.pagination(summary, &listed.next_page_token)).render())
+    Ok(panel(table).flush(ctx.pagination(summary, &listed.next_page_token)).render())
 }
 
-fn empty(visit: &Visit, refused_only: bool, listed: &pb::ListOwnCallsResponse) -> Empty {
+fn empty(ctx: &Context, refused_only: bool, listed: &pb::ListOwnCallsResponse) -> Empty {
     if !listed.next_page_token.is_empty() {
         Empty::new(
             icons::LuHistory,
             "Nothing in this part of the audit log",
             "Choose Next to search further back.",
         )
-    } else if !visit.query.get(PAGE_PARAM).is_empty() {
+    } else if !ctx.query.get(PAGE_PARAM).is_empty() {
         Empty::new(icons::LuHistory, "No earlier calls", "This list covers the last 30 days.")
     } else if refused_only {
         Empty::new(
@@ -105,11 +102,11 @@ fn empty(visit: &Visit, refused_only: bool, listed: &pb::ListOwnCallsResponse) -
             "No calls in the last 30 days",
             "Calls appear here as your clients make them.",
         )
-        .action(visit.link_button("me/connect", "", "Connect a client"))
+        .action(ctx.link_button("me/connect", "", "Connect a client"))
     }
 }
 
-fn result(visit: &Visit, call: &pb::OwnCall) -> Markup {
+fn result(ctx: &Context, call: &pb::OwnCall) -> Markup {
     let status = match call.outcome.as_str() {
         "success" => badge(Tone::Success, "Succeeded"),
         "failure" => badge(Tone::Warning, "Failed"),
@@ -120,23 +117,23 @@ fn result(visit: &Visit, call: &pb::OwnCall) -> Markup {
     html! {
         (status) " " (reasons::sentence(&call.reason))
         @if call.count > 1 { " " span.muted.nowrap { "(" (format::count(call.count)) " times)" } }
-        @if let Some(at) = call.resets_at_ms.filter(|at| *at > visit.now_ms) {
-            span.subtext { "The limit resets " (format::relative(at, visit.now_ms)) "." }
+        @if let Some(at) = call.resets_at_ms.filter(|at| *at > ctx.now_ms) {
+            span.subtext { "The limit resets " (format::relative(at, ctx.now_ms)) "." }
         }
     }
 }
 
-fn next_step(visit: &Visit, call: &pb::OwnCall) -> Markup {
+fn next_step(ctx: &Context, call: &pb::OwnCall) -> Markup {
     let is = |reason: &Reason| call.reason == reason.code();
     if call.kind == "tool" && LIFTED_BY_ACCESS.iter().any(is) {
-        request_access(visit, &call.item, "small")
+        request_access(ctx, &call.item, "small")
     } else if call.kind == "model" && (LIFTED_BY_ACCESS.iter().any(is) || is(&Reason::ProviderToolNotAllowed))
     {
-        visit.link_button("me/access", "small", "Request access")
+        ctx.link_button("me/access", "small", "Request access")
     } else if is(&Reason::ApprovalRequired) || is(&Reason::ApprovalRefused) {
-        visit.link_button("approvals", "small", "View approvals")
+        ctx.link_button("approvals", "small", "View approvals")
     } else if is(&Reason::BudgetExceeded) {
-        visit.link_button("me/spend", "small", "View limits")
+        ctx.link_button("me/spend", "small", "View limits")
     } else {
         Markup::default()
     }

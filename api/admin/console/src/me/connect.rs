@@ -7,28 +7,27 @@ use only1mcp_proto::admin as pb;
 
 use super::frame::TOOLS;
 use super::tools::DESCRIPTION;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::text::with_code;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// Stands for the gateway's address where none is known.
 const PLACEHOLDER: &str = "https://GATEWAY";
 
-pub(super) async fn endpoints(visit: &Visit) -> Result<pb::GetOwnEndpointsResponse, ConsoleError> {
-    let get = || async {
-        visit.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await
-    };
-    Ok(visit.admin.repeat(get).await?)
+pub(super) async fn endpoints(ctx: &Context) -> Result<pb::GetOwnEndpointsResponse, ConsoleError> {
+    let get =
+        || async { ctx.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await };
+    Ok(ctx.admin.repeat(get).await?)
 }
 
 /// Returns the address for clients, and a warning if none is known.
-pub(super) fn address(visit: &Visit, configured: &str) -> (String, Markup) {
+pub(super) fn address(ctx: &Context, configured: &str) -> (String, Markup) {
     if let Ok(address) = origin(configured) {
         return (address, Markup::default());
     }
-    match visit.gateway_origin.as_deref().map(origin) {
+    match ctx.gateway_origin.as_deref().map(origin) {
         Some(Ok(address)) => (address, Markup::default()),
         Some(Err(_)) | None => {
             let warning = html! {
@@ -49,16 +48,15 @@ pub(super) fn instructions(client: McpClient, endpoint: &Endpoint<'_>) -> Markup
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let known = endpoints(visit).await?;
-    let client = McpClient::parse(visit.query.get("client")).unwrap_or(McpClient::ClaudeCode);
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let known = endpoints(ctx).await?;
+    let client = McpClient::parse(ctx.query.get("client")).unwrap_or(McpClient::ClaudeCode);
     let can_log_in = !known.login_address.is_empty();
-    let login = can_log_in && visit.query.get("auth") != "key";
+    let login = can_log_in && ctx.query.get("auth") != "key";
     let server =
-        known.virtual_servers.iter().map(|one| one.id.as_str()).find(|id| *id == visit.query.get("server"));
-    let (address, warning) = address(visit, if login { &known.login_address } else { &known.address });
-    let endpoint =
-        Endpoint { address: &address, login_tenant: login.then_some(visit.tenant.as_str()), server };
+        known.virtual_servers.iter().map(|one| one.id.as_str()).find(|id| *id == ctx.query.get("server"));
+    let (address, warning) = address(ctx, if login { &known.login_address } else { &known.address });
+    let endpoint = Endpoint { address: &address, login_tenant: login.then_some(ctx.tenant.as_str()), server };
 
     let servers = known.virtual_servers.iter().map(|one| {
         (one.id.as_str(), if one.title.is_empty() { one.id.as_str() } else { one.title.as_str() })
@@ -66,7 +64,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let choices = html! {
         (Field::select("client", "Client", McpClient::ALL.map(|one| (one.id(), one.title()))).value(client.id()))
         @if can_log_in {
-            (Field::select("auth", "Authentication", [("", "Log in with a browser"), ("key", "API key")]).value(visit.query.get("auth")))
+            (Field::select("auth", "Authentication", [("", "Log in with a browser"), ("key", "API key")]).value(ctx.query.get("auth")))
         }
         @if !known.virtual_servers.is_empty() {
             (Field::select("server", "Tools", [("", "All my tools")].into_iter().chain(servers)).value(server.unwrap_or_default()))
@@ -77,7 +75,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     arguments.extend(server.into_iter().flat_map(|id| ["--server", id]));
     let setup = Card::new(client.title()).body(html! {
         (instructions(client, &endpoint))
-        @if !login { p.muted { "You can find and create keys under " (visit.anchor("me/keys", "My keys")) "." } }
+        @if !login { p.muted { "You can find and create keys under " (ctx.anchor("me/keys", "My keys")) "." } }
         (ctl_command(&arguments))
     });
     let authentication = match login {
@@ -90,8 +88,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ("Authentication", authentication),
     ]));
     TOOLS
-        .page(visit, DESCRIPTION)
-        .add(visit.filters(choices))
+        .page(ctx, DESCRIPTION)
+        .add(ctx.filters(choices))
         .add(html! { div.stack.narrow { (warning) (setup) (other) } })
         .reply()
 }

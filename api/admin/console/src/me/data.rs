@@ -5,12 +5,12 @@ use only1mcp_design::Card;
 use only1mcp_proto::admin as pb;
 
 use crate::compliance::privacy::export;
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-pub(super) fn show(visit: &Visit) -> Outcome {
+pub(super) fn show(ctx: &Context) -> Outcome {
     let content = html! {
         div.stack {
             p {
@@ -21,7 +21,7 @@ pub(super) fn show(visit: &Visit) -> Outcome {
                 "It leaves out secrets, other people's data, the results of recorded calls, and security monitoring. Ask an "
                 "administrator for the last two. The download is recorded in the audit log."
             }
-            (visit.post_form("me/data", export::fields(visit)))
+            (ctx.post_form("me/data", export::fields(ctx)))
             (ctl_command(&["subject", "export", "--me", "--html", "personal-data.html"]))
         }
     };
@@ -31,9 +31,9 @@ pub(super) fn show(visit: &Visit) -> Outcome {
         .reply()
 }
 
-pub(super) async fn download(visit: &Visit) -> Outcome {
-    let json = export::wants_json(visit);
-    let request = pb::ExportOwnDataRequest { consistency: visit.admin.consistency(), json, html: !json };
-    let attempt = || async { visit.admin.self_service().export_own_data(request).await };
-    export::download(Box::pin(visit.admin.repeat(attempt)).await?, json)
+pub(super) async fn download(ctx: &Context) -> Outcome {
+    let json = export::wants_json(ctx);
+    let request = pb::ExportOwnDataRequest { consistency: ctx.admin.consistency(), json, html: !json };
+    let attempt = || async { ctx.admin.self_service().export_own_data(request).await };
+    export::download(Box::pin(ctx.admin.repeat(attempt)).await?, json)
 }

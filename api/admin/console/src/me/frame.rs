@@ -2,8 +2,8 @@
 
 use only1mcp_design::tabs;
 
+use crate::context::Context;
 use crate::page::Page;
-use crate::visit::Visit;
 
 /// Two pages as (tab, path). The first one is in the menu.
 pub(super) struct Group {
@@ -20,15 +20,15 @@ pub(super) const USAGE: Group =
 
 impl Group {
     /// Returns the visited page with its title and tabs.
-    pub(super) fn page(&self, visit: &Visit, description: &str) -> Page {
+    pub(super) fn page(&self, ctx: &Context, description: &str) -> Page {
         let [(_, menu), _] = self.pages;
-        let links = self.pages.map(|(text, path)| (text, visit.url(path), visit.path == path));
+        let links = self.pages.map(|(text, path)| (text, ctx.url(path), ctx.path == path));
         Page::new(self.title).menu(menu).description(description).add(tabs(self.title, links))
     }
 
     /// Returns a page below the first one.
-    pub(super) fn child(&self, visit: &Visit, title: &str) -> Page {
+    pub(super) fn child(&self, ctx: &Context, title: &str) -> Page {
         let [(_, path), _] = self.pages;
-        Page::new(title).parent(self.title, visit.url(path))
+        Page::new(title).parent(self.title, ctx.url(path))
     }
 }

@@ -8,18 +8,18 @@ use only1mcp_proto::model::ApiKeyInfo;
 use only1mcp_text::visible;
 
 use super::frame::KEYS;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 pub(super) const DESCRIPTION: &str = "Everything that can act in your name.";
 
-pub(super) async fn own_keys(visit: &Visit) -> Result<pb::ListOwnKeysResponse, ConsoleError> {
-    let list = || async { visit.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await };
-    Ok(visit.admin.repeat(list).await?)
+pub(super) async fn own_keys(ctx: &Context) -> Result<pb::ListOwnKeysResponse, ConsoleError> {
+    let list = || async { ctx.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await };
+    Ok(ctx.admin.repeat(list).await?)
 }
 
 pub(super) fn has_ended(record: &pb::KeyRecord) -> bool {
@@ -32,8 +32,8 @@ pub(super) fn name(key: &ApiKeyInfo) -> String {
     visible([client, key.label.as_str()].into_iter().find(|text| !text.is_empty()).unwrap_or(&key.id))
 }
 
-pub(super) fn last_used(visit: &Visit, key: &ApiKeyInfo) -> Markup {
-    relative_or_never(key.last_used_at_ms, visit.now_ms)
+pub(super) fn last_used(ctx: &Context, key: &ApiKeyInfo) -> Markup {
+    relative_or_never(key.last_used_at_ms, ctx.now_ms)
 }
 
 /// Says why the caller cannot create a key now; `None` if it can.
@@ -55,7 +55,7 @@ pub(super) fn obstacle(own: &pb::ListOwnKeysResponse) -> Option<String> {
 }
 
 /// The button that revokes a key or ends a login.
-pub(super) fn revoke_button(visit: &Visit, key: &ApiKeyInfo) -> Markup {
+pub(super) fn revoke_button(ctx: &Context, key: &ApiKeyInfo) -> Markup {
     let (label, question, effect) = match key.login {
         Some(_) => {
             ("End login", format!("End the login of {}?", name(key)), "The client has to log in again.")
@@ -69,22 +69,22 @@ pub(super) fn revoke_button(visit: &Visit, key: &ApiKeyInfo) -> Markup {
         p {
             (effect)
             @if key.login.is_none() && !is_for_tools { " So do the keys that you created with it." }
-            @if key.id == visit.caller.key_id { " " strong { "You are logged out of this console." } }
+            @if key.id == ctx.caller.key_id { " " strong { "You are logged out of this console." } }
         }
         (ctl_command(&["key", "revoke", &key.id]))
     };
-    visit.confirm(&format!("me/keys/{}/revoke", segment(&key.id)), "small danger", label, &question, content)
+    ctx.confirm(&format!("me/keys/{}/revoke", segment(&key.id)), "small danger", label, &question, content)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let own = own_keys(visit).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let own = own_keys(ctx).await?;
     let obstacle = obstacle(&own);
     let mut keys: Vec<_> =
         own.records.iter().filter_map(|record| Some((record, record.key.as_ref()?))).collect();
     keys.retain(|(_, key)| key.login.is_none());
     keys.sort_by_key(|(record, _)| has_ended(record));
     let create = |class: &str| match obstacle {
-        None => visit.link_button("me/keys/new", class, html! { (icon(icons::LuPlus)) "Create key" }),
+        None => ctx.link_button("me/keys/new", class, html! { (icon(icons::LuPlus)) "Create key" }),
         Some(_) => Markup::default(),
     };
     let advice = obstacle
@@ -101,23 +101,23 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             status(record),
             scope(key),
             html! { (format::date(key.created_at_ms)) span.subtext { (creator(key)) } },
-            last_used(visit, key),
+            last_used(ctx, key),
             match ends_at {
                 Some(at) if has_ended(record) => html! { span.muted { "Ended " (format::date(at)) } },
-                Some(at) => format::relative(at, visit.now_ms),
+                Some(at) => format::relative(at, ctx.now_ms),
                 None => html! { span.muted { "Never" } },
             },
-            html! { @if !has_ended(record) { (revoke_button(visit, key)) } },
+            html! { @if !has_ended(record) { (revoke_button(ctx, key)) } },
         ]);
     }
     let summary = match own.keys_max {
         0 => String::new(),
         max => format!("{} of {max} keys of your own in use", own.keys_valid),
     };
-    KEYS.page(visit, DESCRIPTION)
+    KEYS.page(ctx, DESCRIPTION)
         .action(create("primary"))
         .add(html! { @if let Some(text) = obstacle.as_ref().filter(|_| !keys.is_empty()) { (callout(Tone::Neutral, text)) } })
-        .add(panel(visit.list(table).nouns("key", "keys").note(&summary)))
+        .add(panel(ctx.list(table).nouns("key", "keys").note(&summary)))
         .reply()
 }
 
@@ -148,15 +148,15 @@ fn creator(key: &ApiKeyInfo) -> String {
     }
 }
 
-pub(super) async fn revoke(visit: &Visit) -> Outcome {
-    let own = own_keys(visit).await?;
+pub(super) async fn revoke(ctx: &Context) -> Outcome {
+    let own = own_keys(ctx).await?;
     let mut keys = own.records.iter().filter_map(|record| record.key.as_ref());
-    let key = keys.find(|key| key.id == visit.params.get("id")).ok_or(ConsoleError::NotFound)?;
-    let options = Some(pb::WriteOptions { wait: true, ..visit.write_options() });
-    let request = pb::RevokeKeyRequest { options, tenant: visit.tenant.clone(), key_id: key.id.clone() };
-    visit.admin.repeat(|| async { visit.admin.principals().revoke_key(request.clone()).await }).await?;
+    let key = keys.find(|key| key.id == ctx.params.get("id")).ok_or(ConsoleError::NotFound)?;
+    let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
+    let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: key.id.clone() };
+    ctx.admin.repeat(|| async { ctx.admin.principals().revoke_key(request.clone()).await }).await?;
     match key.login {
-        Some(_) => Reply::redirect(visit.url("me/logins"), format!("Ended the login of {}.", name(key))),
-        None => Reply::redirect(visit.url("me/keys"), format!("Revoked {}.", name(key))),
+        Some(_) => Reply::redirect(ctx.url("me/logins"), format!("Ended the login of {}.", name(key))),
+        None => Reply::redirect(ctx.url("me/keys"), format!("Revoked {}.", name(key))),
     }
 }

@@ -4,19 +4,19 @@ use maud::html;
 use only1mcp_design::{Card, Empty, Table, icons, meter};
 use only1mcp_proto::admin as pb;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::money::share;
 use crate::outlook::measured;
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 
-pub(super) async fn list(visit: &Visit) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
+pub(super) async fn list(ctx: &Context) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
     let list =
-        || async { visit.admin.self_service().list_own_limits(pb::ListOwnLimitsRequest::default()).await };
-    Ok(visit.admin.repeat(list).await?.limits)
+        || async { ctx.admin.self_service().list_own_limits(pb::ListOwnLimitsRequest::default()).await };
+    Ok(ctx.admin.repeat(list).await?.limits)
 }
 
-pub(super) fn card(visit: &Visit, limits: &[pb::OwnLimit]) -> Card {
+pub(super) fn card(ctx: &Context, limits: &[pb::OwnLimit]) -> Card {
     let none =
         Empty::new(icons::LuGauge, "No personal limits", "No budget or rate limit applies to you alone.");
     let table = Table::new("Limits").column("Limit").number("Used").number("Allowed").column("Share used");
@@ -36,11 +36,11 @@ pub(super) fn card(visit: &Visit, limits: &[pb::OwnLimit]) -> Card {
             html! { (measured(&limit.measure, &limit.used)) },
             html! { (measured(&limit.measure, &limit.amount)) " " span.muted { (period) } },
             meter(&name, share_used(limit)),
-            relative_or_never(limit.resets_at_ms, visit.now_ms),
+            relative_or_never(limit.resets_at_ms, ctx.now_ms),
         ]);
     }
     let note = "Limits that you share with your team or organization also apply, and are not listed.";
-    Card::new("Limits").note(note).flush(visit.list(table).nouns("limit", "limits"))
+    Card::new("Limits").note(note).flush(ctx.list(table).nouns("limit", "limits"))
 }
 
 fn name(limit: &pb::OwnLimit) -> String {

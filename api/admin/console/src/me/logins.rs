@@ -8,44 +8,39 @@ use only1mcp_proto::admin as pb;
 use super::connect::endpoints;
 use super::frame::KEYS;
 use super::keys::{DESCRIPTION, has_ended, last_used, name, own_keys, revoke_button};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
-async fn connections(visit: &Visit) -> Result<Vec<pb::OwnConnection>, ConsoleError> {
+async fn connections(ctx: &Context) -> Result<Vec<pb::OwnConnection>, ConsoleError> {
     let request = pb::ListOwnConnectionsRequest::default();
-    let list = || async { visit.admin.self_service().list_own_connections(request).await };
-    Ok(visit.admin.repeat(list).await?.connections)
+    let list = || async { ctx.admin.self_service().list_own_connections(request).await };
+    Ok(ctx.admin.repeat(list).await?.connections)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let loading = try_join3(own_keys(visit), connections(visit), endpoints(visit));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let loading = try_join3(own_keys(ctx), connections(ctx), endpoints(ctx));
     let (own, connections, known) = Box::pin(loading).await?;
     let account = html! {
         @if !known.login_address.is_empty() {
-            a.button href={ (known.login_address) "/t/" (visit.tenant) "/account" } {
+            a.button href={ (known.login_address) "/t/" (ctx.tenant) "/account" } {
                 "Password and second factors" (icon(icons::LuExternalLink))
             }
         }
     };
     let logins = Card::new("Logins").note("The clients and browsers that you are logged in with.");
     let connected = Card::new("Connected upstreams").note("Services whose tools use your own account there.");
-    KEYS.page(visit, DESCRIPTION)
+    KEYS.page(ctx, DESCRIPTION)
         .action(account)
-        .add(logins.flush(visit.list(login_table(visit, &own.records)).nouns("login", "logins")))
-        .add(
-            connected.flush(
-                visit
-                    .list(connection_table(visit, &connections))
-                    .nouns("upstream", "upstreams")
-                    .named("upstreams"),
-            ),
-        )
+        .add(logins.flush(ctx.list(login_table(ctx, &own.records)).nouns("login", "logins")))
+        .add(connected.flush(
+            ctx.list(connection_table(ctx, &connections)).nouns("upstream", "upstreams").named("upstreams"),
+        ))
         .reply()
 }
 
-fn login_table(visit: &Visit, records: &[pb::KeyRecord]) -> Table {
+fn login_table(ctx: &Context, records: &[pb::KeyRecord]) -> Table {
     let none = Empty::new(
         icons::LuLogIn,
         "No active logins",
@@ -57,23 +52,23 @@ fn login_table(visit: &Visit, records: &[pb::KeyRecord]) -> Table {
     for key in records.iter().filter(|record| !has_ended(record)).filter_map(|record| record.key.as_ref()) {
         let Some(login) = &key.login else { continue };
         table.push([
-            html! { strong { (name(key)) } @if key.id == visit.caller.key_id { " " (badge(Tone::Info, "This browser")) } },
+            html! { strong { (name(key)) } @if key.id == ctx.caller.key_id { " " (badge(Tone::Info, "This browser")) } },
             html! { (login.provider) },
             match (login.second_factor, login.waits) {
                 (true, _) => badge(Tone::Success, "Verified"),
                 (false, true) => badge(Tone::Warning, "Waiting"),
                 (false, false) => html! { span.muted { "Not used" } },
             },
-            format::relative(key.created_at_ms, visit.now_ms),
-            last_used(visit, key),
-            key.expires_at_ms.map(|at| format::relative(at, visit.now_ms)).unwrap_or_default(),
-            revoke_button(visit, key),
+            format::relative(key.created_at_ms, ctx.now_ms),
+            last_used(ctx, key),
+            key.expires_at_ms.map(|at| format::relative(at, ctx.now_ms)).unwrap_or_default(),
+            revoke_button(ctx, key),
         ]);
     }
     table
 }
 
-fn connection_table(visit: &Visit, connections: &[pb::OwnConnection]) -> Table {
+fn connection_table(ctx: &Context, connections: &[pb::OwnConnection]) -> Table {
     let none =
         Empty::new(icons::LuLink, "Nothing to connect", "None of your tools needs an account of your own.");
     let mut table =
@@ -86,13 +81,13 @@ fn connection_table(visit: &Visit, connections: &[pb::OwnConnection]) -> Table {
                 true => badge(Tone::Success, "Connected"),
                 false => badge(Tone::Neutral, "Not connected"),
             },
-            connection_buttons(visit, connection),
+            connection_buttons(ctx, connection),
         ]);
     }
     table
 }
 
-fn connection_buttons(visit: &Visit, connection: &pb::OwnConnection) -> Markup {
+fn connection_buttons(ctx: &Context, connection: &pb::OwnConnection) -> Markup {
     let pb::OwnConnection { upstream, connected, connect_url, personal_key, .. } = connection;
     let action = match (personal_key, connected) {
         (true, true) => "Replace key",
@@ -108,17 +103,16 @@ fn connection_buttons(visit: &Visit, connection: &pb::OwnConnection) -> Markup {
     let path = format!("me/connections/{}/disconnect", segment(upstream));
     html! {
         @if !connect_url.is_empty() { a.button.small href=(connect_url) { (action) } }
-        @if *connected { (visit.confirm(&path, "small danger", "Disconnect", &format!("Disconnect {upstream}?"), &effect)) }
+        @if *connected { (ctx.confirm(&path, "small danger", "Disconnect", &format!("Disconnect {upstream}?"), &effect)) }
     }
 }
 
-pub(super) async fn disconnect(visit: &Visit) -> Outcome {
-    let upstream = visit.params.get("id");
+pub(super) async fn disconnect(ctx: &Context) -> Outcome {
+    let upstream = ctx.params.get("id");
     let request =
-        pb::DisconnectUpstreamRequest { options: Some(visit.write_options()), upstream: upstream.to_owned() };
-    visit
-        .admin
-        .repeat(|| async { visit.admin.self_service().disconnect_upstream(request.clone()).await })
+        pb::DisconnectUpstreamRequest { options: Some(ctx.write_options()), upstream: upstream.to_owned() };
+    ctx.admin
+        .repeat(|| async { ctx.admin.self_service().disconnect_upstream(request.clone()).await })
         .await?;
-    Reply::redirect(visit.url("me/logins"), format!("Disconnected {upstream}."))
+    Reply::redirect(ctx.url("me/logins"), format!("Disconnected {upstream}."))
 }

@@ -17,20 +17,20 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     let routes = [
-        Route::get("me/tools", |visit| Box::pin(tools::show(visit))),
-        Route::get("me/tools/{name}", |visit| Box::pin(tool::show(visit))),
-        Route::get("me/connect", |visit| Box::pin(connect::show(visit))),
-        Route::get("me/models", |visit| Box::pin(models::show(visit))),
-        Route::get("me/keys", |visit| Box::pin(keys::show(visit))),
-        Route::get("me/keys/new", |visit| Box::pin(new_key::show(visit))),
-        Route::post("me/keys/new", |visit| Box::pin(new_key::create(visit))),
-        Route::post("me/keys/{id}/revoke", |visit| Box::pin(keys::revoke(visit))),
-        Route::get("me/logins", |visit| Box::pin(logins::show(visit))),
-        Route::post("me/connections/{id}/disconnect", |visit| Box::pin(logins::disconnect(visit))),
-        Route::get("me/calls", |visit| Box::pin(calls::show(visit))),
-        Route::get("me/spend", |visit| Box::pin(spend::show(visit))),
-        Route::get("me/data", |visit| Box::pin(async move { data::show(visit) })),
-        Route::post("me/data", |visit| Box::pin(data::download(visit))),
+        Route::get("me/tools", |ctx| Box::pin(tools::show(ctx))),
+        Route::get("me/tools/{name}", |ctx| Box::pin(tool::show(ctx))),
+        Route::get("me/connect", |ctx| Box::pin(connect::show(ctx))),
+        Route::get("me/models", |ctx| Box::pin(models::show(ctx))),
+        Route::get("me/keys", |ctx| Box::pin(keys::show(ctx))),
+        Route::get("me/keys/new", |ctx| Box::pin(new_key::show(ctx))),
+        Route::post("me/keys/new", |ctx| Box::pin(new_key::create(ctx))),
+        Route::post("me/keys/{id}/revoke", |ctx| Box::pin(keys::revoke(ctx))),
+        Route::get("me/logins", |ctx| Box::pin(logins::show(ctx))),
+        Route::post("me/connections/{id}/disconnect", |ctx| Box::pin(logins::disconnect(ctx))),
+        Route::get("me/calls", |ctx| Box::pin(calls::show(ctx))),
+        Route::get("me/spend", |ctx| Box::pin(spend::show(ctx))),
+        Route::get("me/data", |ctx| Box::pin(async move { data::show(ctx) })),
+        Route::post("me/data", |ctx| Box::pin(data::download(ctx))),
     ];
     routes.into_iter().map(Route::personal).collect()
 }

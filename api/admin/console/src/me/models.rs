@@ -7,38 +7,37 @@ use only1mcp_domain::ids::RecordId;
 use only1mcp_proto::admin as pb;
 
 use super::connect::{address, endpoints};
+use crate::context::Context;
 use crate::models::tokens;
 use crate::outlook;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListOwnModelsRequest::default();
-    let models = visit.admin.self_service().list_own_models(request).await?.into_inner().models;
+    let models = ctx.admin.self_service().list_own_models(request).await?.into_inner().models;
     let page = Page::new("My models")
         .description(
             "The models that your roles give you through the gateway, with the same key as your tools.",
         )
-        .action(visit.link_button("me/access", "", "Request access"));
-    let Some(chosen) = models.iter().find(|one| one.name == visit.query.get("model")).or(models.first())
-    else {
+        .action(ctx.link_button("me/access", "", "Request access"));
+    let Some(chosen) = models.iter().find(|one| one.name == ctx.query.get("model")).or(models.first()) else {
         let text = "Models appear here when one of your roles allows them.";
         return page.add(panel(Empty::new(icons::LuBrain, "You have no models yet", text))).reply();
     };
-    let (address, warning) = address(visit, &endpoints(visit).await?.address);
-    let search = Field::input("search", "q", "Search").placeholder("Name").value(visit.query.get("q"));
-    page.add(visit.filters(search))
-        .add(list(visit, &models))
+    let (address, warning) = address(ctx, &endpoints(ctx).await?.address);
+    let search = Field::input("search", "q", "Search").placeholder("Name").value(ctx.query.get("q"));
+    page.add(ctx.filters(search))
+        .add(list(ctx, &models))
         .add(warning)
-        .add(settings(visit, chosen, &models, &address))
+        .add(settings(ctx, chosen, &models, &address))
         .reply()
 }
 
-fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
-    let query = visit.query.get("q").to_lowercase();
+fn list(ctx: &Context, models: &[pb::OwnModel]) -> Card {
+    let query = ctx.query.get("q").to_lowercase();
     let found: Vec<_> = models.iter().filter(|one| one.name.to_lowercase().contains(&query)).collect();
     let mut table = Table::new("Models")
         .column("Model")
@@ -49,7 +48,7 @@ fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
     for model in found {
         table.push([
             html! {
-                a href={ (visit.here_with(&[("model", &model.name)])) "#connect" } { (model.name) }
+                a href={ (ctx.here_with(&[("model", &model.name)])) "#connect" } { (model.name) }
                 bdi.subtext.clamp {
                     @if model.targets.is_empty() { (capitalized(&model.description)) } @else { "Alias of " (model.targets.join(", then ")) }
                 }
@@ -65,16 +64,16 @@ fn list(visit: &Visit, models: &[pb::OwnModel]) -> Card {
         "No model matches",
         "Models that your roles do not allow are not listed.",
     );
-    panel(visit.list(table.empty(empty)).nouns("model", "models"))
+    panel(ctx.list(table.empty(empty)).nouns("model", "models"))
 }
 
 /// Offers only the clients that speak one of the model's APIs.
-fn settings(visit: &Visit, model: &pb::OwnModel, all: &[pb::OwnModel], address: &str) -> Markup {
+fn settings(ctx: &Context, model: &pb::OwnModel, all: &[pb::OwnModel], address: &str) -> Markup {
     let clients: Vec<_> = ModelClient::ALL.into_iter().filter(|client| client.can_use(&model.apis)).collect();
-    let chosen = clients.iter().find(|client| client.id() == visit.query.get("client"));
+    let chosen = clients.iter().find(|client| client.id() == ctx.query.get("client"));
     let Some(&client) = chosen.or(clients.first()) else { return Markup::default() };
     let tab = |one: &ModelClient| {
-        (one.title(), visit.here_with(&[("client", one.id())]) + "#connect", *one == client)
+        (one.title(), ctx.here_with(&[("client", one.id())]) + "#connect", *one == client)
     };
     let name = RecordId::new(model.name.as_str()).ok();
     let block = client.block(address, name.as_ref(), all);
@@ -82,7 +81,7 @@ fn settings(visit: &Visit, model: &pb::OwnModel, all: &[pb::OwnModel], address: 
         (tabs("Client", clients.iter().map(tab)))
         p { (client.advice(name.as_ref(), all)) }
         (code_block(&format!("Settings of {}", client.title()), &block))
-        p.muted { "You can find and create keys under " (visit.anchor("me/keys", "My keys")) "." }
+        p.muted { "You can find and create keys under " (ctx.anchor("me/keys", "My keys")) "." }
         (ctl_command(&["connect", client.id(), "--model", &model.name, "--address", address]))
     });
     html! { div id="connect" { (card) } }

@@ -9,11 +9,11 @@ use only1mcp_text::visible;
 use super::connect;
 use super::frame::KEYS;
 use super::keys::{obstacle, own_keys};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::time::HOUR_MS;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 const TITLE: &str = "Create a key";
@@ -21,15 +21,15 @@ const TITLE: &str = "Create a key";
 const LIFETIMES: [(u64, &str); 5] =
     [(1, "1 hour"), (24, "1 day"), (7 * 24, "7 days"), (30 * 24, "30 days"), (90 * 24, "90 days")];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    form(visit, None).await?.reply()
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    form(ctx, None).await?.reply()
 }
 
-async fn form(visit: &Visit, error: Option<ConsoleError>) -> Result<Page, ConsoleError> {
-    let own = own_keys(visit).await?;
-    let page = KEYS.child(visit, TITLE).status(error.as_ref().map(ConsoleError::status).unwrap_or_default());
+async fn form(ctx: &Context, error: Option<ConsoleError>) -> Result<Page, ConsoleError> {
+    let own = own_keys(ctx).await?;
+    let page = KEYS.child(ctx, TITLE).status(error.as_ref().map(ConsoleError::status).unwrap_or_default());
     if let Some(text) = obstacle(&own) {
-        let back = visit.link_button("me/keys", "", "Back to my keys");
+        let back = ctx.link_button("me/keys", "", "Back to my keys");
         return Ok(page.add(panel(Empty::new(icons::LuLock, "You cannot create a key", &text).action(back))));
     }
     let message = error.as_ref().map(ToString::to_string).unwrap_or_default();
@@ -44,7 +44,7 @@ async fn form(visit: &Visit, error: Option<ConsoleError>) -> Result<Page, Consol
     let shorter = LIFETIMES.into_iter().filter(|(hours, _)| hours * HOUR_MS < own.ttl_ms_max);
     let longest = (String::new(), format!("{} (the maximum)", format::duration(own.ttl_ms_max)));
     let lifetimes = shorter.map(|(hours, text)| (hours.to_string(), text.to_owned())).chain([longest]);
-    let value = |name: &str| visit.form.get(name);
+    let value = |name: &str| ctx.form.get(name);
     let fields = html! {
         @if let Some(error) = &other_error { (error.callout()) }
         (Field::text("label", "Name").required().value(value("label")).error(label_problem)
@@ -52,51 +52,51 @@ async fn form(visit: &Visit, error: Option<ConsoleError>) -> Result<Page, Consol
         (Field::select("hours", "Expires after", lifetimes).value(value("hours")).error(ttl_problem))
         (Field::text("tools", "Limit to tools").code().value(value("tools")).error(tools_problem)
             .hint("Optional. Names or patterns such as github__*, separated by commas. Leave it empty for all your tools."))
-        div.actions { button.button.primary { "Create key" } (visit.link_button("me/keys", "", "Cancel")) }
+        div.actions { button.button.primary { "Create key" } (ctx.link_button("me/keys", "", "Cancel")) }
         (ctl_command(&["key", "create", "--label", "Laptop"]))
     };
     Ok(page
         .description(
             "The key calls tools in your name. It cannot administer, approve, or count as a second factor.",
         )
-        .add(html! { div.narrow { (Card::new("").body(visit.post_form("me/keys/new", fields))) } }))
+        .add(html! { div.narrow { (Card::new("").body(ctx.post_form("me/keys/new", fields))) } }))
 }
 
-pub(super) async fn create(visit: &Visit) -> Outcome {
+pub(super) async fn create(ctx: &Context) -> Outcome {
     // Nothing may fail between the key's creation and its display.
-    let known = connect::endpoints(visit).await?;
-    let hours: u64 = match visit.form.get("hours") {
+    let known = connect::endpoints(ctx).await?;
+    let hours: u64 = match ctx.form.get("hours") {
         "" => 0,
         text => text
             .parse()
             .map_err(|_| ConsoleError::Invalid("Choose one of the offered lifetimes.".to_owned()))?,
     };
-    let patterns = visit.form.get("tools").split(',').map(str::trim).filter(|pattern| !pattern.is_empty());
+    let patterns = ctx.form.get("tools").split(',').map(str::trim).filter(|pattern| !pattern.is_empty());
     let request = pb::CreateOwnKeyRequest {
-        options: Some(pb::WriteOptions { wait: true, ..visit.write_options() }),
-        label: visit.form.get("label").to_owned(),
+        options: Some(pb::WriteOptions { wait: true, ..ctx.write_options() }),
+        label: ctx.form.get("label").to_owned(),
         ttl_ms: hours.saturating_mul(HOUR_MS),
         projects: Vec::new(),
         tools: patterns.map(str::to_owned).collect(),
     };
-    let send = || async { visit.admin.self_service().create_own_key(request.clone()).await };
-    match visit.admin.repeat(send).await {
-        Ok(created) => shown_once(visit, &created, &known.address).reply(),
+    let send = || async { ctx.admin.self_service().create_own_key(request.clone()).await };
+    match ctx.admin.repeat(send).await {
+        Ok(created) => shown_once(ctx, &created, &known.address).reply(),
         Err(status) if only1mcp_client::error_code(&status) == "SECRET_NOT_RECOVERABLE" => {
             let text = "A key is shown only once. If you did not copy it, revoke it and create another.";
             let state = Empty::new(icons::LuKeyRound, "This key was already created", text);
-            KEYS.child(visit, TITLE)
-                .add(panel(state.action(visit.link_button("me/keys", "", "Back to my keys"))))
+            KEYS.child(ctx, TITLE)
+                .add(panel(state.action(ctx.link_button("me/keys", "", "Back to my keys"))))
                 .reply()
         }
-        Err(status) => form(visit, Some(status.into())).await?.reply(),
+        Err(status) => form(ctx, Some(status.into())).await?.reply(),
     }
 }
 
-fn shown_once(visit: &Visit, created: &pb::CreateKeyResponse, configured_address: &str) -> Page {
-    let (address, warning) = connect::address(visit, configured_address);
+fn shown_once(ctx: &Context, created: &pb::CreateKeyResponse, configured_address: &str) -> Page {
+    let (address, warning) = connect::address(ctx, configured_address);
     let endpoint = Endpoint { address: &address, login_tenant: None, server: None };
-    let key = Card::new(&visible(visit.form.get("label"))).body(html! {
+    let key = Card::new(&visible(ctx.form.get("label"))).body(html! {
         (callout(Tone::Warning, "Copy the key now. It is not stored and cannot be shown again."))
         (code_block("Your new key", &created.key))
         @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M %Z")) "." } }
@@ -110,11 +110,11 @@ fn shown_once(visit: &Visit, created: &pb::CreateKeyResponse, configured_address
             }
         }
     };
-    KEYS.child(visit, "Your new key").add(html! {
+    KEYS.child(ctx, "Your new key").add(html! {
         div.stack.narrow {
             (key)
             (Card::new("Connect a client").body(clients))
-            div.actions { (visit.link_button("me/keys", "primary", "Done")) }
+            div.actions { (ctx.link_button("me/keys", "primary", "Done")) }
         }
     })
 }

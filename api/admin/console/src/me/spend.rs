@@ -14,22 +14,22 @@ use rust_decimal::Decimal;
 use super::calls::DESCRIPTION;
 use super::frame::USAGE;
 use super::limits;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::finance::money::{above_caveat, amount, total_text, with_caveat};
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
 const CHART_DAYS: usize = 30;
 const TOOLS_MAX: u32 = 10;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let may_see_costs = visit.has(&Permission::CostViewOwn) || visit.has(&Permission::CostView);
-    if may_see_costs && visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(spend(visit)).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let may_see_costs = ctx.has(&Permission::CostViewOwn) || ctx.has(&Permission::CostView);
+    if may_see_costs && ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(spend(ctx)).await?));
     }
     let spend = if may_see_costs {
-        deferred("your spend", &visit.here_with(&[(FRAGMENT_PARAM, "spend")]))
+        deferred("your spend", &ctx.here_with(&[(FRAGMENT_PARAM, "spend")]))
     } else {
         let text = html! {
             "You do not have permission to see what your calls cost. An administrator can add "
@@ -37,22 +37,22 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         };
         callout(Tone::Neutral, text)
     };
-    let limits = limits::list(visit).await?;
-    let (page, card) = (USAGE.page(visit, DESCRIPTION), limits::card(visit, &limits));
+    let limits = limits::list(ctx).await?;
+    let (page, card) = (USAGE.page(ctx, DESCRIPTION), limits::card(ctx, &limits));
     let page = if limits.is_empty() { page.add(spend).add(card) } else { page.add(card).add(spend) };
     page.reply()
 }
 
-async fn spend(visit: &Visit) -> Result<Markup, ConsoleError> {
+async fn spend(ctx: &Context) -> Result<Markup, ConsoleError> {
     let period = |text: &str| {
-        visit.calendar.parse(text, visit.now_ms).map_err(|error| ConsoleError::Invalid(error.to_string()))
+        ctx.calendar.parse(text, ctx.now_ms).map_err(|error| ConsoleError::Invalid(error.to_string()))
     };
     let (today, month) = (period("today")?.from_ms, period("this-month")?);
     let (last_month, days) = (period("last-month")?, period(&format!("last-{CHART_DAYS}-days"))?);
     let (by_tool, by_day, previous) = try_join3(
-        report(visit, month, pb::CostDimension::Tool, TOOLS_MAX),
-        report(visit, days, pb::CostDimension::Day, 0),
-        report(visit, last_month, pb::CostDimension::Unspecified, 0),
+        report(ctx, month, pb::CostDimension::Tool, TOOLS_MAX),
+        report(ctx, days, pb::CostDimension::Day, 0),
+        report(ctx, last_month, pb::CostDimension::Unspecified, 0),
     )
     .await?;
     let stat = |label: &str, group: Option<&pb::CostGroup>| {
@@ -67,17 +67,17 @@ async fn spend(visit: &Visit) -> Result<Markup, ConsoleError> {
         stat("Last month", previous.total.as_ref()),
     ]);
     Ok(
-        html! { (figures) p.muted { "This month: " (visit.calendar.describe(month)) } (chart(visit, &by_day, days.from_ms)) (tools(&by_tool)) },
+        html! { (figures) p.muted { "This month: " (ctx.calendar.describe(month)) } (chart(ctx, &by_day, days.from_ms)) (tools(&by_tool)) },
     )
 }
 
 async fn report(
-    visit: &Visit,
+    ctx: &Context,
     TimeRange { from_ms, to_ms }: TimeRange,
     by: pb::CostDimension,
     groups_max: u32,
 ) -> Result<pb::ReportCostsResponse, ConsoleError> {
-    let tenant = visit.tenant.clone();
+    let tenant = ctx.tenant.clone();
     let request = pb::ReportCostsRequest {
         tenant,
         from_ms,
@@ -85,10 +85,10 @@ async fn report(
         by: by.into(),
         groups_max,
         own: true,
-        zone: visit.calendar.zone_name().to_owned(),
+        zone: ctx.calendar.zone_name().to_owned(),
         ..Default::default()
     };
-    Ok(visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await?)
+    Ok(ctx.admin.repeat(|| async { ctx.admin.costs().report_costs(request.clone()).await }).await?)
 }
 
 fn cost(group: &pb::CostGroup) -> String {
@@ -108,17 +108,17 @@ fn day(by_day: &pb::ReportCostsResponse, start_ms: u64) -> Option<&pb::CostGroup
     by_day.groups.iter().find(|group| group.key.parse() == Ok(start_ms))
 }
 
-fn chart(visit: &Visit, by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
+fn chart(ctx: &Context, by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
     if by_day.groups.is_empty() {
         return Markup::default();
     }
     let column = |name: &str, kind: &str| Column { name: name.to_owned(), r#type: kind.to_owned() };
     let mut result = QueryResult::new(vec![column("day", "date"), column("cost", "numeric")]);
-    let next = |ms: &u64| visit.calendar.containing(CalendarUnit::Day, *ms).map(|day| day.to_ms);
+    let next = |ms: &u64| ctx.calendar.containing(CalendarUnit::Day, *ms).map(|day| day.to_ms);
     for start in std::iter::successors(Some(first_day), next).take(CHART_DAYS) {
         let known = |group: &pb::CostGroup| (!Shares(&group.shares).is_unknown()).then(|| group.cost.clone());
         let cost = day(by_day, start).map_or(Some("0".to_owned()), known);
-        result.push(vec![Some(visit.calendar.format(start, "%F")), cost]);
+        result.push(vec![Some(ctx.calendar.format(start, "%F")), cost]);
     }
     let title = format!("Daily spend in the last {CHART_DAYS} days");
     let widget =

@@ -11,26 +11,25 @@ use serde_json::Value;
 
 use super::frame::TOOLS;
 use super::tools::{outlooks, request_access};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::outlook;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 /// The values of an `enum` that are named. The schema has all.
 const CHOICES_MAX: usize = 12;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let name = visit.params.raw("name").to_owned();
-    let request = pb::ListToolsRequest { tenant: visit.tenant.clone(), name, ..Default::default() };
-    let listed =
-        visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
-    let outlooks = outlooks(visit, &listed.tools).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let name = ctx.params.raw("name").to_owned();
+    let request = pb::ListToolsRequest { tenant: ctx.tenant.clone(), name, ..Default::default() };
+    let listed = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+    let outlooks = outlooks(ctx, &listed.tools).await?;
     let (tool, outlook) = listed.tools.first().zip(outlooks.first()).ok_or(ConsoleError::NotFound)?;
     let action = match outlook.status() {
-        Status::Refused if outlook::lacks_role(outlook) => request_access(visit, &tool.name, "primary"),
+        Status::Refused if outlook::lacks_role(outlook) => request_access(ctx, &tool.name, "primary"),
         Status::Refused => Markup::default(),
         _ => html! {
-            @if let Some(url) = visit.link("playground", &[("tool", &tool.name)]) {
+            @if let Some(url) = ctx.link("playground", &[("tool", &tool.name)]) {
                 a.button href=(url) { (icon(icons::LuPlay)) "Try it" }
             }
         },
@@ -48,16 +47,16 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .flush(parameters(&serde_json::from_str(&tool.input_schema_json).unwrap_or_default()))
         .body(html! { details { summary { "JSON Schema" } (code_block("JSON Schema", &schema)) } });
     TOOLS
-        .child(visit, &visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
+        .child(ctx, &visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
         .badge(outlook::badge(outlook))
         .action(action)
-        .add(explanation(visit, outlook))
+        .add(explanation(ctx, outlook))
         .add(Card::new("").body(about))
         .add(parameters)
         .reply()
 }
 
-fn explanation(visit: &Visit, outlook: &pb::Outlook) -> Markup {
+fn explanation(ctx: &Context, outlook: &pb::Outlook) -> Markup {
     let summary = outlook::summary(outlook);
     match outlook.status() {
         Status::Allowed | Status::Unknown | Status::Unspecified => Markup::default(),
@@ -73,7 +72,8 @@ fn explanation(visit: &Visit, outlook: &pb::Outlook) -> Markup {
                 .first()
                 .and_then(|limit| limit.period_end_ms)
                 .filter(|_| outlook.reason == "budget_exceeded");
-            let resets = html! { @if let Some(ms) = end_ms { " It resets " (format::relative(ms, visit.now_ms)) "." } };
+            let resets =
+                html! { @if let Some(ms) = end_ms { " It resets " (format::relative(ms, ctx.now_ms)) "." } };
             callout(tone, html! { "You cannot call this tool. " (summary) (resets) })
         }
     }

@@ -6,25 +6,25 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::frame::TOOLS;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::outlook;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "The tools that your MCP clients get through the gateway.";
 
 /// Asks what the caller's call of each tool would meet.
 pub(super) async fn outlooks(
-    visit: &Visit,
+    ctx: &Context,
     tools: &[pb::ListedTool],
 ) -> Result<Vec<pb::Outlook>, ConsoleError> {
     let question = |tool: &pb::ListedTool| pb::Question {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         action: Some(pb::question::Action::Execute(tool.name.clone())),
-        key_id: visit.caller.key_id.clone(),
+        key_id: ctx.caller.key_id.clone(),
         annotations: Some(pb::ToolHints {
             read_only: tool.read_only,
             destructive: tool.destructive,
@@ -37,8 +37,8 @@ pub(super) async fn outlooks(
         with_outlook: true,
         questions: tools.iter().map(question).collect(),
     };
-    let check = || async { visit.admin.decisions().check_many(request.clone()).await };
-    Ok(visit
+    let check = || async { ctx.admin.decisions().check_many(request.clone()).await };
+    Ok(ctx
         .admin
         .repeat(check)
         .await?
@@ -48,62 +48,60 @@ pub(super) async fn outlooks(
         .collect())
 }
 
-pub(super) fn request_access(visit: &Visit, tool: &str, class: &str) -> Markup {
+pub(super) fn request_access(ctx: &Context, tool: &str, class: &str) -> Markup {
     html! {
-        @if let Some(url) = visit.link("me/access", &[("tool", tool)]) {
+        @if let Some(url) = ctx.link("me/access", &[("tool", tool)]) {
             a class={ "button " (class) } href=(url) { "Request access" }
         }
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(list(visit).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(list(ctx).await?));
     }
     let search = Field::input("search", "q", "Search").placeholder("Name or description");
     TOOLS
-        .page(visit, DESCRIPTION)
-        .action(visit.link_button("me/access", "", "Request access"))
-        .add(visit.filters(search.value(visit.query.get("q"))))
-        .add(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "list")])))
+        .page(ctx, DESCRIPTION)
+        .action(ctx.link_button("me/access", "", "Request access"))
+        .add(ctx.filters(search.value(ctx.query.get("q"))))
+        .add(deferred("tools", &ctx.here_with(&[(FRAGMENT_PARAM, "list")])))
         .reply()
 }
 
-async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
+async fn list(ctx: &Context) -> Result<Markup, ConsoleError> {
     let request = pb::ListToolsRequest {
-        tenant: visit.tenant.clone(),
-        query: visit.query.get("q").to_owned(),
+        tenant: ctx.tenant.clone(),
+        query: ctx.query.get("q").to_owned(),
         page_size: WINDOW_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let listed =
-        visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
-    let outlooks = outlooks(visit, &listed.tools).await?;
+    let listed = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+    let outlooks = outlooks(ctx, &listed.tools).await?;
     let mut table = Table::new("Tools").column("Tool").column("Description").column("Access").actions();
     for (tool, outlook) in listed.tools.iter().zip(&outlooks) {
         table.push([
             html! {
-                a href=(visit.url(&format!("me/tools/{}", segment(&tool.name)))) data-panel { (visible(&tool.name)) }
+                a href=(ctx.url(&format!("me/tools/{}", segment(&tool.name)))) data-panel { (visible(&tool.name)) }
                 @if !tool.title.is_empty() { bdi.subtext { (tool.title) } }
             },
             html! { bdi.clamp.muted { (tool.description) } },
             outlook::cell(outlook),
-            html! { @if outlook::lacks_role(outlook) { (request_access(visit, &tool.name, "small")) } },
+            html! { @if outlook::lacks_role(outlook) { (request_access(ctx, &tool.name, "small")) } },
         ]);
     }
     let card = panel(
-        visit
-            .list(table.empty(empty(visit)))
+        ctx.list(table.empty(empty(ctx)))
             .nouns("tool", "tools")
             .total(Some(listed.total.into()))
             .next(&listed.next_page_token),
     );
-    Ok(html! { (unavailable(visit, &listed.unavailable)) (card) })
+    Ok(html! { (unavailable(ctx, &listed.unavailable)) (card) })
 }
 
-fn empty(visit: &Visit) -> Markup {
-    let state = if visit.query.get("q").is_empty() {
+fn empty(ctx: &Context) -> Markup {
+    let state = if ctx.query.get("q").is_empty() {
         Empty::new(
             icons::LuWrench,
             "You have no tools yet",
@@ -113,11 +111,11 @@ fn empty(visit: &Visit) -> Markup {
         let text = "Try other words. Tools that your roles do not allow are not listed.";
         Empty::new(icons::LuSearchX, "No tool matches your search", text)
     };
-    state.action(visit.link_button("me/access", "", "Request access")).render()
+    state.action(ctx.link_button("me/access", "", "Request access")).render()
 }
 
 /// Names the upstreams whose tools are missing.
-fn unavailable(visit: &Visit, upstreams: &[pb::UnavailableUpstream]) -> Markup {
+fn unavailable(ctx: &Context, upstreams: &[pb::UnavailableUpstream]) -> Markup {
     let names = |login_required: bool| {
         let matching = upstreams.iter().filter(|one| one.login_required == login_required);
         matching.map(|one| one.upstream.as_str()).collect::<Vec<_>>().join(", ")
@@ -126,7 +124,7 @@ fn unavailable(visit: &Visit, upstreams: &[pb::UnavailableUpstream]) -> Markup {
     html! {
         @if !to_connect.is_empty() {
             (callout(Tone::Info, html! {
-                (visit.anchor("me/logins", "Connect your account")) " to get the tools of " strong { (to_connect) } "."
+                (ctx.anchor("me/logins", "Connect your account")) " to get the tools of " strong { (to_connect) } "."
             }))
         }
         @if !down.is_empty() {

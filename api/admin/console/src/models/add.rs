@@ -10,12 +10,12 @@ use only1mcp_domain::model::ModelPreset;
 use only1mcp_proto::{admin as pb, model as m};
 
 use super::provider;
+use crate::context::Context;
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{Step, Task};
 use crate::text::{as_sentence, with_code};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 pub(super) const PATH: &str = "models/-/new";
@@ -46,39 +46,39 @@ pub(super) fn preset_title(preset: ModelPreset) -> &'static str {
     }
 }
 
-pub(super) fn show(visit: &Visit) -> Outcome {
-    page(visit, 0, &Rejection::default())
+pub(super) fn show(ctx: &Context) -> Outcome {
+    page(ctx, 0, &Rejection::default())
 }
 
 /// `revision` is that of the provider after a failed test, which the form then replaces; otherwise 0.
-fn page(visit: &Visit, revision: u64, rejection: &Rejection) -> Outcome {
-    let card = Card::new("").body(visit.post_form(PATH, fields(visit, revision, rejection)));
+fn page(ctx: &Context, revision: u64, rejection: &Rejection) -> Outcome {
+    let card = Card::new("").body(ctx.post_form(PATH, fields(ctx, revision, rejection)));
     Page::new("Add a model provider")
         .status(rejection.status)
-        .parent("Models", visit.url("models"))
+        .parent("Models", ctx.url("models"))
         .description("The gateway requests its list of models and looks up their prices. No model is called.")
         .add(html! { div.stack.narrow { (card) } })
         .reply()
 }
 
-fn fields(visit: &Visit, revision: u64, rejection: &Rejection) -> Markup {
-    let filled = |field: Field, name| field.value(visit.form.get(name)).error(rejection.error(name));
+fn fields(ctx: &Context, revision: u64, rejection: &Rejection) -> Markup {
+    let filled = |field: Field, name| field.value(ctx.form.get(name)).error(rejection.error(name));
     // No default, so that a key cannot go to a vendor that was not chosen.
     let presets =
         [("", "Choose…")].into_iter().chain(ModelPreset::ALL.map(|one| (one.name(), preset_title(one))));
     let url = Field::text("url", "Base URL")
         .code()
         .hint("As the nodes reach it. Leave it empty for OpenAI's or Anthropic's own service.")
-        .value(&without_credentials(visit.form.get("url")))
+        .value(&without_credentials(ctx.form.get("url")))
         .error(rejection.error("url"));
-    let key = visit.secret_field("key", "API key").error(rejection.error("key")).rich_hint(with_code(
+    let key = ctx.secret_field("key", "API key").error(rejection.error("key")).rich_hint(with_code(
         "It is never shown. A secret reference such as `${vault:secret/acme/openai#key}` works too.",
     ));
     let mut name = filled(Field::text("id", "ID").code(), "id").rich_hint(with_code(
         "Optional; the preset's name by default. Clients request its models as `ID__MODEL`.",
     ));
     if revision > 0 {
-        name = name.value(&id(visit)).read_only(true);
+        name = name.value(&id(ctx)).read_only(true);
     }
     let models = Field::text_area("models", "Models", 2).code().rich_hint(with_code(
         "Optional; all that it lists by default. One on each line. For Azure, name each deployment: \
@@ -92,13 +92,13 @@ fn fields(visit: &Visit, revision: u64, rejection: &Rejection) -> Markup {
         div.actions {
             @if revision == 0 {
                 button.button.primary { "Add and test" }
-                (visit.link_button("models", "", "Cancel"))
+                (ctx.link_button("models", "", "Cancel"))
             } @else {
                 button.button.primary { "Save and test again" }
-                (visit.link_button(&provider::path(&id(visit)), "", "Keep it as it is"))
+                (ctx.link_button(&provider::path(&id(ctx)), "", "Keep it as it is"))
             }
         }
-        (ctl_command(&["model", "provider", "add", "ID", "--preset", "PRESET", "--api-key-file", "FILE", "--tenant", &visit.tenant]))
+        (ctl_command(&["model", "provider", "add", "ID", "--preset", "PRESET", "--api-key-file", "FILE", "--tenant", &ctx.tenant]))
     }
 }
 
@@ -114,17 +114,17 @@ fn without_credentials(text: &str) -> String {
     }
 }
 
-fn id(visit: &Visit) -> String {
-    match visit.form.get("id") {
-        "" => visit.form.get("preset").replace('.', "-"),
+fn id(ctx: &Context) -> String {
+    match ctx.form.get("id") {
+        "" => ctx.form.get("preset").replace('.', "-"),
         id => id.to_owned(),
     }
 }
 
-fn read_form(visit: &Visit) -> Result<m::Upstream, Rejection> {
-    let given = |name| Some(visit.form.get(name)).filter(|text| !text.is_empty());
+fn read_form(ctx: &Context) -> Result<m::Upstream, Rejection> {
+    let given = |name| Some(ctx.form.get(name)).filter(|text| !text.is_empty());
     let preset: ModelPreset =
-        visit.form.get("preset").parse().map_err(|_| Rejection::at("preset", "Choose a preset."))?;
+        ctx.form.get("preset").parse().map_err(|_| Rejection::at("preset", "Choose a preset."))?;
     let is_base_url = |text: &str| {
         !text.contains(['@', '?', '#'])
             && url::Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
@@ -136,14 +136,14 @@ fn read_form(visit: &Visit) -> Result<m::Upstream, Rejection> {
             "Enter a URL such as https://llm.example.com/v1, without a user or a query.",
         ));
     }
-    let id = id(visit);
+    let id = id(ctx);
     if UpstreamId::new(id.as_str()).is_err() {
         let rule = format!(
             "Use up to {SLUG_BYTES_MAX} lowercase letters, digits and hyphens, and begin with a letter or digit."
         );
         return Err(Rejection::at("id", rule));
     }
-    let lines = visit.form.get("models").lines().map(str::trim).filter(|line| !line.is_empty());
+    let lines = ctx.form.get("models").lines().map(str::trim).filter(|line| !line.is_empty());
     let models = lines.map(parse_model).collect::<Result<Vec<_>, String>>();
     let models = models.map_err(|problem| Rejection::at("models", as_sentence(&problem)))?;
     let record = new_provider(preset, given("url"), given("key"), models).map_err(|error| match error {
@@ -154,42 +154,42 @@ fn read_form(visit: &Visit) -> Result<m::Upstream, Rejection> {
         SetupError::MalformedKey => Rejection::at("key", as_sentence(&error.to_string())),
         SetupError::MissingDeployments => Rejection::at("models", format!("{error}. Enter at least one.")),
     })?;
-    Ok(m::Upstream { tenant: visit.tenant.clone(), id, ..record })
+    Ok(m::Upstream { tenant: ctx.tenant.clone(), id, ..record })
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let revision: u64 = visit.form.get("revision").parse().unwrap_or_default();
-    let mut task = Task::new(visit, "Save the provider?");
-    match read_form(visit) {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let revision: u64 = ctx.form.get("revision").parse().unwrap_or_default();
+    let mut task = Task::new(ctx, "Save the provider?");
+    match read_form(ctx) {
         Ok(upstream) => task.put(pb::record::Kind::Upstream(upstream), revision),
-        Err(rejection) => return page(visit, revision, &rejection),
+        Err(rejection) => return page(ctx, revision, &rejection),
     }
     let taken = Rejection::at("id", "A provider or MCP server with this ID exists. Enter another ID.");
-    if revision == 0 && Box::pin(is_shared(visit)).await {
-        return page(visit, 0, &taken);
+    if revision == 0 && Box::pin(is_shared(ctx)).await {
+        return page(ctx, 0, &taken);
     }
     match task.save(&FIELDS).await? {
         Step::Saved(_) => {}
         Step::Confirm(page) => return page.reply(),
         Step::Rejected(rejection) if revision == 0 && rejection.status == StatusCode::CONFLICT => {
-            return page(visit, 0, &taken);
+            return page(ctx, 0, &taken);
         }
-        Step::Rejected(rejection) => return page(visit, revision, &rejection),
+        Step::Rejected(rejection) => return page(ctx, revision, &rejection),
     }
-    let synced = provider::sync(visit, &id(visit), false).await?;
+    let synced = provider::sync(ctx, &id(ctx), false).await?;
     let Some(problem) = provider::failure(&synced) else {
-        return provider::report_success(visit, &synced);
+        return provider::report_success(ctx, &synced);
     };
     let problem = html! { (problem) p { "The provider is stored. Correct it here, or keep it and discover its models later." } };
-    page(visit, synced.provider.revision, &Rejection::above(StatusCode::OK, callout(Tone::Danger, problem)))
+    page(ctx, synced.provider.revision, &Rejection::above(StatusCode::OK, callout(Tone::Danger, problem)))
 }
 
 /// A tenant's own upstream would silently take the place of a shared one.
-async fn is_shared(visit: &Visit) -> bool {
+async fn is_shared(ctx: &Context) -> bool {
     let request =
-        pb::GetUpstreamRequest { tenant: visit.tenant.clone(), upstream: id(visit), ..Default::default() };
-    let found = visit.admin.upstreams().get_upstream(request).await.ok();
-    found.and_then(|found| found.into_inner().record?.upstream).is_some_and(|one| one.tenant != visit.tenant)
+        pb::GetUpstreamRequest { tenant: ctx.tenant.clone(), upstream: id(ctx), ..Default::default() };
+    let found = ctx.admin.upstreams().get_upstream(request).await.ok();
+    found.and_then(|found| found.into_inner().record?.upstream).is_some_and(|one| one.tenant != ctx.tenant)
 }
 
 #[cfg(test)]

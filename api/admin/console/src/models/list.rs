@@ -8,27 +8,27 @@ use pb::list_model_aliases_response::Entry;
 
 use super::provider::{badges, summary};
 use super::{add, models_table, path};
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 const PAGE_PROVIDERS: u32 = 10;
 /// The models that are shown of each provider. Its own page has all.
 const PREVIEW_ROWS: usize = 8;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListUpstreamsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         model_providers_only: true,
         page_size: PAGE_PROVIDERS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let list = visit.admin.upstreams().list_upstreams(request).await?.into_inner();
-    let add = |class| visit.link_button(add::PATH, class, html! { (icon(icons::LuPlus)) "Add provider" });
-    let spend = visit.link("costs", &[("request_type", "model"), ("by", "model")]);
+    let list = ctx.admin.upstreams().list_upstreams(request).await?.into_inner();
+    let add = |class| ctx.link_button(add::PATH, class, html! { (icon(icons::LuPlus)) "Add provider" });
+    let spend = ctx.link("costs", &[("request_type", "model"), ("by", "model")]);
     let mut page = Page::new("Models")
         .description(
             "The model APIs behind the gateway, under the same roles, budgets and audit trail as tools.",
@@ -36,54 +36,54 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .action(html! { @if let Some(url) = spend { a.button href=(url) { "Model spend" } } })
         .action(add("primary"));
     for upstream in list.records.iter().filter_map(|record| record.upstream.as_ref()) {
-        let provider = Box::pin(visit.admin.model_provider(&visit.tenant, &upstream.id)).await?;
-        page = page.add(card(visit, &provider));
+        let provider = Box::pin(ctx.admin.model_provider(&ctx.tenant, &upstream.id)).await?;
+        page = page.add(card(ctx, &provider));
     }
     if list.records.is_empty() {
         let text = "Add OpenAI, Anthropic, Azure OpenAI or a server of your own. Callers never see its key.";
         page = page.add(panel(Empty::new(icons::LuBrain, "No model providers yet", text).action(add(""))));
     }
-    page = page.add(visit.pagination("", &list.next_page_token));
-    let entries = visit.admin.model_aliases(&visit.tenant).await?;
+    page = page.add(ctx.pagination("", &list.next_page_token));
+    let entries = ctx.admin.model_aliases(&ctx.tenant).await?;
     if !(entries.is_empty() && list.records.is_empty()) {
-        page = page.add(aliases(visit, &entries));
+        page = page.add(aliases(ctx, &entries));
     }
     page.reply()
 }
 
-fn card(visit: &Visit, provider: &Provider) -> Card {
+fn card(ctx: &Context, provider: &Provider) -> Card {
     let (id, rows) = (&provider.upstream.id, provider.rows());
     let shown = rows.get(..PREVIEW_ROWS).unwrap_or(&rows);
     Card::new(id)
         .note(&summary(provider))
-        .action(badges(visit, provider))
-        .action(html! { a.button.small href=(visit.url(&path(id))) aria-label={ "Open " (id) } { "Open" } })
-        .flush(models_table(visit, id, shown))
+        .action(badges(ctx, provider))
+        .action(html! { a.button.small href=(ctx.url(&path(id))) aria-label={ "Open " (id) } { "Open" } })
+        .flush(models_table(ctx, id, shown))
         .flush(html! {
             @if shown.len() < rows.len() {
-                div.pagination { (visit.anchor(&path(id), format!("All {} models", format::count(rows.len())))) }
+                div.pagination { (ctx.anchor(&path(id), format!("All {} models", format::count(rows.len())))) }
             }
         })
 }
 
-fn aliases(visit: &Visit, entries: &[Entry]) -> Card {
+fn aliases(ctx: &Context, entries: &[Entry]) -> Card {
     let mut table = Table::new("Model aliases").column("Alias").column("Models");
-    entries.iter().filter_map(|entry| alias_row(visit, entry)).for_each(|row| table.push(row));
-    let create = visit.link("new/model_alias", &[("return", "models")]);
+    entries.iter().filter_map(|entry| alias_row(ctx, entry)).for_each(|row| table.push(row));
+    let create = ctx.link("new/model_alias", &[("return", "models")]);
     let empty =
         Empty::new(icons::LuShuffle, "No aliases", "An alias is one name for a model and its fallbacks.");
     Card::new("Aliases")
         .note("Their models are tried in order.")
         .action(html! { @if let Some(url) = create { a.button.small href=(url) { "Add alias" } } })
-        .flush(visit.list(table.empty(empty)).nouns("alias", "aliases"))
+        .flush(ctx.list(table.empty(empty)).nouns("alias", "aliases"))
 }
 
-fn alias_row(visit: &Visit, entry: &Entry) -> Option<[Markup; 2]> {
+fn alias_row(ctx: &Context, entry: &Entry) -> Option<[Markup; 2]> {
     let alias = entry.alias.as_ref()?;
     Some([
         html! {
-            @if alias.tenant == visit.tenant {
-                (visit.anchor(&format!("records/model_alias/{}", segment(&alias.id)), &alias.id))
+            @if alias.tenant == ctx.tenant {
+                (ctx.anchor(&format!("records/model_alias/{}", segment(&alias.id)), &alias.id))
             } @else { (alias.id) " " (badge(Tone::Neutral, "Shared")) }
             bdi.subtext.clamp { (alias.description) }
         },

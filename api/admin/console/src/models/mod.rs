@@ -18,12 +18,12 @@ pub(crate) fn routes() -> Vec<Route> {
         route.needs(&methods::GET_UPSTREAM).needs(&methods::PUT_UPSTREAM).needs(&methods::TRY_UPSTREAM)
     };
     vec![
-        Route::get("models", |visit| Box::pin(list::show(visit))).needs(&methods::LIST_UPSTREAMS),
-        changing(Route::get(add::PATH, |visit| Box::pin(async move { add::show(visit) }))),
-        changing(Route::post(add::PATH, |visit| Box::pin(add::submit(visit)))),
-        Route::get("models/{id}", |visit| Box::pin(provider::show(visit))).needs(&methods::GET_UPSTREAM),
-        changing(Route::post("models/{id}", |visit| Box::pin(provider::discover(visit)))),
-        Route::post("models/{id}/prices", |visit| Box::pin(import::submit(visit)))
+        Route::get("models", |ctx| Box::pin(list::show(ctx))).needs(&methods::LIST_UPSTREAMS),
+        changing(Route::get(add::PATH, |ctx| Box::pin(async move { add::show(ctx) }))),
+        changing(Route::post(add::PATH, |ctx| Box::pin(add::submit(ctx)))),
+        Route::get("models/{id}", |ctx| Box::pin(provider::show(ctx))).needs(&methods::GET_UPSTREAM),
+        changing(Route::post("models/{id}", |ctx| Box::pin(provider::discover(ctx)))),
+        Route::post("models/{id}/prices", |ctx| Box::pin(import::submit(ctx)))
             .needs(&methods::GET_UPSTREAM)
             .needs(&prices_methods::PUT_PRICE),
     ]

@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::{add, import, models_table};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
@@ -14,15 +15,14 @@ use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::text::{as_sentence, with_code};
 use crate::upstreams;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 pub(crate) fn path(id: &str) -> String {
     format!("models/{}", segment(id))
 }
 
-pub(super) async fn load(visit: &Visit) -> Result<Box<Provider>, ConsoleError> {
-    Ok(Box::new(Box::pin(visit.admin.model_provider(&visit.tenant, visit.params.get("id"))).await?))
+pub(super) async fn load(ctx: &Context) -> Result<Box<Provider>, ConsoleError> {
+    Ok(Box::new(Box::pin(ctx.admin.model_provider(&ctx.tenant, ctx.params.get("id"))).await?))
 }
 
 pub(super) fn unpriced(provider: &Provider) -> u64 {
@@ -37,55 +37,55 @@ pub(super) fn summary(provider: &Provider) -> String {
     }
 }
 
-pub(super) fn badges(visit: &Visit, provider: &Provider) -> Markup {
+pub(super) fn badges(ctx: &Context, provider: &Provider) -> Markup {
     let unpriced = unpriced(provider);
     html! {
         @if !provider.upstream.enabled { (badge(Tone::Neutral, "Disabled")) }
-        @if provider.upstream.tenant != visit.tenant { (badge(Tone::Neutral, "Shared")) }
+        @if provider.upstream.tenant != ctx.tenant { (badge(Tone::Neutral, "Shared")) }
         @if unpriced > 0 { (badge(Tone::Warning, &format!("{unpriced} unpriced"))) }
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    page(visit, &*load(visit).await?, Markup::default(), &Rejection::default())
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, &*load(ctx).await?, Markup::default(), &Rejection::default())
 }
 
 /// `rejection` is that of the form for prices.
-pub(super) fn page(visit: &Visit, provider: &Provider, notice: Markup, rejection: &Rejection) -> Outcome {
+pub(super) fn page(ctx: &Context, provider: &Provider, notice: Markup, rejection: &Rejection) -> Outcome {
     let id = provider.upstream.id.as_str();
     let effect = html! {
         p { "This tests the provider and declares every model that it lists. Roles with "
             code { "ModelUse(" (id) "__*)" } " can use the new ones immediately." }
-        (ctl_command(&["model", "provider", "sync", id, "--all", "--tenant", &visit.tenant]))
+        (ctl_command(&["model", "provider", "sync", id, "--all", "--tenant", &ctx.tenant]))
     };
     let buttons = html! {
-        @if let Some(url) = visit.link("costs", &[("upstream", id), ("by", "model")]) { a.button href=(url) { "Spend" } }
-        @if provider.may_change && provider.upstream.tenant == visit.tenant {
-            (visit.confirm(&path(id), "", "Discover models", &format!("Discover the models of {id}?"), effect))
+        @if let Some(url) = ctx.link("costs", &[("upstream", id), ("by", "model")]) { a.button href=(url) { "Spend" } }
+        @if provider.may_change && provider.upstream.tenant == ctx.tenant {
+            (ctx.confirm(&path(id), "", "Discover models", &format!("Discover the models of {id}?"), effect))
         }
-        (visit.link_button(&upstreams::path(id), "", "Settings"))
+        (ctx.link_button(&upstreams::path(id), "", "Settings"))
     };
     Page::new(id)
         .status(rejection.status)
-        .parent("Models", visit.url("models"))
-        .badge(badges(visit, provider))
+        .parent("Models", ctx.url("models"))
+        .badge(badges(ctx, provider))
         .description(summary(provider))
         .action(buttons)
         .add(notice)
-        .add(import::card(visit, provider, rejection))
-        .add(panel(visit.list(models_table(visit, id, &provider.rows())).nouns("model", "models")))
-        .add(access(visit, id))
+        .add(import::card(ctx, provider, rejection))
+        .add(panel(ctx.list(models_table(ctx, id, &provider.rows())).nouns("model", "models")))
+        .add(access(ctx, id))
         .reply()
 }
 
-fn access(visit: &Visit, id: &str) -> Card {
+fn access(ctx: &Context, id: &str) -> Card {
     let (role, permission) = (format!("{id}-user"), format!("ModelUse({id}__*)"));
-    let create = visit.link(
+    let create = ctx.link(
         "new/role",
         &[("id", &role), ("permissions", &permission), ("return", &format!("roles/{role}"))],
     );
     // Each tenant grants a shared provider's models itself.
-    let is_shared_from_here = visit.tenant == "system";
+    let is_shared_from_here = ctx.tenant == "system";
     Card::new("Access").body(html! {
         p {
             "To use these models, people and agents need a role with " code { (permission) }
@@ -93,24 +93,24 @@ fn access(visit: &Visit, id: &str) -> Card {
         }
         div.actions {
             @if let Some(url) = create.filter(|_| !is_shared_from_here) { a.button href=(url) { "Create a role" } }
-            (visit.link_button("me/models", "", "Connect a client"))
+            (ctx.link_button("me/models", "", "Connect a client"))
         }
     })
 }
 
-pub(super) async fn discover(visit: &Visit) -> Outcome {
-    let synced = sync(visit, visit.params.get("id"), true).await?;
+pub(super) async fn discover(ctx: &Context) -> Outcome {
+    let synced = sync(ctx, ctx.params.get("id"), true).await?;
     match failure(&synced) {
-        Some(problem) => page(visit, &synced.provider, callout(Tone::Danger, problem), &Rejection::default()),
-        None => report_success(visit, &synced),
+        Some(problem) => page(ctx, &synced.provider, callout(Tone::Danger, problem), &Rejection::default()),
+        None => report_success(ctx, &synced),
     }
 }
 
 /// Tests a provider. Its listed models are declared with `all`, or if it has none.
-pub(super) async fn sync(visit: &Visit, id: &str, all: bool) -> Result<Box<Synced>, ConsoleError> {
+pub(super) async fn sync(ctx: &Context, id: &str, all: bool) -> Result<Box<Synced>, ConsoleError> {
     let options = SyncOptions { all, ..SyncOptions::default() };
-    let write = || Some(visit.write_options());
-    Ok(Box::new(Box::pin(visit.admin.sync_model_provider(&visit.tenant, id, &options, write)).await?))
+    let write = || Some(ctx.write_options());
+    Ok(Box::new(Box::pin(ctx.admin.sync_model_provider(&ctx.tenant, id, &options, write)).await?))
 }
 
 pub(super) fn failure(synced: &Synced) -> Option<Markup> {
@@ -120,13 +120,13 @@ pub(super) fn failure(synced: &Synced) -> Option<Markup> {
     })
 }
 
-pub(super) fn report_success(visit: &Visit, Synced { provider, written, .. }: &Synced) -> Outcome {
+pub(super) fn report_success(ctx: &Context, Synced { provider, written, .. }: &Synced) -> Outcome {
     let (id, count) = (&provider.upstream.id, provider.declared().len() as u64);
     let (models, priced) =
         (format::quantity(count, "model", "models"), count.saturating_sub(unpriced(provider)));
     Reply::written(
         written.clone(),
-        visit.url(&path(id)),
+        ctx.url(&path(id)),
         format!("The connection works. {id} has {models}, {priced} with a price."),
     )
 }

@@ -6,14 +6,14 @@ use only1mcp_design::{Empty, Table, Tone, badge, format, icons};
 use only1mcp_proto::admin::prices_methods::PUT_PRICE;
 use only1mcp_text::visible;
 
-use crate::visit::Visit;
+use crate::context::Context;
 
 /// A limit; 0 is unknown.
 pub(crate) fn tokens(max: u64) -> Markup {
     html! { @if max == 0 { span.muted { "Unknown" } } @else { (format::count(max)) } }
 }
 
-pub(crate) fn models_table(visit: &Visit, provider: &str, rows: &[ModelRow]) -> Table {
+pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> Table {
     let mut table = Table::new(&format!("Models of {provider}"))
         .column("Model")
         .column("Price per million tokens")
@@ -23,9 +23,9 @@ pub(crate) fn models_table(visit: &Visit, provider: &str, rows: &[ModelRow]) -> 
     for row in rows {
         let item = [("tool", row.model.as_str())];
         let links = [
-            ("Set price", new_price(visit, row, &super::path(provider))),
-            ("Spend", visit.link("costs", &item)),
-            ("Access", visit.link("access", &item)),
+            ("Set price", new_price(ctx, row, &super::path(provider))),
+            ("Spend", ctx.link("costs", &item)),
+            ("Access", ctx.link("access", &item)),
         ];
         table.push([
             html! {
@@ -63,9 +63,9 @@ fn price(row: &ModelRow) -> Markup {
 }
 
 /// Returns the URL of the form for a missing price, in which only the amounts are left to enter.
-fn new_price(visit: &Visit, row: &ModelRow, back: &str) -> Option<String> {
+fn new_price(ctx: &Context, row: &ModelRow, back: &str) -> Option<String> {
     let (provider, model) =
-        row.priced_as.split_once('/').filter(|_| row.price.is_none() && visit.may(&PUT_PRICE))?;
+        row.priced_as.split_once('/').filter(|_| row.price.is_none() && ctx.may(&PUT_PRICE))?;
     let fields = [
         ("id", row.model.as_str()),
         ("subject", "model"),
@@ -77,5 +77,5 @@ fn new_price(visit: &Visit, row: &ModelRow, back: &str) -> Option<String> {
         ("lines.1.unit", "1000000"),
         ("return", back),
     ];
-    visit.link("new/price", &fields)
+    ctx.link("new/price", &fields)
 }

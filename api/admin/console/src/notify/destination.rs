@@ -10,10 +10,10 @@ use only1mcp_proto::{admin as pb, model as m};
 use tonic::{Code, Request};
 use unicode_normalization::UnicodeNormalization as _;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::rejection::Rejection;
 use crate::task::{self, Task};
-use crate::visit::Visit;
 
 const TYPE: &str = "_sink_type";
 const NAME: &str = "_sink_name";
@@ -39,7 +39,7 @@ pub(super) struct Destination {
     field: &'static str,
 }
 
-pub(super) fn fields(visit: &Visit, stored: &[pb::SinkStatus], rejection: &Rejection) -> Markup {
+pub(super) fn fields(ctx: &Context, stored: &[pb::SinkStatus], rejection: &Rejection) -> Markup {
     let stored = stored
         .iter()
         .filter(|sink| sink.enabled && SinkType::parse(&sink.r#type).is_some_and(|kind| !kind.takes_trail()));
@@ -51,15 +51,15 @@ pub(super) fn fields(visit: &Visit, stored: &[pb::SinkStatus], rejection: &Rejec
     };
     let recipients = html! {
         span data-for="mail" { "Email addresses" } span data-for="sms" { "Phone numbers with country codes" }
-        ", separated by commas. Messages go out through a " (visit.anchor("records/sender", "sender")) "."
+        ", separated by commas. Messages go out through a " (ctx.anchor("records/sender", "sender")) "."
     };
     let text = |name: &str, label: &str| {
-        Field::text(name, label).value(visit.form.get(name)).error(rejection.error(name))
+        Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name))
     };
-    let secret = |name: &str, label: &str| visit.secret_field(name, label).error(rejection.error(name));
+    let secret = |name: &str, label: &str| ctx.secret_field(name, label).error(rejection.error(name));
     html! {
         div.stack.destination {
-            (Field::select(TYPE, "Send to", types).value(chosen(visit)).error(rejection.error(TYPE)))
+            (Field::select(TYPE, "Send to", types).value(chosen(ctx)).error(rejection.error(TYPE)))
             div data-for="slack teams" { (secret(WEBHOOK, "Webhook URL").rich_hint(webhook)) }
             div data-for="pagerduty" { (secret(KEY, "Integration key").hint("From the service's Events API v2 integration. The test opens and resolves an incident.")) }
             div data-for="mail sms" { (text(RECIPIENTS, "Recipients").rich_hint(recipients)) }
@@ -69,8 +69,8 @@ pub(super) fn fields(visit: &Visit, stored: &[pb::SinkStatus], rejection: &Rejec
 }
 
 /// Whether the form has the address of a new sink.
-pub(crate) fn has_new_sink(visit: &Visit) -> bool {
-    [WEBHOOK, KEY, RECIPIENTS].iter().any(|name| !visit.form.get(name).is_empty())
+pub(crate) fn has_new_sink(ctx: &Context) -> bool {
+    [WEBHOOK, KEY, RECIPIENTS].iter().any(|name| !ctx.form.get(name).is_empty())
 }
 
 /// Whether the id would keep nothing of the name.
@@ -78,8 +78,8 @@ fn is_lost(name: &str) -> bool {
     !name.is_empty() && !name.nfkd().any(|letter| letter.is_ascii_alphanumeric())
 }
 
-fn chosen(visit: &Visit) -> &str {
-    Some(visit.form.get(TYPE)).filter(|chosen| !chosen.is_empty()).unwrap_or("slack")
+fn chosen(ctx: &Context) -> &str {
+    Some(ctx.form.get(TYPE)).filter(|chosen| !chosen.is_empty()).unwrap_or("slack")
 }
 
 /// Accepts lists as mail programs and address books copy them.
@@ -97,19 +97,19 @@ fn recipients(text: &str, is_mail: bool) -> Vec<String> {
 }
 
 impl Destination {
-    pub(super) async fn read(visit: &Visit) -> Result<Self, ConsoleError> {
-        let kind = chosen(visit);
+    pub(super) async fn read(ctx: &Context) -> Result<Self, ConsoleError> {
+        let kind = chosen(ctx);
         if let Some(id) = kind.strip_prefix(STORED) {
             return Ok(Self { id: id.to_owned(), new: None, field: TYPE });
         }
-        let name = Some(visit.form.get(NAME)).filter(|name| !name.is_empty()).unwrap_or(kind);
-        let id = Box::pin(task::free_id(visit, "sink", name)).await?;
+        let name = Some(ctx.form.get(NAME)).filter(|name| !name.is_empty()).unwrap_or(kind);
+        let id = Box::pin(task::free_id(ctx, "sink", name)).await?;
         let (field, secret, to) = match kind {
-            "mail" | "sms" => (RECIPIENTS, "", recipients(visit.form.get(RECIPIENTS), kind == "mail")),
-            "pagerduty" => (KEY, visit.form.secret(KEY), Vec::new()),
-            _ => (WEBHOOK, visit.form.secret(WEBHOOK), Vec::new()),
+            "mail" | "sms" => (RECIPIENTS, "", recipients(ctx.form.get(RECIPIENTS), kind == "mail")),
+            "pagerduty" => (KEY, ctx.form.secret(KEY), Vec::new()),
+            _ => (WEBHOOK, ctx.form.secret(WEBHOOK), Vec::new()),
         };
-        let (tenant, r#type, secret) = (visit.tenant.clone(), kind.to_owned(), secret.to_owned());
+        let (tenant, r#type, secret) = (ctx.tenant.clone(), kind.to_owned(), secret.to_owned());
         let sink =
             m::Sink { tenant, id: id.clone(), r#type, secret, to, enabled: true, ..Default::default() };
         Ok(Self { id, new: Some(Box::new(sink)), field })
@@ -122,27 +122,27 @@ impl Destination {
     }
 
     /// Sends a test message, unless this form already has. Returns why it did not arrive.
-    pub(super) async fn test(&self, visit: &Visit) -> Result<Option<Rejection>, ConsoleError> {
-        if task::is_continued(visit) {
+    pub(super) async fn test(&self, ctx: &Context) -> Result<Option<Rejection>, ConsoleError> {
+        if task::is_continued(ctx) {
             return Ok(None);
         }
         if self.new.as_ref().is_some_and(|sink| sink.secret.is_empty() && sink.to.is_empty()) {
             return Ok(Some(Rejection::at(self.field, "This field is required.")));
         }
-        if self.new.is_some() && is_lost(visit.form.get(NAME)) {
+        if self.new.is_some() && is_lost(ctx.form.get(NAME)) {
             return Ok(Some(Rejection::at(
                 NAME,
                 "Include a Latin letter or a digit, or leave the name empty.",
             )));
         }
         let mut request = Request::new(pb::TestSinkRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             sink: if self.new.is_some() { String::new() } else { self.id.clone() },
             definition: self.new.as_deref().cloned(),
         });
         request.set_timeout(TEST_TIMEOUT);
         let is_plain = self.new.as_ref().is_some_and(|sink| sink.secret.starts_with("http://"));
-        let problem = match Box::pin(visit.admin.sinks().test_sink(request)).await {
+        let problem = match Box::pin(ctx.admin.sinks().test_sink(request)).await {
             Ok(response) => response.into_inner().problem,
             Err(status) if is_plain && status.code() == Code::PermissionDenied => {
                 return Ok(Some(Rejection::at(
@@ -156,7 +156,7 @@ impl Destination {
         };
         let content = html! {
             strong { "The test message was not delivered, and nothing was saved." }
-            p { (self.id) ": " (crate::advice::render(visit, &problem)) }
+            p { (self.id) ": " (crate::advice::render(ctx, &problem)) }
         };
         Ok((!problem.is_empty())
             .then(|| Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, content))))

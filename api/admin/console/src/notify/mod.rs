@@ -16,7 +16,7 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("notify", |visit| Box::pin(page::open(visit))).needs(&TEST_SINK),
-        Route::post("notify", |visit| Box::pin(page::submit(visit))).needs(&TEST_SINK),
+        Route::get("notify", |ctx| Box::pin(page::open(ctx))).needs(&TEST_SINK),
+        Route::post("notify", |ctx| Box::pin(page::submit(ctx))).needs(&TEST_SINK),
     ]
 }

@@ -3,9 +3,9 @@
 use only1mcp_client::PAGE_SIZE;
 use only1mcp_proto::{admin as pb, model as m};
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::task::{self, Task};
-use crate::visit::Visit;
 
 /// The watch, id, label and description of each usual alert.
 const USUAL: [(&str, &str, &str, &str); 3] = [
@@ -25,10 +25,9 @@ pub(super) struct Subscription {
     revision: u64,
 }
 
-pub(crate) async fn sinks(visit: &Visit) -> Result<Vec<pb::SinkStatus>, ConsoleError> {
-    let request =
-        pb::ListSinksRequest { consistency: visit.admin.consistency(), tenant: visit.tenant.clone() };
-    Ok(visit.admin.sinks().list_sinks(request).await?.into_inner().sinks)
+pub(crate) async fn sinks(ctx: &Context) -> Result<Vec<pb::SinkStatus>, ConsoleError> {
+    let request = pb::ListSinksRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
+    Ok(ctx.admin.sinks().list_sinks(request).await?.into_inner().sinks)
 }
 
 /// Whether the alert is enabled, but none of its sinks is.
@@ -37,11 +36,11 @@ pub(crate) fn notifies_nobody(alert: &m::Alert, sinks: &[pb::SinkStatus]) -> boo
 }
 
 impl Subscription {
-    pub(super) async fn all(visit: &Visit, sinks: &[pb::SinkStatus]) -> Result<Vec<Self>, ConsoleError> {
-        let (tenant, kind) = (visit.tenant.clone(), "alert".to_owned());
+    pub(super) async fn all(ctx: &Context, sinks: &[pb::SinkStatus]) -> Result<Vec<Self>, ConsoleError> {
+        let (tenant, kind) = (ctx.tenant.clone(), "alert".to_owned());
         // One page has more than a tenant can have.
         let request = pb::ListRecordsRequest { tenant, kind, page_size: PAGE_SIZE, ..Default::default() };
-        let records = visit.admin.records().list_records(request).await?.into_inner().records;
+        let records = ctx.admin.records().list_records(request).await?.into_inner().records;
         let mut all: Vec<Self> = records.into_iter().filter_map(|known| Self::stored(known, sinks)).collect();
         for (watch, id, label, hint) in USUAL {
             let like = || all.iter().map(|one| &one.alert).filter(|alert| alert.watch == watch);
@@ -51,7 +50,7 @@ impl Subscription {
             // Somebody has disabled or narrowed the others on purpose.
             let is_suggested = like().next().is_none();
             let alert = m::Alert {
-                tenant: visit.tenant.clone(),
+                tenant: ctx.tenant.clone(),
                 id: id.to_owned(),
                 watch: watch.to_owned(),
                 enabled: true,
@@ -89,13 +88,13 @@ impl Subscription {
     /// The alert keeps its other sinks.
     pub(super) async fn add_to(
         &self,
-        visit: &Visit,
+        ctx: &Context,
         task: &mut Task<'_>,
         sink: &String,
     ) -> Result<(), ConsoleError> {
         let mut alert = self.alert.clone();
         if self.revision == 0 {
-            alert.id = Box::pin(task::free_id(visit, "alert", &self.alert.id)).await?;
+            alert.id = Box::pin(task::free_id(ctx, "alert", &self.alert.id)).await?;
         }
         if !alert.sinks.contains(sink) {
             alert.sinks.push(sink.clone());

@@ -7,8 +7,8 @@ use only1mcp_proto::admin as pb;
 
 use super::cluster::frame;
 use super::{findings, nodes};
+use crate::context::Context;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 const COMMANDS: &str = "only1mcp ctl backup create --to /backups/only1mcp --keys backup-keys.yaml\n\
                         only1mcp ctl backup keys --recovery recovery-public.pem --to key-table";
@@ -20,14 +20,14 @@ const EXTRA_COMMANDS: &str = "# The schedule saves the key table. Keep no second
 const RUNBOOKS: [&str; 3] = ["BackupOld", "BackupFailing", "RecoveryPointOld"];
 
 /// The recovery point, or without a schedule the age of the newest backup.
-pub(super) fn stat(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>]) -> Stat {
+pub(super) fn stat(ctx: &Context, status: &pb::StatusResponse, members: &[Member<'_>]) -> Stat {
     if let Some(schedule) = &status.backups {
         return recovery_point(schedule);
     }
     let taken = members.iter().filter_map(|member| Some((member.last_backup_ms()?, &member.status.name)));
     match taken.max() {
         Some((ms, node)) => {
-            Stat::new("Last backup", format!("{} ago", format::duration(visit.now_ms.saturating_sub(ms))))
+            Stat::new("Last backup", format!("{} ago", format::duration(ctx.now_ms.saturating_sub(ms))))
                 .note(Tone::Neutral, format!("From {node}"))
         }
         None if members.iter().any(|member| member.metrics.is_err()) => {
@@ -49,8 +49,8 @@ fn recovery_point(schedule: &pb::BackupSchedule) -> Stat {
     }
 }
 
-fn schedule_stats(visit: &Visit, schedule: &pb::BackupSchedule) -> Markup {
-    let ago = |ms: u64| match visit.now_ms.checked_sub(ms) {
+fn schedule_stats(ctx: &Context, schedule: &pb::BackupSchedule) -> Markup {
+    let ago = |ms: u64| match ctx.now_ms.checked_sub(ms) {
         _ if ms == 0 => "Never".to_owned(),
         Some(age_ms) => format!("{} ago", format::duration(age_ms)),
         None => "Unknown".to_owned(),
@@ -64,8 +64,8 @@ fn schedule_stats(visit: &Visit, schedule: &pb::BackupSchedule) -> Markup {
     ])
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let observation = Observation::read(&visit.admin, &[]).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let observation = Observation::read(&ctx.admin, &[]).await?;
     let (status, members) = (&observation.status, observation.members());
     let found = doctor::check(status, &members);
     let overdue =
@@ -77,7 +77,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     };
     if let Some(schedule) = &status.backups {
         let commands = Card::new("Take an extra backup").body(code_block("Backup commands", EXTRA_COMMANDS));
-        return frame(visit, status).add(warnings).add(schedule_stats(visit, schedule)).add(commands).reply();
+        return frame(ctx, status).add(warnings).add(schedule_stats(ctx, schedule)).add(commands).reply();
     }
     let mut table = Table::new("Last backup by node").column("Node").column("Last backup").number("Age");
     for member in &members {
@@ -87,8 +87,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             None if member.metrics.is_err() => badge(Tone::Neutral, "No response"),
             None => html! { span.muted { "Never" } },
         };
-        let age = last_ms.map(|ms| format::duration(visit.now_ms.saturating_sub(ms)));
-        table.push([nodes::link(visit, member.status), time, nodes::reported(age)]);
+        let age = last_ms.map(|ms| format::duration(ctx.now_ms.saturating_sub(ms)));
+        table.push([nodes::link(ctx, member.status), time, nodes::reported(age)]);
     }
     let note = "A backup from any one node covers the whole cluster. A node knows that it sent one, not that it was stored.";
     let instructions = html! {
@@ -99,9 +99,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         }
         (code_block("Backup commands", COMMANDS))
     };
-    frame(visit, status)
+    frame(ctx, status)
         .add(warnings)
-        .add(Card::new("Last backup by node").note(note).flush(visit.list(table).nouns("node", "nodes")))
+        .add(Card::new("Last backup by node").note(note).flush(ctx.list(table).nouns("node", "nodes")))
         .add(Card::new("Take a backup").body(instructions))
         .reply()
 }

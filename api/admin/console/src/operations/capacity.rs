@@ -9,9 +9,9 @@ use only1mcp_proto::model::CapacityUsage;
 
 use super::cluster::frame;
 use super::quotas;
+use crate::context::Context;
 use crate::reply::Outcome;
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 /// The limits of tenants that the page shows.
 const TENANT_ROWS_MAX: usize = 15;
@@ -27,8 +27,8 @@ const LABELS: [(&str, &str); 8] = [
     ("persons", "People, including deleted ones"),
 ];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let status = visit.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let status = ctx.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
     let of_cluster =
         status.capacity.iter().filter(|usage| usage.tenant.is_empty()).map(|usage| ("Cluster", usage));
     let of_nodes =
@@ -38,16 +38,16 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let of_tenants = status.capacity.iter().filter(|usage| !usage.tenant.is_empty());
     let of_tenants = of_tenants.take(TENANT_ROWS_MAX).map(|usage| (usage.tenant.as_str(), usage));
     let note = format!("The {TENANT_ROWS_MAX} fullest limits. A tenant's page shows all of its own.");
-    frame(visit, &status)
+    frame(ctx, &status)
         .add(
             Card::new("Cluster and nodes")
                 .note("Doctor and alerts warn at 80%.")
-                .flush(visit.list(table("Scope", shared)).nouns("limit", "limits")),
+                .flush(ctx.list(table("Scope", shared)).nouns("limit", "limits")),
         )
         .add(
             Card::new("Tenants")
                 .note(&note)
-                .flush(visit.list(table("Tenant", of_tenants)).nouns("limit", "limits").named("tenants")),
+                .flush(ctx.list(table("Tenant", of_tenants)).nouns("limit", "limits").named("tenants")),
         )
         .reply()
 }

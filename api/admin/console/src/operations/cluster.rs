@@ -9,9 +9,9 @@ use only1mcp_design::{Card, Stat, Table, Tone, callout, format, stats, tabs};
 use only1mcp_proto::admin as pb;
 
 use super::{backups, findings, nodes};
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const TABS: [(&str, &str); 4] = [
@@ -22,29 +22,29 @@ const TABS: [(&str, &str); 4] = [
 ];
 
 /// Returns a page with the cluster's heading and tabs.
-pub(super) fn frame(visit: &Visit, status: &pb::StatusResponse) -> Page {
-    let links = TABS.map(|(text, path)| (text, visit.url(path), visit.path == path));
+pub(super) fn frame(ctx: &Context, status: &pb::StatusResponse) -> Page {
+    let links = TABS.map(|(text, path)| (text, ctx.url(path), ctx.path == path));
     let description = html! {
         strong { (status.cluster_name) } ", as reported by " (nodes::name(status, status.node)) "."
     };
     Page::new("Cluster").description(description).add(tabs("Cluster", links))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let observation = Observation::read(&visit.admin, &[]).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let observation = Observation::read(&ctx.admin, &[]).await?;
     let (status, members) = (&observation.status, observation.members());
     let found = doctor::check(status, &members);
-    frame(visit, status)
-        .add(summary(visit, status, &members, &found))
-        .add(upgrade(visit, status))
+    frame(ctx, status)
+        .add(summary(ctx, status, &members, &found))
+        .add(upgrade(ctx, status))
         .add(clock(status))
         .add(findings::card(&found))
-        .add(Card::new("Nodes").flush(visit.list(nodes::table(visit, &members)).nouns("node", "nodes")))
+        .add(Card::new("Nodes").flush(ctx.list(nodes::table(ctx, &members)).nouns("node", "nodes")))
         .add(regions(&members))
         .reply()
 }
 
-fn summary(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>], found: &Findings) -> Markup {
+fn summary(ctx: &Context, status: &pb::StatusResponse, members: &[Member<'_>], found: &Findings) -> Markup {
     let count = |verdict| found.count(verdict) as u64;
     let health = match (count(Verdict::Wrong), count(Verdict::Soon) + count(Verdict::Unknown)) {
         (0, 0) => Stat::new("Health", "Healthy").note(Tone::Success, "All checks pass"),
@@ -70,7 +70,7 @@ fn summary(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>], f
         Stat::new("Leader", leader).note(Tone::Neutral, format!("Term {}", format::count(status.term))),
         Stat::new("Version", Vec::from_iter(versions).join(", "))
             .note(Tone::Neutral, format!("Feature level {}", status.feature_level)),
-        backups::stat(visit, status, members).link(visit.link("cluster/backups", &[])),
+        backups::stat(ctx, status, members).link(ctx.link("cluster/backups", &[])),
     ])
 }
 
@@ -89,7 +89,7 @@ fn clock(status: &pb::StatusResponse) -> Markup {
     callout(Tone::Warning, content)
 }
 
-fn upgrade(visit: &Visit, status: &pb::StatusResponse) -> Markup {
+fn upgrade(ctx: &Context, status: &pb::StatusResponse) -> Markup {
     let Some(level) = doctor::pending_feature_level(status) else { return Markup::default() };
     let consequence = html! {
         p { "The cluster moves to feature level " (level) ". This cannot be undone: nodes of older versions can no longer join." }
@@ -101,17 +101,17 @@ fn upgrade(visit: &Visit, status: &pb::StatusResponse) -> Markup {
                 "Every node supports feature level " (level) ", and the cluster is at level " (status.feature_level)
                 ". New features stay off until you finish the upgrade."
             }
-            (visit.confirm("cluster/upgrade", "small", "Finish upgrade", "Finish the upgrade?", consequence))
+            (ctx.confirm("cluster/upgrade", "small", "Finish upgrade", "Finish the upgrade?", consequence))
         }
     };
     callout(Tone::Info, content)
 }
 
-pub(super) async fn finish_upgrade(visit: &Visit) -> Outcome {
-    let request = pb::FinishUpgradeRequest { options: Some(visit.write_options()) };
-    let send = || async { visit.admin.cluster().finish_upgrade(request.clone()).await };
-    let level = visit.admin.repeat(send).await?.feature_level;
-    Reply::redirect(visit.url("cluster"), format!("The cluster is now at feature level {level}."))
+pub(super) async fn finish_upgrade(ctx: &Context) -> Outcome {
+    let request = pb::FinishUpgradeRequest { options: Some(ctx.write_options()) };
+    let send = || async { ctx.admin.cluster().finish_upgrade(request.clone()).await };
+    let level = ctx.admin.repeat(send).await?.feature_level;
+    Reply::redirect(ctx.url("cluster"), format!("The cluster is now at feature level {level}."))
 }
 
 /// Shows where the nodes are, if they are in more than one region.

@@ -10,37 +10,37 @@ use tonic::Status;
 
 use super::cluster::frame;
 use super::nodes::{self, reported};
+use crate::context::Context;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 const METRICS: [&str; 4] =
     ["data_keys", "data_key_age_seconds", "data_key_oldest_age_seconds", "reseal_under_way"];
 const DAY_SECONDS: f64 = 86_400.0;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let signers = async {
-        if !visit.may(&pb::audit_methods::GET_SIGNERS) {
+        if !ctx.may(&pb::audit_methods::GET_SIGNERS) {
             return Ok::<_, Status>(None);
         }
-        let request = pb::GetSignersRequest { consistency: visit.admin.consistency() };
-        Ok(Some(visit.admin.audit().get_signers(request).await?.into_inner()))
+        let request = pb::GetSignersRequest { consistency: ctx.admin.consistency() };
+        Ok(Some(ctx.admin.audit().get_signers(request).await?.into_inner()))
     };
     let erasure = async {
-        let request = pb::GetErasureRequest { consistency: visit.admin.consistency() };
-        visit.admin.subjects().get_erasure(request).await
+        let request = pb::GetErasureRequest { consistency: ctx.admin.consistency() };
+        ctx.admin.subjects().get_erasure(request).await
     };
     let (observation, signers, erasure) =
-        tokio::try_join!(Box::pin(Observation::read(&visit.admin, &METRICS)), signers, erasure)?;
+        tokio::try_join!(Box::pin(Observation::read(&ctx.admin, &METRICS)), signers, erasure)?;
     let (status, members) = (&observation.status, observation.members());
-    frame(visit, status)
-        .add(certificates(visit, &members))
-        .add(encryption(visit, &members))
+    frame(ctx, status)
+        .add(certificates(ctx, &members))
+        .add(encryption(ctx, &members))
         .add(html! { @if let Some(signers) = &signers { (signing(status, signers)) } })
-        .add(personal(visit, erasure.get_ref()))
+        .add(personal(ctx, erasure.get_ref()))
         .reply()
 }
 
-fn certificates(visit: &Visit, members: &[Member<'_>]) -> Card {
+fn certificates(ctx: &Context, members: &[Member<'_>]) -> Card {
     let mut table = Table::new("Certificates")
         .column("Node")
         .column("Port")
@@ -49,7 +49,7 @@ fn certificates(visit: &Visit, members: &[Member<'_>]) -> Card {
     for member in members {
         let Ok(metrics) = &member.metrics else {
             table.push([
-                nodes::link(visit, member.status),
+                nodes::link(ctx, member.status),
                 badge(Tone::Neutral, "No response"),
                 reported(None),
                 reported(None),
@@ -61,10 +61,10 @@ fn certificates(visit: &Visit, members: &[Member<'_>]) -> Card {
             let of_kind = |kind: &str| {
                 let sample =
                     samples.iter().find(|one| one.label("port") == port && one.label("kind") == kind);
-                sample.map_or_else(|| reported(None), |sample| expiry(visit, sample.value))
+                sample.map_or_else(|| reported(None), |sample| expiry(ctx, sample.value))
             };
             table.push([
-                nodes::link(visit, member.status),
+                nodes::link(ctx, member.status),
                 html! { (port) },
                 of_kind("certificate"),
                 of_kind("ca"),
@@ -76,20 +76,20 @@ fn certificates(visit: &Visit, members: &[Member<'_>]) -> Card {
         .flush(table)
 }
 
-fn expiry(visit: &Visit, seconds_left: f64) -> Markup {
+fn expiry(ctx: &Context, seconds_left: f64) -> Markup {
     let left_ms = milliseconds(seconds_left);
     html! {
         @if seconds_left < 0.0 {
             (badge(Tone::Danger, "Expired"))
         } @else {
-            (format::date(visit.now_ms.saturating_add(left_ms))) " "
+            (format::date(ctx.now_ms.saturating_add(left_ms))) " "
             @let left = format!("in {}", format::duration(left_ms));
             @if seconds_left < CERTIFICATE_DAYS_MIN * DAY_SECONDS { (badge(Tone::Warning, &left)) } @else { span.muted { (left) } }
         }
     }
 }
 
-fn encryption(visit: &Visit, members: &[Member<'_>]) -> Card {
+fn encryption(ctx: &Context, members: &[Member<'_>]) -> Card {
     let table = Table::new("Encryption at rest").column("Node").column("Data directory").number("Data keys");
     let mut table = table.number("Age of active key").number("Age of oldest key");
     for member in members {
@@ -101,7 +101,7 @@ fn encryption(visit: &Visit, members: &[Member<'_>]) -> Card {
             Some(_) => badge(Tone::Success, "Encrypted"),
         };
         table.push([
-            nodes::link(visit, member.status),
+            nodes::link(ctx, member.status),
             state,
             reported(member.value("data_keys").map(|count| format!("{count:.0}"))),
             age("data_key_age_seconds"),
@@ -125,7 +125,7 @@ fn signing(status: &pb::StatusResponse, signers: &pb::GetSignersResponse) -> Car
         .flush(table)
 }
 
-fn personal(visit: &Visit, erasure: &pb::GetErasureResponse) -> Card {
+fn personal(ctx: &Context, erasure: &pb::GetErasureResponse) -> Card {
     let card = Card::new("Personal data keys")
         .note("Each person's data has a key of its own. Erasing the person destroys it.");
     if erasure.generation == 0 {
@@ -140,7 +140,7 @@ fn personal(visit: &Visit, erasure: &pb::GetErasureResponse) -> Card {
     card.body(facts([
         (
             "Key generation",
-            html! { (erasure.generation) ", created " (format::relative(erasure.since_ms, visit.now_ms)) },
+            html! { (erasure.generation) ", created " (format::relative(erasure.since_ms, ctx.now_ms)) },
         ),
         ("People with a key", html! { (format::count(erasure.subjects)) }),
         ("Erased people", erased),

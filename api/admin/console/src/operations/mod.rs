@@ -26,31 +26,27 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("cluster", |visit| Box::pin(cluster::show(visit))).needs(&READ_METRICS),
-        Route::get("cluster/keys", |visit| Box::pin(keys::show(visit))).needs(&READ_METRICS),
-        Route::get("cluster/backups", |visit| Box::pin(backups::show(visit))).needs(&READ_METRICS),
-        Route::get("cluster/capacity", |visit| Box::pin(capacity::show(visit))).needs(&STATUS),
-        Route::get("cluster/nodes/{id}", |visit| Box::pin(nodes::show(visit))).needs(&READ_METRICS),
-        Route::post("cluster/nodes/{id}/lead", |visit| Box::pin(nodes::lead(visit))).needs(&TRANSFER_LEADER),
-        Route::post("cluster/upgrade", |visit| Box::pin(cluster::finish_upgrade(visit)))
-            .needs(&FINISH_UPGRADE),
-        Route::get("tenants", |visit| Box::pin(tenants::list(visit))).needs(&LIST_TENANTS),
+        Route::get("cluster", |ctx| Box::pin(cluster::show(ctx))).needs(&READ_METRICS),
+        Route::get("cluster/keys", |ctx| Box::pin(keys::show(ctx))).needs(&READ_METRICS),
+        Route::get("cluster/backups", |ctx| Box::pin(backups::show(ctx))).needs(&READ_METRICS),
+        Route::get("cluster/capacity", |ctx| Box::pin(capacity::show(ctx))).needs(&STATUS),
+        Route::get("cluster/nodes/{id}", |ctx| Box::pin(nodes::show(ctx))).needs(&READ_METRICS),
+        Route::post("cluster/nodes/{id}/lead", |ctx| Box::pin(nodes::lead(ctx))).needs(&TRANSFER_LEADER),
+        Route::post("cluster/upgrade", |ctx| Box::pin(cluster::finish_upgrade(ctx))).needs(&FINISH_UPGRADE),
+        Route::get("tenants", |ctx| Box::pin(tenants::list(ctx))).needs(&LIST_TENANTS),
         // No tenant has the id `-`.
-        Route::get("tenants/-/new", |visit| Box::pin(provision::start(visit))).needs(&CREATE_TENANT),
-        Route::post("tenants/-/new", |visit| Box::pin(provision::submit(visit))).needs(&CREATE_TENANT),
-        Route::get("tenants/{id}", |visit| Box::pin(tenant::show(visit))).needs(&LIST_TENANTS),
-        Route::post("tenants/{id}/suspend", |visit| Box::pin(tenant::suspend(visit)))
-            .needs(&SET_TENANT_STATUS),
-        Route::post("tenants/{id}/purge", |visit| Box::pin(tenant::purge(visit))).needs(&PURGE_TENANT),
-        Route::post("tenants/{id}/resume", |visit| Box::pin(tenant::resume(visit))).needs(&SET_TENANT_STATUS),
-        Route::post("tenants/{id}/invite", |visit| Box::pin(tenant::invite(visit)))
+        Route::get("tenants/-/new", |ctx| Box::pin(provision::start(ctx))).needs(&CREATE_TENANT),
+        Route::post("tenants/-/new", |ctx| Box::pin(provision::submit(ctx))).needs(&CREATE_TENANT),
+        Route::get("tenants/{id}", |ctx| Box::pin(tenant::show(ctx))).needs(&LIST_TENANTS),
+        Route::post("tenants/{id}/suspend", |ctx| Box::pin(tenant::suspend(ctx))).needs(&SET_TENANT_STATUS),
+        Route::post("tenants/{id}/purge", |ctx| Box::pin(tenant::purge(ctx))).needs(&PURGE_TENANT),
+        Route::post("tenants/{id}/resume", |ctx| Box::pin(tenant::resume(ctx))).needs(&SET_TENANT_STATUS),
+        Route::post("tenants/{id}/invite", |ctx| Box::pin(tenant::invite(ctx)))
             .needs(&LIST_TENANTS)
             .needs(&RESET_CREDENTIAL),
-        Route::get("sinks", |visit| Box::pin(sinks::list(visit))).needs(&LIST_SINKS),
-        Route::post("sinks/{id}/test", |visit| Box::pin(sinks::test(visit)))
-            .needs(&TEST_SINK)
-            .needs(&LIST_SINKS),
-        Route::get("sinks/schedules", |visit| Box::pin(schedules::list(visit))).needs(&LIST_SCHEDULES),
-        Route::post("sinks/schedules/{id}/run", |visit| Box::pin(schedules::run(visit))).needs(&RUN_SCHEDULE),
+        Route::get("sinks", |ctx| Box::pin(sinks::list(ctx))).needs(&LIST_SINKS),
+        Route::post("sinks/{id}/test", |ctx| Box::pin(sinks::test(ctx))).needs(&TEST_SINK).needs(&LIST_SINKS),
+        Route::get("sinks/schedules", |ctx| Box::pin(schedules::list(ctx))).needs(&LIST_SCHEDULES),
+        Route::post("sinks/schedules/{id}/run", |ctx| Box::pin(schedules::run(ctx))).needs(&RUN_SCHEDULE),
     ]
 }

@@ -6,10 +6,10 @@ use only1mcp_design::{Card, Table, Tone, badge, callout, copyable, facts, format
 use only1mcp_proto::admin as pb;
 
 use super::{capacity, derived, findings};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// Returns the name of a node, or else its id.
@@ -19,8 +19,8 @@ pub(super) fn name(status: &pb::StatusResponse, id: u64) -> String {
 }
 
 /// The node's name, which opens its details.
-pub(super) fn link(visit: &Visit, node: &pb::MemberStatus) -> Markup {
-    html! { a.nowrap href=(visit.url(&format!("cluster/nodes/{}", node.id))) data-panel { (node.name) } }
+pub(super) fn link(ctx: &Context, node: &pb::MemberStatus) -> Markup {
+    html! { a.nowrap href=(ctx.url(&format!("cluster/nodes/{}", node.id))) data-panel { (node.name) } }
 }
 
 /// A figure that a node may not have reported.
@@ -51,13 +51,13 @@ fn lag(node: &pb::MemberStatus) -> Markup {
     reported(node.lag_entries.map(|entries| format::quantity(entries, "entry", "entries")))
 }
 
-pub(super) fn table(visit: &Visit, members: &[Member<'_>]) -> Table {
+pub(super) fn table(ctx: &Context, members: &[Member<'_>]) -> Table {
     let table = Table::new("Nodes").column("Node").column("Status").column("Role").column("Region / zone");
     let mut table = table.column("Version").number("Lag").number("State age").number("Disk free").actions();
     for member in members {
         let node = member.status;
         table.push([
-            html! { (link(visit, node)) span.subtext { "ID " (node.id) } },
+            html! { (link(ctx, node)) span.subtext { "ID " (node.id) } },
             state(member),
             role(node),
             reported(location(node)),
@@ -65,13 +65,13 @@ pub(super) fn table(visit: &Visit, members: &[Member<'_>]) -> Table {
             lag(node),
             reported(node.freshness_ms.map(format::duration)),
             reported(node.disk_free_bytes.map(format::bytes)),
-            lead_button(visit, member, "small"),
+            lead_button(ctx, member, "small"),
         ]);
     }
     table
 }
 
-fn lead_button(visit: &Visit, member: &Member<'_>, class: &str) -> Markup {
+fn lead_button(ctx: &Context, member: &Member<'_>, class: &str) -> Markup {
     let node = member.status;
     if node.leader || node.role != "voter" || !node.reachable() {
         return Markup::default();
@@ -81,16 +81,16 @@ fn lead_button(visit: &Visit, member: &Member<'_>, class: &str) -> Markup {
         (ctl_command(&["cluster", "transfer", &node.id.to_string()]))
     };
     let question = format!("Make {} the leader?", node.name);
-    visit.confirm(&format!("cluster/nodes/{}/lead", node.id), class, "Make leader", &question, consequence)
+    ctx.confirm(&format!("cluster/nodes/{}/lead", node.id), class, "Make leader", &question, consequence)
 }
 
-fn id(visit: &Visit) -> Result<u64, ConsoleError> {
-    visit.params.get("id").parse().map_err(|_| ConsoleError::NotFound)
+fn id(ctx: &Context) -> Result<u64, ConsoleError> {
+    ctx.params.get("id").parse().map_err(|_| ConsoleError::NotFound)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let id = id(visit)?;
-    let observation = Observation::read(&visit.admin, &["sessions_open"]).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let id = id(ctx)?;
+    let observation = Observation::read(&ctx.admin, &["sessions_open"]).await?;
     let members = observation.members();
     let member = members.iter().find(|member| member.status.id == id).ok_or(ConsoleError::NotFound)?;
     let node = member.status;
@@ -116,9 +116,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ("Open MCP sessions", reported(member.value("sessions_open").map(|count| format!("{count:.0}")))),
     ]);
     Page::new(&node.name)
-        .parent("Cluster", visit.url("cluster"))
+        .parent("Cluster", ctx.url("cluster"))
         .badge(state(member))
-        .action(lead_button(visit, member, ""))
+        .action(lead_button(ctx, member, ""))
         .add(html! { @if let Some(why) = &member.why_not { (callout(Tone::Warning, findings::sentence(why))) } })
         .add(html! { div.columns { (Card::new("Node").body(overview)) (Card::new("Health").body(health)) } })
         .add(capacity::card("Limits", "", &node.capacity))
@@ -126,9 +126,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .reply()
 }
 
-pub(super) async fn lead(visit: &Visit) -> Outcome {
-    let request = pb::TransferLeaderRequest { node: id(visit)? };
-    visit.admin.repeat(|| async { visit.admin.cluster().transfer_leader(request).await }).await?;
-    let status = visit.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
-    Reply::redirect(visit.url("cluster"), format!("{} is now the leader.", name(&status, request.node)))
+pub(super) async fn lead(ctx: &Context) -> Outcome {
+    let request = pb::TransferLeaderRequest { node: id(ctx)? };
+    ctx.admin.repeat(|| async { ctx.admin.cluster().transfer_leader(request).await }).await?;
+    let status = ctx.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    Reply::redirect(ctx.url("cluster"), format!("{} is now the leader.", name(&status, request.node)))
 }

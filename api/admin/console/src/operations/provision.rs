@@ -16,11 +16,11 @@ use super::provision_form::{Choices, Errors, NewTenant, PATH, frame};
 use super::tenant::{create_invitation, invitation, invite_button, shown_once};
 use super::tenants::{console_url, isolation_text, path};
 use super::{nodes, quotas};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::text::capitalized;
 use crate::time::DAY_MS;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const KEY_LIFETIME_MS: u64 = 7 * DAY_MS;
@@ -50,24 +50,24 @@ impl Rejection {
     }
 }
 
-pub(super) async fn start(visit: &Visit) -> Outcome {
-    let choices = Choices::read(visit).await?;
-    choices.page(visit, &choices.defaults(visit), &Errors::new(), Markup::default()).reply()
+pub(super) async fn start(ctx: &Context) -> Outcome {
+    let choices = Choices::read(ctx).await?;
+    choices.page(ctx, &choices.defaults(ctx), &Errors::new(), Markup::default()).reply()
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let choices = Box::pin(Choices::read(visit)).await?;
-    let form = |errors: &Errors, notice| choices.page(visit, &visit.form, errors, notice);
-    let step = visit.form.get(STEP_FIELD);
-    let new = match choices.validate(&visit.form) {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let choices = Box::pin(Choices::read(ctx)).await?;
+    let form = |errors: &Errors, notice| choices.page(ctx, &ctx.form, errors, notice);
+    let step = ctx.form.get(STEP_FIELD);
+    let new = match choices.validate(&ctx.form) {
         Ok(_) if step == "edit" => return form(&Errors::new(), Markup::default()).reply(),
         Ok(new) => Box::new(new),
         Err(errors) => return form(&errors, Markup::default()).status(StatusCode::BAD_REQUEST).reply(),
     };
     let is_confirmed = step == "confirm";
-    match Box::pin(create(visit, &choices.status, &new, !is_confirmed)).await {
-        Ok(()) if is_confirmed => Box::pin(welcome(visit, &new)).await,
-        Ok(()) => review(visit, &choices.status, &new),
+    match Box::pin(create(ctx, &choices.status, &new, !is_confirmed)).await {
+        Ok(()) if is_confirmed => Box::pin(welcome(ctx, &new)).await,
+        Ok(()) => review(ctx, &choices.status, &new),
         Err(Rejection::Field(field, text)) => {
             form(&Errors::from([(field, text)]), Markup::default()).status(StatusCode::BAD_REQUEST).reply()
         }
@@ -79,13 +79,13 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
 
 /// Creates the tenant with its records, unless an earlier submission of this form did.
 async fn create(
-    visit: &Visit,
+    ctx: &Context,
     status: &pb::StatusResponse,
     new: &NewTenant,
     dry_run: bool,
 ) -> Result<(), Rejection> {
-    let (admin, id) = (&visit.admin, new.tenant.id.as_str());
-    let options = pb::WriteOptions { wait: true, ..visit.write_options() };
+    let (admin, id) = (&ctx.admin, new.tenant.id.as_str());
+    let options = pb::WriteOptions { wait: true, ..ctx.write_options() };
     let run = options.command_id.get(..8).map(only1mcp_proofs::hex);
     let source = run_source(run.as_deref().unwrap_or("console"));
     // The records only fill in what is missing, so another tenant with this id would get our administrator.
@@ -124,7 +124,7 @@ async fn create(
     Ok(())
 }
 
-fn review(visit: &Visit, status: &pb::StatusResponse, new: &NewTenant) -> Outcome {
+fn review(ctx: &Context, status: &pb::StatusResponse, new: &NewTenant) -> Outcome {
     let tenant = &new.tenant;
     let names: Vec<String> = new.dedicated_nodes().iter().map(|id| nodes::name(status, *id)).collect();
     let summary = facts([
@@ -139,7 +139,7 @@ fn review(visit: &Visit, status: &pb::StatusResponse, new: &NewTenant) -> Outcom
         ),
         ("Alerts", html! { "On refusals and budgets" }),
     ]);
-    let kept = visit.form.iter().filter(|(name, _)| !name.starts_with('_') && *name != STEP_FIELD);
+    let kept = ctx.form.iter().filter(|(name, _)| !name.starts_with('_') && *name != STEP_FIELD);
     let confirmation = html! {
         @for (name, value) in kept { input type="hidden" name=(name) value=(value); }
         (summary)
@@ -152,10 +152,10 @@ fn review(visit: &Visit, status: &pb::StatusResponse, new: &NewTenant) -> Outcom
     let limits = tenant.quotas.unwrap_or_default();
     let limits =
         facts(quotas::QUOTAS.iter().map(|quota| (quota.label, html! { (quota.limit_text(&limits)) })));
-    frame(visit, "Review the new tenant")
+    frame(ctx, "Review the new tenant")
         .description("Nothing is created yet. A tenant can later be suspended or closed, but never deleted.")
         .add(html! {
-            div.columns { (Card::new("Tenant").body(visit.post_form(PATH, confirmation))) (Card::new("Quotas").body(limits)) }
+            div.columns { (Card::new("Tenant").body(ctx.post_form(PATH, confirmation))) (Card::new("Quotas").body(limits)) }
         })
         .reply()
 }
@@ -185,17 +185,17 @@ fn command(new: &NewTenant) -> Markup {
 }
 
 /// Creates the administrator's credentials, and shows them. The invitation comes last, because it is easier to replace.
-async fn welcome(visit: &Visit, new: &NewTenant) -> Outcome {
+async fn welcome(ctx: &Context, new: &NewTenant) -> Outcome {
     let id = new.tenant.id.as_str();
-    let (key_options, invitation_options) = (visit.write_options(), visit.write_options());
+    let (key_options, invitation_options) = (ctx.write_options(), ctx.write_options());
     let key = match new.wants_key {
-        true => Some(Box::pin(create_key(visit, key_options, new)).await?),
+        true => Some(Box::pin(create_key(ctx, key_options, new)).await?),
         false => None,
     };
-    let link = Box::pin(create_invitation(visit, invitation_options, id, &new.admin)).await?;
+    let link = Box::pin(create_invitation(ctx, invitation_options, id, &new.admin)).await?;
     let access = html! {
         (invitation(&new.admin, &link))
-        @if link.is_empty() { div.actions { (invite_button(visit, id, &new.admin)) } }
+        @if link.is_empty() { div.actions { (invite_button(ctx, id, &new.admin)) } }
         @if let Some(key) = &key {
             @if key.is_empty() {
                 (callout(Tone::Info, html! {
@@ -209,8 +209,8 @@ async fn welcome(visit: &Visit, new: &NewTenant) -> Outcome {
         }
     };
     let addresses = facts([("MCP URL", copyable(&mcp_url(new))), ("Tenant ID", copyable(id))]);
-    frame(visit, &format!("{} is ready", new.tenant.name))
-        .action(visit.link_button(&path(id, ""), "", "View tenant"))
+    frame(ctx, &format!("{} is ready", new.tenant.name))
+        .action(ctx.link_button(&path(id, ""), "", "View tenant"))
         .action(html! { a.button.primary href=(console_url(id, "")) { "Switch to tenant" } })
         .add(html! { div.stack.narrow { (Card::new("First administrator").body(access)) (Card::new("Connect").body(addresses)) } })
         .reply()
@@ -218,7 +218,7 @@ async fn welcome(visit: &Visit, new: &NewTenant) -> Outcome {
 
 /// Returns the key, or an empty text if an earlier submission of the same form created it.
 async fn create_key(
-    visit: &Visit,
+    ctx: &Context,
     options: pb::WriteOptions,
     new: &NewTenant,
 ) -> Result<String, ConsoleError> {
@@ -230,6 +230,6 @@ async fn create_key(
         ttl_ms: KEY_LIFETIME_MS,
         ..Default::default()
     };
-    let send = || async { visit.admin.principals().create_key(request.clone()).await };
-    shown_once(visit.admin.repeat(send).await.map(|response| response.key))
+    let send = || async { ctx.admin.principals().create_key(request.clone()).await };
+    shown_once(ctx.admin.repeat(send).await.map(|response| response.key))
 }

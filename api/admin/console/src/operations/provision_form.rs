@@ -13,11 +13,11 @@ use only1mcp_proto::model::{IsolationMode, Tenant};
 
 use super::quotas::QUOTAS;
 use super::tenants::isolation_text;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::Params;
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 pub(super) const PATH: &str = "tenants/-/new";
 /// Begins the name of the checkbox of each node, before its id.
@@ -55,8 +55,8 @@ impl NewTenant {
 }
 
 impl Choices {
-    pub(super) async fn read(visit: &Visit) -> Result<Self, ConsoleError> {
-        let (mut cluster, mut tenants) = (visit.admin.cluster(), visit.admin.tenants());
+    pub(super) async fn read(ctx: &Context) -> Result<Self, ConsoleError> {
+        let (mut cluster, mut tenants) = (ctx.admin.cluster(), ctx.admin.tenants());
         let (status, tiers) = tokio::try_join!(
             cluster.status(pb::StatusRequest {}),
             tenants.list_templates(pb::ListTemplatesRequest {})
@@ -73,8 +73,8 @@ impl Choices {
     }
 
     /// Returns the values of a new form. People usually reach the gateway where the operator reaches the console.
-    pub(super) fn defaults(&self, visit: &Visit) -> Params {
-        let host = visit.headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    pub(super) fn defaults(&self, ctx: &Context) -> Params {
+        let host = ctx.headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
         let is_admin_port = self.status.members.iter().any(|member| {
             member.admin_address.rsplit_once(':').is_some_and(|(_, port)| host.ends_with(&format!(":{port}")))
         });
@@ -150,7 +150,7 @@ impl Choices {
     }
 
     /// Returns the form with these values. `notice` stands above it.
-    pub(super) fn page(&self, visit: &Visit, values: &Params, errors: &Errors, notice: Markup) -> Page {
+    pub(super) fn page(&self, ctx: &Context, values: &Params, errors: &Errors, notice: Markup) -> Page {
         let filled = |field: Field, name: &str| {
             field.value(values.get(name)).error(errors.get(name).map_or("", String::as_str))
         };
@@ -186,11 +186,11 @@ impl Choices {
             }
             div.actions {
                 button.button.primary { "Review" }
-                a.button href=(visit.url("tenants")) { "Cancel" }
+                a.button href=(ctx.url("tenants")) { "Cancel" }
             }
         };
-        let form = Card::new("").body(visit.post_form(PATH, fields));
-        frame(visit, "Provision a tenant")
+        let form = Card::new("").body(ctx.post_form(PATH, fields));
+        frame(ctx, "Provision a tenant")
             .description("Creates a tenant with quotas, alerts and a first administrator.")
             .add(notice)
             .add(html! { div.columns { (form) (self.comparison()) } })
@@ -213,6 +213,6 @@ impl Choices {
     }
 }
 
-pub(super) fn frame(visit: &Visit, title: &str) -> Page {
-    Page::new(title).parent("Tenants", visit.url("tenants"))
+pub(super) fn frame(ctx: &Context, title: &str) -> Page {
+    Page::new(title).parent("Tenants", ctx.url("tenants"))
 }

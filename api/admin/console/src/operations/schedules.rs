@@ -7,24 +7,24 @@ use only1mcp_proto::model::{Schedule, ScheduleState};
 
 use super::findings::sentence;
 use super::sinks::{frame, new_button};
+use crate::context::Context;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 const PATH: &str = "sinks/schedules";
 
-pub(super) async fn list(visit: &Visit) -> Outcome {
+pub(super) async fn list(ctx: &Context) -> Outcome {
     let request = pb::ListSchedulesRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
         ..Default::default()
     };
-    let statuses = visit.admin.schedules().list_schedules(request).await?.into_inner().schedules;
+    let statuses = ctx.admin.schedules().list_schedules(request).await?.into_inner().schedules;
     let text = "Add a schedule to send a cost report, a dashboard or the result of a query every day, week or month.";
     let empty = Empty::new(icons::LuCalendarClock, "No schedules yet", text)
-        .action(new_button(visit, "schedule", PATH, ""));
+        .action(new_button(ctx, "schedule", PATH, ""));
     let table =
         Table::new("Schedules").column("Schedule").column("Status").column("Frequency").column("Sinks");
     let mut table = table.column("Last run").column("Next run").actions().empty(empty);
@@ -35,20 +35,20 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
         let title = if schedule.title.is_empty() { &schedule.id } else { &schedule.title };
         table.push([
             html! {
-                (visit.anchor(&format!("records/schedule/{}", segment(&schedule.id)), title))
+                (ctx.anchor(&format!("records/schedule/{}", segment(&schedule.id)), title))
                 span.subtext { (report_text(&schedule.report)) }
             },
             state(&schedule, &progress, &status.problem),
             sentence(&schedule.frequency.replace('_', " ")),
             html! { @if schedule.sinks.is_empty() { span.muted { "None" } } @else { (schedule.sinks.join(", ")) } },
-            relative_or_never(last_run_ms, visit.now_ms),
+            relative_or_never(last_run_ms, ctx.now_ms),
             html! { @if status.next_run_at_ms > 0 { (format::time(status.next_run_at_ms)) } @else { span.muted { "Not planned" } } },
-            run_button(visit, &schedule.id),
+            run_button(ctx, &schedule.id),
         ]);
     }
-    frame(visit, PATH)
-        .action(new_button(visit, "schedule", PATH, "primary"))
-        .add(panel(visit.list(table).nouns("schedule", "schedules")))
+    frame(ctx, PATH)
+        .action(new_button(ctx, "schedule", PATH, "primary"))
+        .add(panel(ctx.list(table).nouns("schedule", "schedules")))
         .reply()
 }
 
@@ -78,12 +78,12 @@ fn state(schedule: &Schedule, progress: &ScheduleState, problem: &str) -> Markup
     html! { (badge(tone, text)) @if !detail.is_empty() { span.subtext { (crate::advice::plain(&detail)) } } }
 }
 
-fn run_button(visit: &Visit, id: &str) -> Markup {
+fn run_button(ctx: &Context, id: &str) -> Markup {
     let content = html! {
         p { "The report for the last complete period goes to the schedule's sinks. Scheduled runs are not affected." }
-        (ctl_command(&["schedule", "run", id, "--tenant", &visit.tenant]))
+        (ctl_command(&["schedule", "run", id, "--tenant", &ctx.tenant]))
     };
-    visit.confirm(
+    ctx.confirm(
         &format!("{PATH}/{}/run", segment(id)),
         "small",
         "Run now",
@@ -92,17 +92,14 @@ fn run_button(visit: &Visit, id: &str) -> Markup {
     )
 }
 
-pub(super) async fn run(visit: &Visit) -> Outcome {
-    let id = visit.params.get("id");
+pub(super) async fn run(ctx: &Context) -> Outcome {
+    let id = ctx.params.get("id");
     let request = pb::RunScheduleRequest {
-        options: Some(visit.write_options()),
-        tenant: visit.tenant.clone(),
+        options: Some(ctx.write_options()),
+        tenant: ctx.tenant.clone(),
         schedule: id.to_owned(),
         ..Default::default()
     };
-    visit.admin.repeat(|| async { visit.admin.schedules().run_schedule(request.clone()).await }).await?;
-    Reply::redirect(
-        visit.url(PATH),
-        format!("A run of {id} has started. Reload this page to see its result."),
-    )
+    ctx.admin.repeat(|| async { ctx.admin.schedules().run_schedule(request.clone()).await }).await?;
+    Reply::redirect(ctx.url(PATH), format!("A run of {id} has started. Reload this page to see its result."))
 }

@@ -7,11 +7,11 @@ use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icon, icons, t
 use only1mcp_proto::admin as pb;
 
 use super::findings::sentence;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 /// A receiver may be slower than a node. Load balancers usually wait a minute.
@@ -20,31 +20,30 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(45);
 const LAG_MS_MAX: u64 = 60_000;
 
 /// Returns a page with the heading and tabs that sinks and schedules share.
-pub(super) fn frame(visit: &Visit, current: &str) -> Page {
+pub(super) fn frame(ctx: &Context, current: &str) -> Page {
     let links = [("Sinks", "sinks"), ("Schedules", "sinks/schedules")];
     Page::new("Sinks and schedules")
         .description("Sinks receive audit events, alerts and reports. Schedules send reports to them.")
-        .add(tabs("Sinks and schedules", links.map(|(text, path)| (text, visit.url(path), path == current))))
+        .add(tabs("Sinks and schedules", links.map(|(text, path)| (text, ctx.url(path), path == current))))
 }
 
 /// A link to the form for a new record, which leads back to this page.
-pub(super) fn new_button(visit: &Visit, kind: &str, back: &str, class: &str) -> Markup {
-    let url = visit
+pub(super) fn new_button(ctx: &Context, kind: &str, back: &str, class: &str) -> Markup {
+    let url = ctx
         .link(&format!("new/{kind}"), &[("return", back)])
-        .filter(|_| visit.may(&pb::sinks_methods::TEST_SINK));
+        .filter(|_| ctx.may(&pb::sinks_methods::TEST_SINK));
     html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "New " (kind) } } }
 }
 
-pub(super) async fn list(visit: &Visit) -> Outcome {
-    page(visit, Markup::default()).await?.reply()
+pub(super) async fn list(ctx: &Context) -> Outcome {
+    page(ctx, Markup::default()).await?.reply()
 }
 
-async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
-    let sinks = crate::notify::sinks(visit).await?;
+async fn page(ctx: &Context, notice: Markup) -> Result<Page, ConsoleError> {
+    let sinks = crate::notify::sinks(ctx).await?;
     let text =
         "Add a sink to stream the audit trail to a SIEM, or to send alerts and reports by email or chat.";
-    let empty =
-        Empty::new(icons::LuSend, "No sinks yet", text).action(new_button(visit, "sink", "sinks", ""));
+    let empty = Empty::new(icons::LuSend, "No sinks yet", text).action(new_button(ctx, "sink", "sinks", ""));
     let table = Table::new("Sinks")
         .column("Sink")
         .column("Status")
@@ -60,18 +59,18 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
             other => other,
         };
         table.push([
-            html! { (visit.anchor(&format!("records/sink/{}", segment(&sink.id)), &sink.id)) span.subtext { (sink.r#type) } },
+            html! { (ctx.anchor(&format!("records/sink/{}", segment(&sink.id)), &sink.id)) span.subtext { (sink.r#type) } },
             state(sink),
             html! { (personal) },
             html! { span.muted { (sentence(&sink.guarantee)) } },
             html! { (format::count(sink.lag)) @if sink.lag_ms > 0 { span.subtext { (format::duration(sink.lag_ms)) " overdue" } } },
-            test_button(visit, sink),
+            test_button(ctx, sink),
         ]);
     }
-    Ok(frame(visit, "sinks")
-        .action(new_button(visit, "sink", "sinks", "primary"))
+    Ok(frame(ctx, "sinks")
+        .action(new_button(ctx, "sink", "sinks", "primary"))
         .add(notice)
-        .add(panel(visit.list(table).nouns("sink", "sinks"))))
+        .add(panel(ctx.list(table).nouns("sink", "sinks"))))
 }
 
 fn state(sink: &pb::SinkStatus) -> Markup {
@@ -85,30 +84,30 @@ fn state(sink: &pb::SinkStatus) -> Markup {
     html! { (badge(tone, text)) @if !sink.last_error.is_empty() { span.subtext { (crate::advice::plain(&sink.last_error.replace("`ctl sink test`", "Send test"))) } } }
 }
 
-fn test_button(visit: &Visit, sink: &pb::SinkStatus) -> Markup {
+fn test_button(ctx: &Context, sink: &pb::SinkStatus) -> Markup {
     let content = html! {
         p { "The receiver gets one message that is marked as a test. An incident or ticket is opened and closed again." }
-        (ctl_command(&["sink", "test", &sink.id, "--tenant", &visit.tenant]))
+        (ctl_command(&["sink", "test", &sink.id, "--tenant", &ctx.tenant]))
     };
     let path = format!("sinks/{}/test", segment(&sink.id));
-    html! { @if sink.enabled { (visit.confirm(&path, "small", "Send test", &format!("Test {}?", sink.id), content)) } }
+    html! { @if sink.enabled { (ctx.confirm(&path, "small", "Send test", &format!("Test {}?", sink.id), content)) } }
 }
 
-pub(super) async fn test(visit: &Visit) -> Outcome {
-    let id = visit.params.get("id");
+pub(super) async fn test(ctx: &Context) -> Outcome {
+    let id = ctx.params.get("id");
     let mut request = tonic::Request::new(pb::TestSinkRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         sink: id.to_owned(),
         definition: None,
     });
     request.set_timeout(TEST_TIMEOUT);
-    let problem = visit.admin.sinks().test_sink(request).await?.into_inner().problem;
+    let problem = ctx.admin.sinks().test_sink(request).await?.into_inner().problem;
     if problem.is_empty() {
-        return Reply::redirect(visit.url("sinks"), format!("{id} accepted the test."));
+        return Reply::redirect(ctx.url("sinks"), format!("{id} accepted the test."));
     }
     let notice = callout(
         Tone::Danger,
-        html! { "The test of " strong { (id) } " failed: " (crate::advice::render(visit, &problem)) },
+        html! { "The test of " strong { (id) } " failed: " (crate::advice::render(ctx, &problem)) },
     );
-    Box::pin(page(visit, notice)).await?.reply()
+    Box::pin(page(ctx, notice)).await?.reply()
 }

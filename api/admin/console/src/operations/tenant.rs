@@ -13,26 +13,26 @@ use only1mcp_proto::model::{SealMode, Tenant, TenantStatus};
 
 use super::tenants::{console_url, isolation_text, path, status_badge, tier_text};
 use super::{capacity, quotas};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-fn id(visit: &Visit) -> Result<TenantId, ConsoleError> {
-    TenantId::new(visit.params.get("id")).map_err(|_| ConsoleError::NotFound)
+fn id(ctx: &Context) -> Result<TenantId, ConsoleError> {
+    TenantId::new(ctx.params.get("id")).map_err(|_| ConsoleError::NotFound)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    page(visit, Markup::default()).await?.reply()
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, Markup::default()).await?.reply()
 }
 
 /// Returns the tenant's page, with `notice` at its top.
-async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
-    let id = id(visit)?;
-    let request = pb::GetTenantRequest { consistency: visit.admin.consistency(), tenant: id.to_string() };
-    let response = match visit.admin.tenants().get_tenant(request).await {
+async fn page(ctx: &Context, notice: Markup) -> Result<Page, ConsoleError> {
+    let id = id(ctx)?;
+    let request = pb::GetTenantRequest { consistency: ctx.admin.consistency(), tenant: id.to_string() };
+    let response = match ctx.admin.tenants().get_tenant(request).await {
         Err(status) if error_code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => {
             return Err(ConsoleError::NotFound);
         }
@@ -62,18 +62,18 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
         }
         (capacity::card("Product limits", "They are the same for every tenant.", product_limits))
     };
-    let switch = html! { @if tenant.id != visit.tenant { a.button.primary href=(console_url(&tenant.id, "")) { "Switch to tenant" } } };
+    let switch = html! { @if tenant.id != ctx.tenant { a.button.primary href=(console_url(&tenant.id, "")) { "Switch to tenant" } } };
     Ok(Page::new(&tenant.name)
-        .parent("Tenants", visit.url("tenants"))
+        .parent("Tenants", ctx.url("tenants"))
         .badge(status_badge(&tenant))
-        .action(html! { @if record.purge.is_empty() { (actions(visit, &id, &tenant)) } })
+        .action(html! { @if record.purge.is_empty() { (actions(ctx, &id, &tenant)) } })
         .action(switch)
         .add(notice)
         .add(warnings)
-        .add(html! { div.with-aside { div.stack { (usage) } (settings(visit, &tenant)) } }))
+        .add(html! { div.with-aside { div.stack { (usage) } (settings(ctx, &tenant)) } }))
 }
 
-fn settings(visit: &Visit, tenant: &Tenant) -> Card {
+fn settings(ctx: &Context, tenant: &Tenant) -> Card {
     let place = match mode(tenant) {
         Some(Mode::Hybrid(hybrid)) => {
             let ids: Vec<String> = hybrid.dedicated_nodes.iter().map(|id| format!("ID {id}")).collect();
@@ -92,7 +92,7 @@ fn settings(visit: &Visit, tenant: &Tenant) -> Card {
         tenant.network_config.as_ref().map(|config| config.ip_allowlist.join(", ")).unwrap_or_default();
     let billing = tenant.billing_account.clone().unwrap_or_default();
     let edit = format!("records/tenant/{}/edit", segment(&tenant.id));
-    let may_edit = visit.may(&pb::tenants_methods::UPDATE_TENANT) && tenant.status() != TenantStatus::Closed;
+    let may_edit = ctx.may(&pb::tenants_methods::UPDATE_TENANT) && tenant.status() != TenantStatus::Closed;
     Card::new("Settings")
         .action(html! { @if may_edit { a.button.small href=(console_url(&tenant.id, &edit)) { "Edit" } } })
         .body(facts([
@@ -120,7 +120,7 @@ fn settings(visit: &Visit, tenant: &Tenant) -> Card {
         ]))
 }
 
-fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
+fn actions(ctx: &Context, id: &TenantId, tenant: &Tenant) -> Markup {
     let (name, id_text) = (&tenant.name, id.as_str());
     match tenant.status() {
         _ if id.is_system() => Markup::default(),
@@ -130,8 +130,8 @@ fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
                 (ctl_command(&["tenant", "suspend", id_text]))
             };
             html! {
-                (invite_button(visit, id_text, "admin"))
-                (visit.confirm(&path(id_text, "suspend"), "danger", "Suspend", &format!("Suspend {name}?"), consequence))
+                (invite_button(ctx, id_text, "admin"))
+                (ctx.confirm(&path(id_text, "suspend"), "danger", "Suspend", &format!("Suspend {name}?"), consequence))
             }
         }
         TenantStatus::Suspended => {
@@ -139,7 +139,7 @@ fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
                 p { "The tenant's people and services can log in and call tools again." }
                 (ctl_command(&["tenant", "activate", id_text]))
             };
-            visit.confirm(&path(id_text, "resume"), "", "Resume", &format!("Resume {name}?"), consequence)
+            ctx.confirm(&path(id_text, "resume"), "", "Resume", &format!("Resume {name}?"), consequence)
         }
         TenantStatus::Closed => {
             let consequence = html! {
@@ -147,49 +147,49 @@ fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
                 (Field::text("confirmation", "Type the tenant's ID to confirm").required())
                 (ctl_command(&["tenant", "purge", id_text, "--yes"]))
             };
-            visit.confirm(&path(id_text, "purge"), "danger", "Purge", &format!("Purge {name}?"), consequence)
+            ctx.confirm(&path(id_text, "purge"), "danger", "Purge", &format!("Purge {name}?"), consequence)
         }
     }
 }
 
-pub(super) fn invite_button(visit: &Visit, tenant: &str, principal: &str) -> Markup {
+pub(super) fn invite_button(ctx: &Context, tenant: &str, principal: &str) -> Markup {
     let content = html! {
         p { "Creates a link with which a person of this tenant chooses a password. It replaces their earlier invitation." }
         (Field::text("principal", "Person's ID or email address").value(principal).required())
     };
-    visit.confirm(&path(tenant, "invite"), "", "Create invitation", "Create an invitation?", content)
+    ctx.confirm(&path(tenant, "invite"), "", "Create invitation", "Create an invitation?", content)
 }
 
-pub(super) async fn suspend(visit: &Visit) -> Outcome {
-    set_status(visit, TenantStatus::Suspended, "The tenant is suspended.").await
+pub(super) async fn suspend(ctx: &Context) -> Outcome {
+    set_status(ctx, TenantStatus::Suspended, "The tenant is suspended.").await
 }
 
-pub(super) async fn resume(visit: &Visit) -> Outcome {
-    set_status(visit, TenantStatus::Active, "The tenant is active again.").await
+pub(super) async fn resume(ctx: &Context) -> Outcome {
+    set_status(ctx, TenantStatus::Active, "The tenant is active again.").await
 }
 
-pub(super) async fn purge(visit: &Visit) -> Outcome {
-    let tenant = id(visit)?.to_string();
-    if visit.form.get("confirmation") != tenant {
+pub(super) async fn purge(ctx: &Context) -> Outcome {
+    let tenant = id(ctx)?.to_string();
+    if ctx.form.get("confirmation") != tenant {
         let notice = callout(Tone::Warning, "Nothing was deleted: what you typed is not the tenant's ID.");
-        return Box::pin(page(visit, notice)).await?.status(StatusCode::UNPROCESSABLE_ENTITY).reply();
+        return Box::pin(page(ctx, notice)).await?.status(StatusCode::UNPROCESSABLE_ENTITY).reply();
     }
-    let request = pb::PurgeTenantRequest { options: Some(visit.write_options()), tenant: tenant.clone() };
-    visit.admin.repeat(|| async { visit.admin.tenants().purge_tenant(request.clone()).await }).await?;
-    Reply::redirect(visit.url(&path(&tenant, "")), "The purge has begun.")
+    let request = pb::PurgeTenantRequest { options: Some(ctx.write_options()), tenant: tenant.clone() };
+    ctx.admin.repeat(|| async { ctx.admin.tenants().purge_tenant(request.clone()).await }).await?;
+    Reply::redirect(ctx.url(&path(&tenant, "")), "The purge has begun.")
 }
 
-async fn set_status(visit: &Visit, status: TenantStatus, notice: &str) -> Outcome {
-    let tenant = id(visit)?.to_string();
-    let options = Some(pb::WriteOptions { wait: true, ..visit.write_options() });
+async fn set_status(ctx: &Context, status: TenantStatus, notice: &str) -> Outcome {
+    let tenant = id(ctx)?.to_string();
+    let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
     let request = pb::SetTenantStatusRequest { options, tenant: tenant.clone(), status: status.into() };
-    visit.admin.repeat(|| async { visit.admin.tenants().set_tenant_status(request.clone()).await }).await?;
-    Reply::redirect(visit.url(&path(&tenant, "")), notice)
+    ctx.admin.repeat(|| async { ctx.admin.tenants().set_tenant_status(request.clone()).await }).await?;
+    Reply::redirect(ctx.url(&path(&tenant, "")), notice)
 }
 
 /// Returns the link, or an empty text if an earlier submission of the same form created it.
 pub(super) async fn create_invitation(
-    visit: &Visit,
+    ctx: &Context,
     options: pb::WriteOptions,
     tenant: &str,
     principal: &str,
@@ -202,8 +202,8 @@ pub(super) async fn create_invitation(
         invite: true,
         invite_to_provider: String::new(),
     };
-    let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
-    shown_once(visit.admin.repeat(send).await.map(|response| response.invitation))
+    let send = || async { ctx.admin.principals().reset_credential(request.clone()).await };
+    shown_once(ctx.admin.repeat(send).await.map(|response| response.invitation))
 }
 
 /// Returns a new secret, or an empty text if its write was repeated.
@@ -225,13 +225,12 @@ pub(super) fn invitation(principal: &str, link: &str) -> Markup {
     }
 }
 
-pub(super) async fn invite(visit: &Visit) -> Outcome {
-    let (tenant, principal) = (id(visit)?, visit.form.get("principal"));
-    let (status, notice) = match create_invitation(visit, visit.write_options(), tenant.as_str(), principal)
-        .await
+pub(super) async fn invite(ctx: &Context) -> Outcome {
+    let (tenant, principal) = (id(ctx)?, ctx.form.get("principal"));
+    let (status, notice) = match create_invitation(ctx, ctx.write_options(), tenant.as_str(), principal).await
     {
         Ok(link) => (StatusCode::OK, html! { (Card::new("Invitation").body(invitation(principal, &link))) }),
         Err(error) => (error.status(), error.callout()),
     };
-    Box::pin(page(visit, notice)).await?.status(status).reply()
+    Box::pin(page(ctx, notice)).await?.status(status).reply()
 }

@@ -7,12 +7,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::isolation_mode::Mode;
 use only1mcp_proto::model::{Tenant, TenantStatus, TenantTier};
 
+use crate::context::Context;
 use crate::dispatch::ROOT;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 pub(super) fn status_badge(tenant: &Tenant) -> Markup {
@@ -50,15 +50,15 @@ pub(super) fn path(tenant: &str, action: &str) -> String {
     format!("tenants/{}/{action}", segment(tenant)).trim_end_matches('/').to_owned()
 }
 
-pub(super) async fn list(visit: &Visit) -> Outcome {
-    let search = visit.query.get("q");
+pub(super) async fn list(ctx: &Context) -> Outcome {
+    let search = ctx.query.get("q");
     let request = pb::ListTenantsRequest {
-        consistency: visit.admin.consistency(),
+        consistency: ctx.admin.consistency(),
         page_size: WINDOW_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         search: search.to_owned(),
     };
-    let page = visit.admin.tenants().list_tenants(request).await?.into_inner();
+    let page = ctx.admin.tenants().list_tenants(request).await?.into_inner();
     let empty =
         Empty::new(icons::LuSearchX, "No tenant matches", "Search for a part of a tenant's name or ID.");
     let table = Table::new("Tenants").column("Tenant").column("Status").column("Tier").column("Runs on");
@@ -66,14 +66,14 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
     for record in &page.records {
         let Some(tenant) = &record.tenant else { continue };
         let switch = html! {
-            @if tenant.id == visit.tenant {
+            @if tenant.id == ctx.tenant {
                 (badge(Tone::Info, "Current"))
             } @else {
                 a.button.small href=(console_url(&tenant.id, "")) aria-label={ "Switch to " (tenant.id) } { "Switch" }
             }
         };
         table.push([
-            html! { (visit.anchor(&path(&tenant.id, ""), html! { bdi { (tenant.name) } })) @if tenant.name != tenant.id { span.subtext { (tenant.id) } } },
+            html! { (ctx.anchor(&path(&tenant.id, ""), html! { bdi { (tenant.name) } })) @if tenant.name != tenant.id { span.subtext { (tenant.id) } } },
             status_badge(tenant),
             html! { (tier_text(tenant.tier())) },
             html! { (isolation_text(tenant)) },
@@ -85,12 +85,12 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
     }
     Page::new("Tenants")
         .description("Each tenant has its own people, upstreams, budgets and audit events.")
-        .action(visit.link_button(
+        .action(ctx.link_button(
             "tenants/-/new",
             "primary",
             html! { (icon(icons::LuPlus)) "Provision tenant" },
         ))
-        .add(visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Name or ID")))
-        .add(panel(visit.list(table).nouns("tenant", "tenants").next(&page.next_page_token)))
+        .add(ctx.filters(Field::input("search", "q", "Search").value(search).placeholder("Name or ID")))
+        .add(panel(ctx.list(table).nouns("tenant", "tenants").next(&page.next_page_token)))
         .reply()
 }

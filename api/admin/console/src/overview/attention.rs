@@ -14,10 +14,10 @@ use rust_decimal::Decimal;
 use tonic::Status;
 
 use super::setup_gaps;
+use crate::context::Context;
 use crate::names::Names;
 use crate::time::DAY_MS;
 use crate::upstreams::{self, Health};
-use crate::visit::Visit;
 
 /// The most upstreams, alerts or requests that a check reads.
 const ROWS_MAX: u32 = 100;
@@ -36,17 +36,17 @@ pub(super) struct Finding {
 
 pub(super) type Findings = Result<Vec<Finding>, Status>;
 
-pub(super) async fn list(visit: &Visit) -> Markup {
+pub(super) async fn list(ctx: &Context) -> Markup {
     let checks = tokio::join!(
-        upstreams(visit),
-        alerts(visit),
-        sinks(visit),
-        budgets(visit),
-        quotas(visit),
-        approvals(visit),
-        keys(visit),
-        Box::pin(setup_gaps::unpriced(visit)),
-        Box::pin(setup_gaps::silent_alerts(visit))
+        upstreams(ctx),
+        alerts(ctx),
+        sinks(ctx),
+        budgets(ctx),
+        quotas(ctx),
+        approvals(ctx),
+        keys(ctx),
+        Box::pin(setup_gaps::unpriced(ctx)),
+        Box::pin(setup_gaps::silent_alerts(ctx))
     );
     let checks: [Findings; 9] = checks.into();
     let mut findings = Vec::new();
@@ -93,24 +93,22 @@ fn shortened(mut findings: Vec<Finding>, has_more: bool, what: &str, url: Option
     findings
 }
 
-async fn upstreams(visit: &Visit) -> Findings {
-    if !visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) {
+async fn upstreams(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::upstreams_methods::LIST_UPSTREAMS) {
         return Ok(Vec::new());
     }
     let request = pb::ListUpstreamsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         needing_attention: true,
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page = visit
-        .admin
-        .repeat(|| async { visit.admin.upstreams().list_upstreams(request.clone()).await })
-        .await?;
+    let page =
+        ctx.admin.repeat(|| async { ctx.admin.upstreams().list_upstreams(request.clone()).await }).await?;
     let mut findings = Vec::new();
     for record in &page.records {
         let id = record.upstream.as_ref().map_or("", |upstream| upstream.id.as_str());
-        let (health, url) = (Health::of(record), visit.link(&upstreams::path(id), &[]));
+        let (health, url) = (Health::of(record), ctx.link(&upstreams::path(id), &[]));
         if let Some(detail) = health.failure() {
             let title = format!("{id} is {}", health.label().to_lowercase());
             findings.push(Finding {
@@ -130,26 +128,25 @@ async fn upstreams(visit: &Visit) -> Findings {
             findings.push(Finding { tone: Tone::Warning, icon: icons::LuGitCompare, title, detail, url });
         }
     }
-    let url = visit.link("upstreams", &[("attention", "true")]);
+    let url = ctx.link("upstreams", &[("attention", "true")]);
     Ok(shortened(findings, !page.next_page_token.is_empty(), "problems with upstreams", url))
 }
 
-async fn alerts(visit: &Visit) -> Findings {
-    if !visit.has(&Permission::AuditView) {
+async fn alerts(ctx: &Context) -> Findings {
+    if !ctx.has(&Permission::AuditView) {
         return Ok(Vec::new());
     }
     let request = pb::ListRecordsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         kind: "matter".to_owned(),
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page =
-        visit.admin.repeat(|| async { visit.admin.records().list_records(request.clone()).await }).await?;
-    let url = visit.link("alerts", &[]).or_else(|| visit.link("audit", &[("show", "alerts")]));
+    let page = ctx.admin.repeat(|| async { ctx.admin.records().list_records(request.clone()).await }).await?;
+    let url = ctx.link("alerts", &[]).or_else(|| ctx.link("audit", &[("show", "alerts")]));
     let finding = |known: pb::KnownRecord| {
         let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
-        let Kind::Matter(instance) = plain.kind? else { return None };
+        let Kind::AlertInstance(instance) = plain.kind? else { return None };
         let (title, detail) = (
             format!("Alert {} is firing", instance.alert),
             visible(&instance.title.replace("{count}", &instance.count.to_string())),
@@ -160,14 +157,14 @@ async fn alerts(visit: &Visit) -> Findings {
     Ok(shortened(findings, !page.next_page_token.is_empty(), "firing alerts", url))
 }
 
-async fn sinks(visit: &Visit) -> Findings {
-    if !visit.may(&pb::sinks_methods::LIST_SINKS) {
+async fn sinks(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::sinks_methods::LIST_SINKS) {
         return Ok(Vec::new());
     }
-    let request = pb::ListSinksRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let request = pb::ListSinksRequest { tenant: ctx.tenant.clone(), ..Default::default() };
     let sinks =
-        visit.admin.repeat(|| async { visit.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
-    let url = visit.link("sinks", &[]);
+        ctx.admin.repeat(|| async { ctx.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+    let url = ctx.link("sinks", &[]);
     let failing = sinks.into_iter().filter(|sink| sink.enabled && sink.attempts > 0).map(|sink| Finding {
         tone: Tone::Danger,
         icon: icons::LuSend,
@@ -178,13 +175,12 @@ async fn sinks(visit: &Visit) -> Findings {
     Ok(shortened(failing.collect(), false, "failing sinks", url.clone()))
 }
 
-async fn quotas(visit: &Visit) -> Findings {
-    if !visit.may(&pb::tenants_methods::GET_TENANT) {
+async fn quotas(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::tenants_methods::GET_TENANT) {
         return Ok(Vec::new());
     }
-    let request = pb::GetTenantRequest { tenant: visit.tenant.clone(), ..Default::default() };
-    let tenant =
-        visit.admin.repeat(|| async { visit.admin.tenants().get_tenant(request.clone()).await }).await?;
+    let request = pb::GetTenantRequest { tenant: ctx.tenant.clone(), ..Default::default() };
+    let tenant = ctx.admin.repeat(|| async { ctx.admin.tenants().get_tenant(request.clone()).await }).await?;
     let nearly_full = tenant.capacity.into_iter().filter(|usage| usage.warning).map(|usage| {
         let (tone, state) = if usage.used >= usage.limit {
             (Tone::Danger, "reached")
@@ -207,12 +203,12 @@ fn used_percent(account: &pb::Account) -> Decimal {
     posted.saturating_mul(Decimal::ONE_HUNDRED).checked_div(amount).unwrap_or(Decimal::ONE_HUNDRED).floor()
 }
 
-async fn budgets(visit: &Visit) -> Findings {
-    if !visit.may(&pb::budgets_methods::LIST_ACCOUNTS) {
+async fn budgets(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::budgets_methods::LIST_ACCOUNTS) {
         return Ok(Vec::new());
     }
     let request = pb::ListAccountsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         budget_percent_min: BUDGET_PERCENT_MIN,
         page_size: PAGE_SIZE,
         ..Default::default()
@@ -220,14 +216,14 @@ async fn budgets(visit: &Visit) -> Findings {
     // A request examines a limited number of accounts, so the first page may be empty.
     let fetch = |page_token: String| {
         let request = pb::ListAccountsRequest { page_token, ..request.clone() };
-        async move { visit.admin.budgets().list_accounts(request).await }
+        async move { ctx.admin.budgets().list_accounts(request).await }
     };
-    let mut accounts = Box::pin(visit.admin.pages(fetch)).await?;
+    let mut accounts = Box::pin(ctx.admin.pages(fetch)).await?;
     accounts.sort_by_key(|account| Reverse(used_percent(account)));
     let subjects = accounts.iter().take(NAMED_MAX + 1).filter_map(|account| account.name.as_ref());
     let subjects =
         subjects.map(|name| name.subject.clone()).filter(|id| PrincipalId::new(id).is_ok()).collect();
-    let (names, url) = (Names::load(visit, subjects).await, visit.link("budgets", &[]));
+    let (names, url) = (Names::load(ctx, subjects).await, ctx.link("budgets", &[]));
     let finding = |account: &pb::Account| {
         let (name, percent) = (account.name.as_ref()?, used_percent(account));
         let amounts = [account.posted.as_str(), account.amount()];
@@ -251,20 +247,18 @@ async fn budgets(visit: &Visit) -> Findings {
     Ok(shortened(findings, false, "budgets near their limit", url))
 }
 
-async fn approvals(visit: &Visit) -> Findings {
-    if visit.caller.tenant != visit.tenant && !visit.has(&Permission::GlobalRead) {
+async fn approvals(ctx: &Context) -> Findings {
+    if ctx.caller.tenant != ctx.tenant && !ctx.has(&Permission::GlobalRead) {
         return Ok(Vec::new());
     }
     let request = pb::ListApprovalsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         status: "waiting".to_owned(),
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page = visit
-        .admin
-        .repeat(|| async { visit.admin.approvals().list_approvals(request.clone()).await })
-        .await?;
+    let page =
+        ctx.admin.repeat(|| async { ctx.admin.approvals().list_approvals(request.clone()).await }).await?;
     let oldest_ms = page.approvals.iter().map(|approval| approval.asked_at_ms).min();
     let finding = oldest_ms.map(|oldest_ms| Finding {
         tone: Tone::Info,
@@ -274,31 +268,31 @@ async fn approvals(visit: &Visit) -> Findings {
         detail: format!(
             "The oldest has waited {}{}.",
             if page.next_page_token.is_empty() { "" } else { "at least " },
-            format::duration(visit.now_ms.saturating_sub(oldest_ms))
+            format::duration(ctx.now_ms.saturating_sub(oldest_ms))
         ),
-        url: visit.link("approvals", &[]),
+        url: ctx.link("approvals", &[]),
     });
     Ok(Vec::from_iter(finding))
 }
 
-async fn keys(visit: &Visit) -> Findings {
-    if !visit.may(&pb::principals_methods::LIST_KEYS) {
+async fn keys(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::principals_methods::LIST_KEYS) {
         return Ok(Vec::new());
     }
     let request = pb::ListKeysRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         statuses: vec!["active".to_owned()],
         logins: Some(false),
-        expires_before_ms: visit.now_ms + KEY_EXPIRY_DAYS * DAY_MS,
+        expires_before_ms: ctx.now_ms + KEY_EXPIRY_DAYS * DAY_MS,
         page_size: PAGE_SIZE,
         ..Default::default()
     };
     // A request examines a limited number of keys, including logins and those of other tenants.
     let fetch = |page_token: String| {
         let request = pb::ListKeysRequest { page_token, ..request.clone() };
-        async move { visit.admin.principals().list_keys(request).await }
+        async move { ctx.admin.principals().list_keys(request).await }
     };
-    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    let records = Box::pin(ctx.admin.pages(fetch)).await?;
     let keys = records.iter().filter_map(|record| record.key.as_ref()).filter(|key| key.run_as.is_none());
     let expiries: Vec<u64> = keys.filter_map(|key| key.expires_at_ms).collect();
     let finding = expiries.iter().min().map(|first_ms| Finding {
@@ -308,8 +302,8 @@ async fn keys(visit: &Visit) -> Findings {
             "{} within {KEY_EXPIRY_DAYS} days",
             format::quantity(expiries.len() as u64, "API key expires", "API keys expire")
         ),
-        detail: format!("The next expiry is in {}.", format::duration(first_ms.saturating_sub(visit.now_ms))),
-        url: visit.link("keys", &[]),
+        detail: format!("The next expiry is in {}.", format::duration(first_ms.saturating_sub(ctx.now_ms))),
+        url: ctx.link("keys", &[]),
     });
     Ok(Vec::from_iter(finding))
 }

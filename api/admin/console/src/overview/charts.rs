@@ -5,8 +5,8 @@ use only1mcp_design::{Card, Empty, format, icons};
 use only1mcp_proto::admin as pb;
 
 use super::period::audit_link;
+use crate::context::Context;
 use crate::time::{DAY_MS, HOUR_MS};
-use crate::visit::Visit;
 
 fn step_ms(summary: &pb::SummarizeCallsResponse) -> u64 {
     // The first and the last step may be partial, and daylight saving changes the length of one.
@@ -40,7 +40,7 @@ fn stack(step: &pb::CallFigures, step_ms: u64, parts: Vec<u64>, text: &str) -> S
     }
 }
 
-pub(super) fn calls(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Card {
+pub(super) fn calls(ctx: &Context, summary: &pb::SummarizeCallsResponse) -> Card {
     let column = |step: &pb::CallFigures| {
         let pb::CallCounts { calls, refusals, errors } = step.counts.unwrap_or_default();
         let text = [(calls, "call", "calls"), (errors, "error", "errors"), (refusals, "refusal", "refusals")]
@@ -48,7 +48,7 @@ pub(super) fn calls(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Card
             .join(", ");
         // Errors are calls too.
         let parts = vec![calls.saturating_sub(errors), errors, refusals];
-        Stack { url: audit_link(visit, step, &[]), ..stack(step, step_ms(summary), parts, &text) }
+        Stack { url: audit_link(ctx, step, &[]), ..stack(step, step_ms(summary), parts, &text) }
     };
     let stacks: Vec<Stack> = summary.steps.iter().map(column).collect();
     let title = format!("Calls per {}", step_name(summary));

@@ -8,9 +8,9 @@ use only1mcp_proto::shares::Shares;
 use rust_decimal::Decimal;
 
 use super::period::{Period, audit_link, url_time};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::finance::money::{caveat, is_unknown, total_text, with_caveat};
 use crate::time::DAY_MS;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 
 /// A smaller change in either direction is not colored.
@@ -52,13 +52,13 @@ fn stat(label: &str, [now, before]: [Option<u64>; 2], text: fn(u64) -> String, r
     stat.note(tone, note)
 }
 
-pub(super) fn headline(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Markup {
+pub(super) fn headline(ctx: &Context, summary: &pb::SummarizeCallsResponse) -> Markup {
     let period = summary.period.unwrap_or_default();
     // A change between incomplete figures would mislead.
     let previous = summary.previous.filter(|_| summary.missing_hours == 0);
     let both = |value: fn(pb::CallFigures) -> Option<u64>| [value(period), previous.and_then(value)];
-    let rows = |outcome| audit_link(visit, &period, &[("outcome", outcome)]);
-    let results = || audit_link(visit, &period, &[("show", "all"), ("where", "action=call.complete")]);
+    let rows = |outcome| audit_link(ctx, &period, &[("outcome", outcome)]);
+    let results = || audit_link(ctx, &period, &[("show", "all"), ("where", "action=call.complete")]);
     let count: fn(u64) -> String = format::count;
     let figures = [
         stat("Calls", both(|of| Some(of.counts?.calls)), count, Rise::Neutral).link(rows("allowed")),
@@ -68,39 +68,38 @@ pub(super) fn headline(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> M
         stat("p95 latency", both(|of| of.latency_p95_ms), format::duration, Rise::Bad).link(results()),
     ];
     let [from_ms, to_ms] = [period.from_ms, period.to_ms].map(|ms| ms.to_string());
-    let spend_url = visit.here_with(&[(FRAGMENT_PARAM, "spend"), ("from_ms", &from_ms), ("to_ms", &to_ms)]);
+    let spend_url = ctx.here_with(&[(FRAGMENT_PARAM, "spend"), ("from_ms", &from_ms), ("to_ms", &to_ms)]);
     html! {
         div.overview-stats {
             (stats(figures))
-            @if visit.may(&pb::costs_methods::REPORT_COSTS) { (deferred("spend", &spend_url)) }
+            @if ctx.may(&pb::costs_methods::REPORT_COSTS) { (deferred("spend", &spend_url)) }
         }
     }
 }
 
 /// The figure of the costs between the parameters `from_ms` and `to_ms`.
-pub(super) async fn spend(visit: &Visit) -> Markup {
-    if !visit.may(&pb::costs_methods::REPORT_COSTS) {
+pub(super) async fn spend(ctx: &Context) -> Markup {
+    if !ctx.may(&pb::costs_methods::REPORT_COSTS) {
         return Markup::default();
     }
     let [from_ms, to_ms] =
-        ["from_ms", "to_ms"].map(|name| visit.query.get(name).parse::<u64>().unwrap_or_default());
-    let earlier = |ms: u64| ms.saturating_sub(u64::from(Period::of(visit).days) * DAY_MS);
+        ["from_ms", "to_ms"].map(|name| ctx.query.get(name).parse::<u64>().unwrap_or_default());
+    let earlier = |ms: u64| ms.saturating_sub(u64::from(Period::of(ctx).days) * DAY_MS);
     let request = pb::ReportCostsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         from_ms,
         to_ms,
         compare_with: Some(pb::CostPeriod { from_ms: earlier(from_ms), to_ms: earlier(to_ms) }),
         ..Default::default()
     };
-    let report =
-        visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await;
+    let report = ctx.admin.repeat(|| async { ctx.admin.costs().report_costs(request.clone()).await }).await;
     let stat = match report {
         Ok(report) => spend_stat(report),
         Err(status) => Stat::new("Spend", "–")
             .note(Tone::Danger, format!("Not available ({})", only1mcp_client::error_code(&status))),
     };
     let period = [from_ms, to_ms].map(|ms| url_time(ms) + "Z").join("..");
-    stats([stat.link(visit.link("costs", &[("period", &period)]))])
+    stats([stat.link(ctx.link("costs", &[("period", &period)]))])
 }
 
 /// A change is shown only between known amounts.

@@ -9,10 +9,10 @@ use only1mcp_proto::admin as pb;
 use serde_json::Value;
 
 use super::period::{Period, summarize};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 /// So many records of a kind are examined for one that completes a step.
 const EXAMINED_RECORDS: u32 = 200;
@@ -111,33 +111,33 @@ fn names_one_tool(permission: &str) -> bool {
     permission.starts_with("ToolExecute(") && !permission.contains('*')
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let has_calls = summarize(visit, Period::MONTH.days)
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let has_calls = summarize(ctx, Period::MONTH.days)
         .await?
         .period
         .and_then(|period| period.counts)
         .is_some_and(|counts| counts.calls > 0);
     Page::new("First steps")
         .description("From an empty tenant to its first call. Only the server is required.")
-        .add(html! { div.narrow { (card(visit, "", has_calls).await?) } })
+        .add(html! { div.narrow { (card(ctx, "", has_calls).await?) } })
         .reply()
 }
 
-pub(super) async fn card(visit: &Visit, title: &str, has_calls: bool) -> Result<Card, ConsoleError> {
-    let records = try_join_all(STEPS.map(|step| Box::pin(records(visit, step.kind)))).await?;
+pub(super) async fn card(ctx: &Context, title: &str, has_calls: bool) -> Result<Card, ConsoleError> {
+    let records = try_join_all(STEPS.map(|step| Box::pin(records(ctx, step.kind)))).await?;
     let is_done = |step: &Step, records: &[Value]| {
         if step.kind.is_empty() { has_calls } else { (step.is_done)(records) }
     };
     let steps: Vec<_> =
         STEPS.iter().zip(&records).map(|(step, records)| (step, is_done(step, records))).collect();
-    let next = steps.iter().position(|(step, is_done)| !is_done && visit.link(step.path, &[]).is_some());
+    let next = steps.iter().position(|(step, is_done)| !is_done && ctx.link(step.path, &[]).is_some());
     Ok(Card::new(title).flush(html! {
         ol.first-steps {
             @for (index, (step, is_done)) in steps.into_iter().enumerate() {
                 li {
                     div { strong { (step.title) } @if is_done { " " (badge(Tone::Success, "Done")) } p.muted { (step.text) } }
-                    @if step.kind.is_empty() { (visit.link_button("me/connect", "", "Connect a client")) }
-                    (visit.link_button(step.path, if next == Some(index) { "primary" } else { "" }, step.action))
+                    @if step.kind.is_empty() { (ctx.link_button("me/connect", "", "Connect a client")) }
+                    (ctx.link_button(step.path, if next == Some(index) { "primary" } else { "" }, step.action))
                 }
             }
         }
@@ -145,16 +145,16 @@ pub(super) async fn card(visit: &Visit, title: &str, has_calls: bool) -> Result<
 }
 
 /// Empty for a viewer who may not read the kind.
-async fn records(visit: &Visit, kind: &str) -> Result<Vec<Value>, ConsoleError> {
-    if !visit.kinds.iter().any(|known| known.name == kind && known.count > 0) {
+async fn records(ctx: &Context, kind: &str) -> Result<Vec<Value>, ConsoleError> {
+    if !ctx.kinds.iter().any(|known| known.name == kind && known.count > 0) {
         return Ok(Vec::new());
     }
     let request = pb::ListRecordsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         kind: kind.to_owned(),
         page_size: EXAMINED_RECORDS,
         ..Default::default()
     };
-    let page = visit.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.records().list_records(request).await?.into_inner();
     Ok(page.records.iter().filter_map(|known| to_complete_value(known.record.as_ref()?)).collect())
 }

@@ -17,10 +17,9 @@ pub(crate) use period::{audit_link, summarize};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("first-steps", |visit| Box::pin(first_steps::show(visit)))
+        Route::get("first-steps", |ctx| Box::pin(first_steps::show(ctx)))
             .needs(&pb::traffic_methods::SUMMARIZE_CALLS)
             .needs(&pb::upstreams_methods::SET_UPSTREAM_ENABLED),
-        Route::get("overview", |visit| Box::pin(page::show(visit)))
-            .needs(&pb::traffic_methods::SUMMARIZE_CALLS),
+        Route::get("overview", |ctx| Box::pin(page::show(ctx))).needs(&pb::traffic_methods::SUMMARIZE_CALLS),
     ]
 }

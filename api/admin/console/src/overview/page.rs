@@ -6,62 +6,61 @@ use only1mcp_proto::admin as pb;
 
 use super::period::{Period, summarize, wait_for_summaries};
 use super::{attention, charts, figures, first_steps, rankings};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred};
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    match visit.query.get(FRAGMENT_PARAM) {
-        "attention" => return Ok(Reply::Fragment(Box::pin(attention::list(visit)).await)),
-        "spend" => return Ok(Reply::Fragment(figures::spend(visit).await)),
-        "rest" => return Box::pin(rest(visit)).await,
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    match ctx.query.get(FRAGMENT_PARAM) {
+        "attention" => return Ok(Reply::Fragment(Box::pin(attention::list(ctx)).await)),
+        "spend" => return Ok(Reply::Fragment(figures::spend(ctx).await)),
+        "rest" => return Box::pin(rest(ctx)).await,
         _ => {}
     }
-    let period = Period::of(visit);
-    let summary = summarize(visit, period.days).await?;
+    let period = Period::of(ctx);
+    let summary = summarize(ctx, period.days).await?;
     let attention = Card::new("Needs attention")
-        .flush(deferred("checks", &visit.here_with(&[(FRAGMENT_PARAM, "attention")])));
+        .flush(deferred("checks", &ctx.here_with(&[(FRAGMENT_PARAM, "attention")])));
     let page = Page::new("Overview");
-    if is_unused(visit, period, &summary).await? {
+    if is_unused(ctx, period, &summary).await? {
         return page
             .description("No calls in the last 30 days. Figures and charts appear here with the first one.")
-            .add(html! { div.with-aside { (first_steps::card(visit, "First steps", false).await?) (attention) } })
+            .add(html! { div.with-aside { (first_steps::card(ctx, "First steps", false).await?) (attention) } })
             .reply();
     }
-    let (tools, people) = (rankings::tools(visit, &summary), rankings::people(visit, &summary).await);
+    let (tools, people) = (rankings::tools(ctx, &summary), rankings::people(ctx, &summary).await);
     page.description(description(period, &summary))
-        .action(period_switch(visit, period))
-        .add(caveats(visit, &summary))
-        .add(figures::headline(visit, &summary))
-        .add(html! { div.with-aside.overview-row { (charts::calls(visit, &summary)) (attention) } })
+        .action(period_switch(ctx, period))
+        .add(caveats(ctx, &summary))
+        .add(figures::headline(ctx, &summary))
+        .add(html! { div.with-aside.overview-row { (charts::calls(ctx, &summary)) (attention) } })
         .add(html! { div.columns.overview-row { (tools) (people) } })
-        .add(html! { div.columns.overview-row { (charts::latency(&summary)) (rankings::reasons(visit, &summary)) } })
-        .add(ctl_command(&["traffic", "--tenant", &visit.tenant, "--days", &period.days.to_string()]))
+        .add(html! { div.columns.overview-row { (charts::latency(&summary)) (rankings::reasons(ctx, &summary)) } })
+        .add(ctl_command(&["traffic", "--tenant", &ctx.tenant, "--days", &period.days.to_string()]))
         .reply()
 }
 
 /// Leads to the complete figures once the node has them. The script follows the link only once, so it cannot loop.
-async fn rest(visit: &Visit) -> Outcome {
-    if !wait_for_summaries(visit, Period::of(visit).days).await? {
+async fn rest(ctx: &Context) -> Outcome {
+    if !wait_for_summaries(ctx, Period::of(ctx).days).await? {
         let text = "This node makes no progress in summarizing. An operator sees why on the node's page.";
         return Ok(Reply::Fragment(callout(Tone::Danger, text)));
     }
-    let (url, is_first) = (visit.here_with(&[("complete", "1")]), visit.query.get("complete").is_empty());
+    let (url, is_first) = (ctx.here_with(&[("complete", "1")]), ctx.query.get("complete").is_empty());
     Ok(Reply::Fragment(html! { p { a href=(url) data-follow[is_first] { "Show the complete figures" } } }))
 }
 
 /// Whether the tenant certainly had no traffic in the longest period.
 async fn is_unused(
-    visit: &Visit,
+    ctx: &Context,
     period: Period,
     summary: &pb::SummarizeCallsResponse,
 ) -> Result<bool, ConsoleError> {
     let is_empty =
         |summary: &pb::SummarizeCallsResponse| summary.missing_hours == 0 && summary.active_principals == 0;
-    Ok(is_empty(summary)
-        && (period == Period::MONTH || is_empty(&summarize(visit, Period::MONTH.days).await?)))
+    Ok(is_empty(summary) && (period == Period::MONTH || is_empty(&summarize(ctx, Period::MONTH.days).await?)))
 }
 
 fn description(period: Period, summary: &pb::SummarizeCallsResponse) -> String {
@@ -76,17 +75,17 @@ fn description(period: Period, summary: &pb::SummarizeCallsResponse) -> String {
     }
 }
 
-fn period_switch(visit: &Visit, current: Period) -> Markup {
+fn period_switch(ctx: &Context, current: Period) -> Markup {
     html! {
         nav.period-switch aria-label="Period" {
             @for period in Period::ALL {
-                a href=(visit.here_with(&[("period", period.key)])) aria-current=[(period == current).then_some("page")] { (period.label) }
+                a href=(ctx.here_with(&[("period", period.key)])) aria-current=[(period == current).then_some("page")] { (period.label) }
             }
         }
     }
 }
 
-fn caveats(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Markup {
+fn caveats(ctx: &Context, summary: &pb::SummarizeCallsResponse) -> Markup {
     html! {
         @if summary.missing_hours > 0 {
             (callout(Tone::Warning, html! {
@@ -94,7 +93,7 @@ fn caveats(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Markup {
                 "This node is still summarizing the audit trail, and has "
                 (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of it left."
             }))
-            (deferred("the rest", &visit.here_with(&[(FRAGMENT_PARAM, "rest")])))
+            (deferred("the rest", &ctx.here_with(&[(FRAGMENT_PARAM, "rest")])))
         }
         @if summary.lists_truncated {
             (callout(Tone::Info, "This period has more than 20,000 tools or callers, so the rankings lack some calls. The totals do not."))

@@ -4,9 +4,9 @@ use only1mcp_design::zone;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::time::utc;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::progress::without_waiting;
-use crate::visit::Visit;
 
 const TOP_ROWS: u32 = 8;
 
@@ -24,14 +24,14 @@ impl Period {
     pub(super) const ALL: [Self; 3] =
         [Self { key: "24h", label: "24 hours", days: 1 }, Self::WEEK, Self::MONTH];
 
-    pub(super) fn of(visit: &Visit) -> Self {
-        Self::ALL.into_iter().find(|period| period.key == visit.query.get("period")).unwrap_or(Self::MONTH)
+    pub(super) fn of(ctx: &Context) -> Self {
+        Self::ALL.into_iter().find(|period| period.key == ctx.query.get("period")).unwrap_or(Self::MONTH)
     }
 }
 
-fn request(visit: &Visit, days: u32) -> pb::SummarizeCallsRequest {
+fn request(ctx: &Context, days: u32) -> pb::SummarizeCallsRequest {
     pb::SummarizeCallsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         days,
         top_max: TOP_ROWS,
         zone: zone::name(),
@@ -40,15 +40,14 @@ fn request(visit: &Visit, days: u32) -> pb::SummarizeCallsRequest {
 }
 
 /// Returns what the node has summarized so far.
-pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
-    let attempt =
-        || async { visit.admin.traffic().summarize_calls(without_waiting(request(visit, days))).await };
-    Ok(visit.admin.repeat(attempt).await?)
+pub(crate) async fn summarize(ctx: &Context, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
+    let attempt = || async { ctx.admin.traffic().summarize_calls(without_waiting(request(ctx, days))).await };
+    Ok(ctx.admin.repeat(attempt).await?)
 }
 
 /// Waits while the node summarizes the period. Returns whether it has finished.
-pub(super) async fn wait_for_summaries(visit: &Visit, days: u32) -> Result<bool, ConsoleError> {
-    Ok(visit.admin.traffic().summarize_calls(request(visit, days)).await?.into_inner().missing_hours == 0)
+pub(super) async fn wait_for_summaries(ctx: &Context, days: u32) -> Result<bool, ConsoleError> {
+    Ok(ctx.admin.traffic().summarize_calls(request(ctx, days)).await?.into_inner().missing_hours == 0)
 }
 
 /// Formats a time as the pages of the audit log and of costs read it.
@@ -58,12 +57,12 @@ pub(super) fn url_time(ms: u64) -> String {
 
 /// Returns the URL of the calls in the time of `figures` that match `filter`. Its `show` can select other events.
 pub(crate) fn audit_link(
-    visit: &Visit,
+    ctx: &Context,
     figures: &pb::CallFigures,
     filter: &[(&str, &str)],
 ) -> Option<String> {
     let [from, to] = [figures.from_ms, figures.to_ms].map(url_time);
     let show = if filter.iter().any(|(name, _)| *name == "show") { "" } else { "calls" };
     let period = [("show", show), ("from", from.as_str()), ("to", to.as_str())];
-    visit.link("audit", &[filter, period.as_slice()].concat())
+    ctx.link("audit", &[filter, period.as_slice()].concat())
 }

@@ -5,8 +5,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::attention::{Finding, Findings};
+use crate::context::Context;
 use crate::security::alerts_of;
-use crate::visit::Visit;
 
 /// Returns the first few of `total` names.
 fn some_of<'a>(names: impl Iterator<Item = &'a String>, total: u64) -> String {
@@ -17,14 +17,14 @@ fn some_of<'a>(names: impl Iterator<Item = &'a String>, total: u64) -> String {
     }
 }
 
-pub(super) async fn unpriced(visit: &Visit) -> Findings {
-    if !visit.may(&pb::decisions_methods::LIST_UNPRICED_ITEMS) {
+pub(super) async fn unpriced(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::decisions_methods::LIST_UNPRICED_ITEMS) {
         return Ok(Vec::new());
     }
-    let request = pb::ListUnpricedItemsRequest { tenant: visit.tenant.clone(), ..Default::default() };
-    let found = visit
+    let request = pb::ListUnpricedItemsRequest { tenant: ctx.tenant.clone(), ..Default::default() };
+    let found = ctx
         .admin
-        .repeat(|| async { visit.admin.decisions().list_unpriced_items(request.clone()).await })
+        .repeat(|| async { ctx.admin.decisions().list_unpriced_items(request.clone()).await })
         .await?;
     let mut findings = Vec::new();
     for (is_model, total, [one, many]) in
@@ -45,11 +45,7 @@ pub(super) async fn unpriced(visit: &Visit) -> Findings {
                 if lacks_price { "" } else { " or usage bound" }
             ),
             detail: format!("A hard limit refuses {}.", some_of(items().map(|item| &item.name), total)),
-            url: if is_model {
-                visit.link("models", &[])
-            } else {
-                visit.link("tools", &[("status", status)])
-            },
+            url: if is_model { ctx.link("models", &[]) } else { ctx.link("tools", &[("status", status)]) },
         }));
     }
     let unlisted = &found.upstreams_not_listed;
@@ -61,20 +57,20 @@ pub(super) async fn unpriced(visit: &Visit) -> Findings {
             "A hard limit covers {}, whose tools could not be listed.",
             some_of(unlisted.iter(), unlisted.len() as u64)
         ),
-        url: visit.link("tools", &[]),
+        url: ctx.link("tools", &[]),
     }));
     Ok(findings)
 }
 
 /// Finds the enabled alerts without an enabled sink.
-pub(super) async fn silent_alerts(visit: &Visit) -> Findings {
-    if !visit.may(&pb::sinks_methods::LIST_SINKS) {
+pub(super) async fn silent_alerts(ctx: &Context) -> Findings {
+    if !ctx.may(&pb::sinks_methods::LIST_SINKS) {
         return Ok(Vec::new());
     }
-    let mut alerts = alerts_of(&visit.admin, &visit.tenant).await?;
-    let request = pb::ListSinksRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let mut alerts = alerts_of(&ctx.admin, &ctx.tenant).await?;
+    let request = pb::ListSinksRequest { tenant: ctx.tenant.clone(), ..Default::default() };
     let sinks =
-        visit.admin.repeat(|| async { visit.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+        ctx.admin.repeat(|| async { ctx.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
     alerts.retain(|alert| {
         alert.enabled && !sinks.iter().any(|sink| sink.enabled && alert.sinks.contains(&sink.id))
     });
@@ -84,6 +80,6 @@ pub(super) async fn silent_alerts(visit: &Visit) -> Findings {
         icon: icons::LuBell,
         title: format!("{} nobody", format::quantity(total, "alert notifies", "alerts notify")),
         detail: format!("Choose where to send {}.", some_of(alerts.iter().map(|alert| &alert.id), total)),
-        url: visit.link("notify", &[]).or_else(|| visit.link("alerts", &[])),
+        url: ctx.link("notify", &[]).or_else(|| ctx.link("alerts", &[])),
     })))
 }

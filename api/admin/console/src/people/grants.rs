@@ -11,12 +11,12 @@ use only1mcp_reviews::unused_permissions;
 use only1mcp_text::visible;
 
 use super::{conditions, person, roles};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::names::{Names, foreign_actor};
 use crate::params::segment;
 use crate::time::last_use_of;
-use crate::visit::Visit;
 use crate::widgets::PAGE_PARAM;
 
 /// Whose grants are listed, by id.
@@ -33,28 +33,28 @@ pub(super) struct Grants<'a> {
 }
 
 impl<'a> Grants<'a> {
-    pub(super) async fn load(visit: &Visit, side: Side<'a>) -> Result<Self, ConsoleError> {
+    pub(super) async fn load(ctx: &Context, side: Side<'a>) -> Result<Self, ConsoleError> {
         let mut request = pb::ListGrantsRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             page_size: WINDOW_ROWS,
-            page_token: visit.query.get(PAGE_PARAM).to_owned(),
+            page_token: ctx.query.get(PAGE_PARAM).to_owned(),
             ..Default::default()
         };
         match side {
             Side::OfPerson(id) => id.clone_into(&mut request.principal),
             Side::OfRole(id) => id.clone_into(&mut request.role),
         }
-        let list = visit.admin.roles().list_grants(request).await?.into_inner();
+        let list = ctx.admin.roles().list_grants(request).await?.into_inner();
         let mut ids = BTreeSet::new();
         for grant in list.records.iter().filter_map(|record| record.grant.as_ref()) {
             ids.insert(grant.principal.clone());
             ids.extend(creator_in_tenant(grant).map(str::to_owned));
         }
-        Ok(Self { side, names: Names::load(visit, ids).await, list })
+        Ok(Self { side, names: Names::load(ctx, ids).await, list })
     }
 
     /// Adds the table and the button for a new grant to `card`.
-    pub(super) fn card(&self, visit: &Visit, card: Card) -> Card {
+    pub(super) fn card(&self, ctx: &Context, card: Card) -> Card {
         let (heading, field, here, empty) = match self.side {
             Side::OfPerson(id) => (
                 "Role",
@@ -83,37 +83,37 @@ impl<'a> Grants<'a> {
         for record in &self.list.records {
             let Some(grant) = &record.grant else { continue };
             let revoke =
-                visit.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
+                ctx.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
             let label = format!("Revoke {} from {}", grant.role, self.names.text(&grant.principal));
             let name = format!("{}: {}", visible(self.names.text(&grant.principal)), grant.role);
             table.push_selectable(Selection { value: &grant.id, label: &name, is_checked: false }, [
-                html! { (self.subject(visit, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
-                html! { (self.creator(visit, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
-                usage(visit, &record.usage.clone().unwrap_or_default()),
-                validity(visit, grant, record.expired),
+                html! { (self.subject(ctx, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
+                html! { (self.creator(ctx, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
+                usage(ctx, &record.usage.clone().unwrap_or_default()),
+                validity(ctx, grant, record.expired),
                 html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
             ]);
         }
         let revoke = html! { button.button.small.danger { "Revoke selected" } };
-        let create = visit.link("new/grant", &[field, ("return", &here)]);
+        let create = ctx.link("new/grant", &[field, ("return", &here)]);
         card.action(html! { @if let Some(url) = create { a.button.small href=(url) { (icon(icons::LuPlus)) "Grant role" } } })
-            .flush(visit.list(table).nouns("grant", "grants").bulk("delete/grant", revoke).next(&self.list.next_page_token))
+            .flush(ctx.list(table).nouns("grant", "grants").bulk("delete/grant", revoke).next(&self.list.next_page_token))
     }
 
-    fn subject(&self, visit: &Visit, grant: &m::Grant) -> Markup {
+    fn subject(&self, ctx: &Context, grant: &m::Grant) -> Markup {
         match (self.side, &grant.approves, grant.role.strip_prefix(Approval::MADE_ID_PREFIX)) {
-            (Side::OfRole(_), ..) => self.names.link(visit, &grant.principal),
+            (Side::OfRole(_), ..) => self.names.link(ctx, &grant.principal),
             (_, Some(standing), _) => html! { "Standing approval for " code { (visible(&standing.tools)) } },
-            (_, _, Some(tool)) => visit.anchor(&roles::path(&grant.role), html! { "The tool " (tool) }),
-            _ => roles::links(visit, [&grant.role]),
+            (_, _, Some(tool)) => ctx.anchor(&roles::path(&grant.role), html! { "The tool " (tool) }),
+            _ => roles::links(ctx, [&grant.role]),
         }
     }
 
-    fn creator(&self, visit: &Visit, grant: &m::Grant) -> Markup {
+    fn creator(&self, ctx: &Context, grant: &m::Grant) -> Markup {
         match (creator_in_tenant(grant), grant.created_by.split_once(' ')) {
-            (Some(id), _) => self.names.link(visit, id),
+            (Some(id), _) => self.names.link(ctx, id),
             (_, Some(("approval", id))) => {
-                visit.anchor(&format!("approvals/{}", segment(id)), "An approved request")
+                ctx.anchor(&format!("approvals/{}", segment(id)), "An approved request")
             }
             (_, Some(("provider", id))) => html! { "A group at " (id) ", at each login" },
             (_, Some(("scim", id))) => html! { "A SCIM group of " (id) },
@@ -134,21 +134,21 @@ fn limits(grant: &m::Grant) -> Vec<String> {
     phrases
 }
 
-fn usage(visit: &Visit, usage: &pb::GrantUsage) -> Markup {
+fn usage(ctx: &Context, usage: &pb::GrantUsage) -> Markup {
     let unused = unused_permissions(usage).join(", ");
     html! {
-        (last_use_of(usage, visit.now_ms))
+        (last_use_of(usage, ctx.now_ms))
         @if !unused.is_empty() { span.subtext { "Never used: " (visible(&unused)) } }
     }
 }
 
-fn validity(visit: &Visit, grant: &m::Grant, is_expired: bool) -> Markup {
+fn validity(ctx: &Context, grant: &m::Grant, is_expired: bool) -> Markup {
     html! {
         @if is_expired { (badge(Tone::Neutral, "Expired")) " " }
         @match grant.expires_at_ms {
-            Some(at) => (format::relative(at, visit.now_ms)),
+            Some(at) => (format::relative(at, ctx.now_ms)),
             None => span.muted { "Never" },
         }
-        @if let Some(at) = grant.starts_at_ms.filter(|at| *at > visit.now_ms) { span.subtext { "Starts " (format::relative(at, visit.now_ms)) } }
+        @if let Some(at) = grant.starts_at_ms.filter(|at| *at > ctx.now_ms) { span.subtext { "Starts " (format::relative(at, ctx.now_ms)) } }
     }
 }

@@ -6,20 +6,20 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::{list, roles};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 /// Returns one page of the tenant's groups that match `filter`.
 pub(super) async fn list(
-    visit: &Visit,
+    ctx: &Context,
     filter: pb::ListGroupsRequest,
 ) -> Result<pb::ListGroupsResponse, ConsoleError> {
-    let request = pb::ListGroupsRequest { tenant: visit.tenant.clone(), page_size: WINDOW_ROWS, ..filter };
-    Ok(visit.admin.principals().list_groups(request).await?.into_inner())
+    let request = pb::ListGroupsRequest { tenant: ctx.tenant.clone(), page_size: WINDOW_ROWS, ..filter };
+    Ok(ctx.admin.principals().list_groups(request).await?.into_inner())
 }
 
 pub(super) fn name(group: &pb::GroupInfo) -> String {
@@ -31,37 +31,37 @@ pub(super) fn name(group: &pb::GroupInfo) -> String {
 }
 
 /// The group's name, linked to its members if they are stored.
-fn link(visit: &Visit, group: &pb::GroupInfo) -> Markup {
+fn link(ctx: &Context, group: &pb::GroupInfo) -> Markup {
     html! {
         @if group.id.is_empty() { bdi { (name(group)) } }
-        @else { a href=(visit.url_with("people", &[("group", &group.id)])) { bdi { (name(group)) } } }
+        @else { a href=(ctx.url_with("people", &[("group", &group.id)])) { bdi { (name(group)) } } }
     }
 }
 
 /// The first page of some groups, separated by commas.
-pub(super) fn links(visit: &Visit, found: &pb::ListGroupsResponse) -> Markup {
+pub(super) fn links(ctx: &Context, found: &pb::ListGroupsResponse) -> Markup {
     let more = found.total.saturating_sub(found.groups.len() as u64);
     html! {
-        @for (position, group) in found.groups.iter().enumerate() { @if position > 0 { ", " } (link(visit, group)) }
+        @for (position, group) in found.groups.iter().enumerate() { @if position > 0 { ", " } (link(ctx, group)) }
         @if more > 0 { " and " (format::count(more)) " more" }
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let search = visit.query.get("q");
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let search = ctx.query.get("q");
     let filter = pb::ListGroupsRequest {
         search: search.to_owned(),
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let found = list(visit, filter).await?;
+    let found = list(ctx, filter).await?;
     let empty = match search.is_empty() {
         true => Empty::new(
             icons::LuUsersRound,
             "No groups yet",
             "Groups come from your identity provider. Map their names to roles in the provider's record, or provision them with SCIM.",
         )
-        .action(visit.link_button("records/provider", "", "Identity providers")),
+        .action(ctx.link_button("records/provider", "", "Identity providers")),
         false => Empty::new(icons::LuSearchX, "No group matches", "Check the spelling, or reset the search."),
     };
     let mut table = Table::new("Groups")
@@ -75,22 +75,21 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     for group in &found.groups {
         let provider = format!("records/provider/{}", segment(&group.provider));
         table.push([
-            link(visit, group),
-            visit.anchor(&provider, &group.provider),
-            html! { @if group.roles.is_empty() { span.muted { "None" } } (roles::links(visit, &group.roles)) },
+            link(ctx, group),
+            ctx.anchor(&provider, &group.provider),
+            html! { @if group.roles.is_empty() { span.muted { "None" } } (roles::links(ctx, &group.roles)) },
             html! { (group.projects.join(", ")) },
             html! { @if group.id.is_empty() { span.muted { "Known only at login" } } @else { (format::count(group.members)) } },
-            visit.link_button(&format!("{provider}/edit"), "small", "Edit mapping"),
+            ctx.link_button(&format!("{provider}/edit"), "small", "Edit mapping"),
         ]);
     }
-    let mut page = list::frame(visit);
+    let mut page = list::frame(ctx);
     if found.total > 0 || !search.is_empty() {
-        page = page.add(
-            visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Group name")),
-        );
+        page = page
+            .add(ctx.filters(Field::input("search", "q", "Search").value(search).placeholder("Group name")));
     }
     page.add(panel(
-        visit.list(table).nouns("group", "groups").total(Some(found.total)).next(&found.next_page_token),
+        ctx.list(table).nouns("group", "groups").total(Some(found.total)).next(&found.next_page_token),
     ))
     .reply()
 }

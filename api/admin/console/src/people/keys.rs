@@ -7,15 +7,15 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::person;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::security;
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 
-async fn list(visit: &Visit, id: &str, logins: bool) -> Result<pb::ListKeysResponse, ConsoleError> {
+async fn list(ctx: &Context, id: &str, logins: bool) -> Result<pb::ListKeysResponse, ConsoleError> {
     let request = pb::ListKeysRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         principal: id.to_owned(),
         page_size: WINDOW_ROWS,
         statuses: ["active", "rotating", "waiting"].map(str::to_owned).to_vec(),
@@ -23,7 +23,7 @@ async fn list(visit: &Visit, id: &str, logins: bool) -> Result<pb::ListKeysRespo
         order_by: "created desc".to_owned(),
         ..Default::default()
     };
-    Ok(visit.admin.principals().list_keys(request).await?.into_inner())
+    Ok(ctx.admin.principals().list_keys(request).await?.into_inner())
 }
 
 fn describe(key: &m::ApiKeyInfo) -> Markup {
@@ -43,11 +43,11 @@ fn describe(key: &m::ApiKeyInfo) -> Markup {
     }
 }
 
-fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysResponse, noun: &str) -> Card {
+fn with_table(ctx: &Context, card: Card, mut table: Table, list: &pb::ListKeysResponse, noun: &str) -> Card {
     table = table.column("Created").column("Last used").column("Expires").actions();
     for record in &list.records {
         let Some(key) = &record.key else { continue };
-        let time = |at| relative_or_never(at, visit.now_ms);
+        let time = |at| relative_or_never(at, ctx.now_ms);
         let end = key.revoked_at_ms.into_iter().chain(key.expires_at_ms).min();
         table.push_selectable(
             Selection { value: &key.id, label: &key.id, is_checked: false },
@@ -60,25 +60,25 @@ fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysRe
                     @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
                     @if record.status == "waiting" { " " (badge(Tone::Warning, "Awaits second factor")) }
                 },
-                security::revoke_key_button(visit, &key.id, &key.label),
+                security::revoke_key_button(ctx, &key.id, &key.label),
             ],
         );
     }
     let note = if list.next_page_token.is_empty() { "" } else { "Older ones are under All keys" };
     let revoke = html! { button.button.small.danger { "Revoke selected" } };
     card.flush(
-        visit.list(table).named(noun).nouns(noun, &format!("{noun}s")).note(note).bulk("keys/revoke", revoke),
+        ctx.list(table).named(noun).nouns(noun, &format!("{noun}s")).note(note).bulk("keys/revoke", revoke),
     )
 }
 
-pub(super) async fn cards(visit: &Visit, principal: &m::Principal) -> Result<Markup, ConsoleError> {
+pub(super) async fn cards(ctx: &Context, principal: &m::Principal) -> Result<Markup, ConsoleError> {
     let id = principal.id.as_str();
-    let (keys, logins) = tokio::try_join!(Box::pin(list(visit, id, false)), Box::pin(list(visit, id, true)))?;
-    let all = visit.link("keys", &[("principal", id)]);
+    let (keys, logins) = tokio::try_join!(Box::pin(list(ctx, id, false)), Box::pin(list(ctx, id, true)))?;
+    let all = ctx.link("keys", &[("principal", id)]);
     let create = format!("{}/new-key", person::path(id));
     let key_card = Card::new("API keys")
         .action(html! { @if let Some(url) = all { a.button.small href=(url) { "All keys" } } })
-        .action(visit.link_button(&create, "small", html! { (icon(icons::LuPlus)) "Create key" }));
+        .action(ctx.link_button(&create, "small", html! { (icon(icons::LuPlus)) "Create key" }));
     let no_keys = Empty::new(
         icons::LuKeyRound,
         "No active keys",
@@ -86,9 +86,9 @@ pub(super) async fn cards(visit: &Visit, principal: &m::Principal) -> Result<Mar
     );
     let no_logins = html! { div.card-body { p.muted { "Not logged in anywhere." } } };
     Ok(html! {
-        (with_table(visit, key_card, Table::new("API keys").column("Key").empty(no_keys), &keys, "key"))
+        (with_table(ctx, key_card, Table::new("API keys").column("Key").empty(no_keys), &keys, "key"))
         @if !person::is_service(principal) || !logins.records.is_empty() {
-            (with_table(visit, Card::new("Logins"), Table::new("Logins").column("Client").empty(no_logins), &logins, "login"))
+            (with_table(ctx, Card::new("Logins"), Table::new("Logins").column("Client").empty(no_logins), &logins, "login"))
         }
     })
 }

@@ -9,11 +9,11 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::{groups, person, roles};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::{SORT_PARAM, ServerOrder};
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 /// The roles in the filter. The page of any role links to its holders.
@@ -26,33 +26,33 @@ const BY_NAME: ServerOrder = ServerOrder {
 const NEWEST_FIRST: ServerOrder = ServerOrder { default: "-created", ..BY_NAME };
 
 /// To sort by name, the server decrypts every name. In a large tenant it does so only on request.
-fn order(visit: &Visit) -> &'static ServerOrder {
+fn order(ctx: &Context) -> &'static ServerOrder {
     let is_large =
-        visit.kinds.iter().any(|kind| kind.name == "principal" && kind.count > PAGE_LOOKED_AT_MAX as u64);
+        ctx.kinds.iter().any(|kind| kind.name == "principal" && kind.count > PAGE_LOOKED_AT_MAX as u64);
     if is_large { &NEWEST_FIRST } else { &BY_NAME }
 }
 
 /// Returns the head that people and groups share.
-pub(super) fn frame(visit: &Visit) -> Page {
-    let tab = |(label, path)| Some((label, visit.link(path, &[])?, visit.path == path));
+pub(super) fn frame(ctx: &Context) -> Page {
+    let tab = |(label, path)| Some((label, ctx.link(path, &[])?, ctx.path == path));
     Page::new("People")
         .menu("people")
         .description("People and service accounts, and the groups that give them roles.")
-        .action(visit.link_button("people/-/new", "", "Add service account"))
-        .action(visit.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
+        .action(ctx.link_button("people/-/new", "", "Add service account"))
+        .action(ctx.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
         .add(tabs("People", [("Accounts", "people"), ("Groups", "groups")].into_iter().filter_map(tab)))
 }
 
-async fn search(visit: &Visit) -> Result<pb::ListPrincipalsResponse, ConsoleError> {
-    let query = &visit.query;
+async fn search(ctx: &Context) -> Result<pb::ListPrincipalsResponse, ConsoleError> {
+    let query = &ctx.query;
     let kind = match query.get("kind") {
         "person" => m::PrincipalKind::Person,
         "service" => m::PrincipalKind::Service,
         _ => m::PrincipalKind::Unspecified,
     };
     let request = pb::ListPrincipalsRequest {
-        tenant: visit.tenant.clone(),
-        page_size: visit.page_rows(),
+        tenant: ctx.tenant.clone(),
+        page_size: ctx.page_rows(),
         page_token: query.get(PAGE_PARAM).to_owned(),
         search: query.get("q").to_owned(),
         kind: kind.into(),
@@ -61,32 +61,31 @@ async fn search(visit: &Visit) -> Result<pb::ListPrincipalsResponse, ConsoleErro
             .then(|| query.get("status") == "active"),
         role: query.get("role").to_owned(),
         group: query.get("group").to_owned(),
-        order_by: order(visit).order_by(visit),
+        order_by: order(ctx).order_by(ctx),
         ..Default::default()
     };
-    Ok(visit.admin.principals().list_principals(request).await?.into_inner())
+    Ok(ctx.admin.principals().list_principals(request).await?.into_inner())
 }
 
 /// Returns the name of the group in the URL.
-async fn group_name(visit: &Visit) -> Result<Option<String>, ConsoleError> {
-    let id = visit.query.get("group");
+async fn group_name(ctx: &Context) -> Result<Option<String>, ConsoleError> {
+    let id = ctx.query.get("group");
     if id.is_empty() {
         return Ok(None);
     }
-    let found =
-        groups::list(visit, pb::ListGroupsRequest { id: id.to_owned(), ..Default::default() }).await?;
+    let found = groups::list(ctx, pb::ListGroupsRequest { id: id.to_owned(), ..Default::default() }).await?;
     Ok(Some(found.groups.first().map_or_else(|| visible(id), groups::name)))
 }
 
-fn filters(visit: &Visit, roles: &[pb::RoleRecord], group: Option<String>) -> Markup {
-    let value = |name| visit.query.get(name);
+fn filters(ctx: &Context, roles: &[pb::RoleRecord], group: Option<String>) -> Markup {
+    let value = |name| ctx.query.get(name);
     let mut ids: Vec<&str> =
         roles.iter().filter_map(|record| Some(record.role.as_ref()?.id.as_str())).collect();
     if !value("role").is_empty() && !ids.contains(&value("role")) {
         ids.push(value("role"));
     }
     let roles = [("", "Any")].into_iter().chain(ids.into_iter().map(|id| (id, id)));
-    visit.filters(html! {
+    ctx.filters(html! {
         (Field::input("search", "q", "Search").value(value("q")).placeholder("Name, email address or ID"))
         (Field::select("kind", "Type", [("", "Any"), ("person", "People"), ("service", "Service accounts")]).value(value("kind")))
         (Field::select("role", "Role", roles).value(value("role")))
@@ -97,17 +96,17 @@ fn filters(visit: &Visit, roles: &[pb::RoleRecord], group: Option<String>) -> Ma
     })
 }
 
-fn row(visit: &Visit, principal: &m::Principal, roles: &[String]) -> [Markup; 6] {
+fn row(ctx: &Context, principal: &m::Principal, roles: &[String]) -> [Markup; 6] {
     let more = roles.len().saturating_sub(ROLES_PER_ROW);
     [
         html! {
-            a href=(visit.url(&person::path(&principal.id))) { bdi { (person::name(principal)) } }
+            a href=(ctx.url(&person::path(&principal.id))) { bdi { (person::name(principal)) } }
             span.subtext { (visible(if principal.email.is_empty() { &principal.id } else { &principal.email })) }
         },
         html! { (person::kind(principal)) },
         html! {
             @if roles.is_empty() { span.muted { "None" } }
-            (roles::links(visit, roles.iter().take(ROLES_PER_ROW)))
+            (roles::links(ctx, roles.iter().take(ROLES_PER_ROW)))
             @if more > 0 { span.muted { " and " (more) " more" } }
         },
         html! { (principal.projects.join(", ")) },
@@ -116,13 +115,13 @@ fn row(visit: &Visit, principal: &m::Principal, roles: &[String]) -> [Markup; 6]
     ]
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let (found, roles, group) = tokio::try_join!(
-        Box::pin(search(visit)),
-        Box::pin(roles::list(visit, "", ROLE_CHOICES, "")),
-        Box::pin(group_name(visit))
+        Box::pin(search(ctx)),
+        Box::pin(roles::list(ctx, "", ROLE_CHOICES, "")),
+        Box::pin(group_name(ctx))
     )?;
-    let empty = if visit.query.iter().any(|(name, value)| name != SORT_PARAM && !value.is_empty()) {
+    let empty = if ctx.query.iter().any(|(name, value)| name != SORT_PARAM && !value.is_empty()) {
         Empty::new(icons::LuSearchX, "Nobody matches", "Check the spelling, or reset the filters.")
     } else {
         Empty::new(
@@ -143,22 +142,22 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         if let Some(principal) = &record.principal {
             let selection =
                 Selection { value: &principal.id, label: &person::name(principal), is_checked: false };
-            table.push_selectable(selection, row(visit, principal, &record.roles));
+            table.push_selectable(selection, row(ctx, principal, &record.roles));
         }
     }
     let actions = html! {
         button.button.small name="action" value="enable" { "Enable selected" }
         button.button.small.danger name="action" value="disable" { "Disable selected" }
-        @if visit.may_request(&Method::POST, "delete/principal") {
-            button.button.small.danger formaction=(visit.url("delete/principal")) { "Delete selected" }
+        @if ctx.may_request(&Method::POST, "delete/principal") {
+            button.button.small.danger formaction=(ctx.url("delete/principal")) { "Delete selected" }
         }
     };
-    let list = visit
+    let list = ctx
         .list(table)
         .nouns("account", "accounts")
-        .sorted_by_server(Some(order(visit)))
+        .sorted_by_server(Some(order(ctx)))
         .total(found.total)
         .next(&found.next_page_token)
         .bulk("people/-/status", actions);
-    frame(visit).add(filters(visit, &roles.records, group)).add(panel(list)).reply()
+    frame(ctx).add(filters(ctx, &roles.records, group)).add(panel(list)).reply()
 }

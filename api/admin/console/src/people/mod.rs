@@ -28,28 +28,28 @@ pub(crate) use roles::{list as list_roles, role_name};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("people", |visit| Box::pin(list::show(visit))).needs(&rpc::LIST_PRINCIPALS),
-        Route::get("invite", |visit| Box::pin(invite::show(visit))).needs(&rpc::CREATE_PRINCIPAL),
-        Route::post("invite", |visit| Box::pin(invite::submit(visit))).needs(&rpc::CREATE_PRINCIPAL),
+        Route::get("people", |ctx| Box::pin(list::show(ctx))).needs(&rpc::LIST_PRINCIPALS),
+        Route::get("invite", |ctx| Box::pin(invite::show(ctx))).needs(&rpc::CREATE_PRINCIPAL),
+        Route::post("invite", |ctx| Box::pin(invite::submit(ctx))).needs(&rpc::CREATE_PRINCIPAL),
         // No id begins with `-`.
-        Route::get("people/-/new", |visit| Box::pin(add::show(visit))).needs(&rpc::CREATE_PRINCIPAL),
-        Route::post("people/-/new", |visit| Box::pin(add::submit(visit))).needs(&rpc::CREATE_PRINCIPAL),
-        Route::get("people/{id}", |visit| Box::pin(person::show(visit))).needs(&rpc::GET_PRINCIPAL),
-        Route::get("people/{id}/new-key", |visit| Box::pin(new_key::show(visit))).needs(&rpc::CREATE_KEY),
-        Route::post("people/{id}/new-key", |visit| Box::pin(new_key::submit(visit))).needs(&rpc::CREATE_KEY),
-        Route::post("people/{id}/credential", |visit| Box::pin(account::submit(visit)))
+        Route::get("people/-/new", |ctx| Box::pin(add::show(ctx))).needs(&rpc::CREATE_PRINCIPAL),
+        Route::post("people/-/new", |ctx| Box::pin(add::submit(ctx))).needs(&rpc::CREATE_PRINCIPAL),
+        Route::get("people/{id}", |ctx| Box::pin(person::show(ctx))).needs(&rpc::GET_PRINCIPAL),
+        Route::get("people/{id}/new-key", |ctx| Box::pin(new_key::show(ctx))).needs(&rpc::CREATE_KEY),
+        Route::post("people/{id}/new-key", |ctx| Box::pin(new_key::submit(ctx))).needs(&rpc::CREATE_KEY),
+        Route::post("people/{id}/credential", |ctx| Box::pin(account::submit(ctx)))
             .needs(&rpc::RESET_CREDENTIAL),
-        Route::get("groups", |visit| Box::pin(groups::show(visit))).needs(&rpc::LIST_GROUPS),
-        Route::get("roles", |visit| Box::pin(roles::show(visit))).needs(&roles_methods::LIST_ROLES),
-        Route::get("roles/{id}", |visit| Box::pin(role::show(visit))).needs(&roles_methods::GET_ROLE),
-        Route::post("roles/{id}", |visit| Box::pin(role_form::submit(visit)))
+        Route::get("groups", |ctx| Box::pin(groups::show(ctx))).needs(&rpc::LIST_GROUPS),
+        Route::get("roles", |ctx| Box::pin(roles::show(ctx))).needs(&roles_methods::LIST_ROLES),
+        Route::get("roles/{id}", |ctx| Box::pin(role::show(ctx))).needs(&roles_methods::GET_ROLE),
+        Route::post("roles/{id}", |ctx| Box::pin(role_form::submit(ctx)))
             .needs(&roles_methods::GET_ROLE)
-            .guard(|visit, _| crate::tools::may_change_access(visit)),
-        Route::get(role_form::NEW_PATH, |visit| Box::pin(role_form::show_new(visit)))
+            .guard(|ctx, _| crate::tools::may_change_access(ctx)),
+        Route::get(role_form::NEW_PATH, |ctx| Box::pin(role_form::show_new(ctx)))
             .needs(&roles_methods::GET_ROLE)
-            .guard(|visit, _| crate::tools::may_change_access(visit)),
-        Route::post(role_form::NEW_PATH, |visit| Box::pin(role_form::submit(visit)))
+            .guard(|ctx, _| crate::tools::may_change_access(ctx)),
+        Route::post(role_form::NEW_PATH, |ctx| Box::pin(role_form::submit(ctx)))
             .needs(&roles_methods::GET_ROLE)
-            .guard(|visit, _| crate::tools::may_change_access(visit)),
+            .guard(|ctx, _| crate::tools::may_change_access(ctx)),
     ]
 }

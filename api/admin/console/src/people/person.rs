@@ -10,12 +10,12 @@ use tonic::Code;
 
 use super::grants::{Grants, Side};
 use super::{account, groups, keys};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::security;
-use crate::visit::Visit;
 
 pub(crate) fn name(principal: &m::Principal) -> String {
     visible(
@@ -43,21 +43,21 @@ pub(super) fn status(principal: &m::Principal) -> Markup {
 }
 
 /// Returns a page below the person's, with breadcrumbs as far as the viewer may follow them.
-pub(super) fn child_page(visit: &Visit, (id, name): (&str, &str), title: &str) -> Page {
-    match visit.link(&path(id), &[]) {
-        Some(url) => Page::new(title).parent("People", visit.url("people")).parent(name, url),
+pub(super) fn child_page(ctx: &Context, (id, name): (&str, &str), title: &str) -> Page {
+    match ctx.link(&path(id), &[]) {
+        Some(url) => Page::new(title).parent("People", ctx.url("people")).parent(name, url),
         None => Page::new(title),
     }
 }
 
 /// Returns a record of a kind without a service of its own, if it exists.
 pub(super) async fn plain_record(
-    visit: &Visit,
+    ctx: &Context,
     kind: &str,
     name: &str,
 ) -> Result<Option<m::plain_record::Kind>, ConsoleError> {
-    let name = pb::RecordName { kind: kind.to_owned(), tenant: visit.tenant.clone(), name: name.to_owned() };
-    let response = match visit
+    let name = pb::RecordName { kind: kind.to_owned(), tenant: ctx.tenant.clone(), name: name.to_owned() };
+    let response = match ctx
         .admin
         .records()
         .get_record(pb::GetRecordRequest { name: Some(name), ..Default::default() })
@@ -75,14 +75,14 @@ pub(super) async fn plain_record(
 
 /// Returns the cost center and the team: those of the person's attribution, or else those of the attributes that the
 /// tenant's attribution names.
-async fn attribution(visit: &Visit, principal: &m::Principal) -> Result<[String; 2], ConsoleError> {
-    if !visit.has(&Permission::CostView) {
+async fn attribution(ctx: &Context, principal: &m::Principal) -> Result<[String; 2], ConsoleError> {
+    if !ctx.has(&Permission::CostView) {
         return Ok(Default::default());
     }
     let id = format!("principal/{}", principal.id);
     let (own, tenant) = tokio::try_join!(
-        Box::pin(plain_record(visit, "attribution", &id)),
-        Box::pin(plain_record(visit, "attribution", "tenant"))
+        Box::pin(plain_record(ctx, "attribution", &id)),
+        Box::pin(plain_record(ctx, "attribution", "tenant"))
     )?;
     let [own, tenant] = [own, tenant].map(|record| match record {
         Some(m::plain_record::Kind::Attribution(attribution)) => attribution,
@@ -112,19 +112,19 @@ fn profile(principal: &m::Principal, groups: Markup, [cost_center, team]: [Strin
     card
 }
 
-fn related(visit: &Visit, id: &str) -> Markup {
+fn related(ctx: &Context, id: &str) -> Markup {
     let by_id = [("principal", id)];
     let links = [
-        (visit.link("access", &by_id), icons::LuShieldCheck, "Access", "Which tools they can call, and why"),
+        (ctx.link("access", &by_id), icons::LuShieldCheck, "Access", "Which tools they can call, and why"),
         (
-            visit.link(&format!("audit/people/{}", segment(id)), &[]),
+            ctx.link(&format!("audit/people/{}", segment(id)), &[]),
             icons::LuScrollText,
             "Activity",
             "Their calls, logins and changes",
         ),
-        (visit.link("costs", &by_id), icons::LuCoins, "Spend", "What their calls cost"),
+        (ctx.link("costs", &by_id), icons::LuCoins, "Spend", "What their calls cost"),
         (
-            visit.link("compliance/privacy", &by_id),
+            ctx.link("compliance/privacy", &by_id),
             icons::LuFileUser,
             "Personal data",
             "Export what is held about them",
@@ -143,45 +143,42 @@ fn related(visit: &Visit, id: &str) -> Markup {
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::GetPrincipalRequest {
-        tenant: visit.tenant.clone(),
-        principal: visit.params.get("id").to_owned(),
+        tenant: ctx.tenant.clone(),
+        principal: ctx.params.get("id").to_owned(),
         ..Default::default()
     };
-    let record = visit.admin.principals().get_principal(request).await?.into_inner().record;
+    let record = ctx.admin.principals().get_principal(request).await?.into_inner().record;
     let principal = &record.and_then(|record| record.principal).ok_or(ConsoleError::NotFound)?;
     let (id, name) = (principal.id.as_str(), name(principal));
     let (grants, keys, account, groups, attribution) = tokio::try_join!(
-        Box::pin(Grants::load(visit, Side::OfPerson(id))),
-        Box::pin(keys::cards(visit, principal)),
-        Box::pin(account::card(visit, principal)),
-        Box::pin(groups::list(
-            visit,
-            pb::ListGroupsRequest { principal: id.to_owned(), ..Default::default() }
-        )),
-        Box::pin(attribution(visit, principal)),
+        Box::pin(Grants::load(ctx, Side::OfPerson(id))),
+        Box::pin(keys::cards(ctx, principal)),
+        Box::pin(account::card(ctx, principal)),
+        Box::pin(groups::list(ctx, pb::ListGroupsRequest { principal: id.to_owned(), ..Default::default() })),
+        Box::pin(attribution(ctx, principal)),
     )?;
     let content = html! {
         div.with-aside {
-            div.stack { (grants.card(visit, Card::new("Roles"))) (keys) }
-            div.stack { (profile(principal, groups::links(visit, &groups), attribution)) (related(visit, id)) (account) }
+            div.stack { (grants.card(ctx, Card::new("Roles"))) (keys) }
+            div.stack { (profile(principal, groups::links(ctx, &groups), attribution)) (related(ctx, id)) (account) }
         }
     };
-    let edit = visit.link_button(
+    let edit = ctx.link_button(
         &format!("records/principal/{}/edit", segment(id)),
         "",
         html! { (icon(icons::LuPencil)) "Edit" },
     );
     let disabled = callout(Tone::Warning, "This account is disabled. All its keys and logins are refused.");
     Page::new(&name)
-        .parent("People", visit.url("people"))
+        .parent("People", ctx.url("people"))
         .description(
             html! { (kind(principal)) @if !principal.email.is_empty() { " · " (visible(&principal.email)) } },
         )
         .badge(status(principal))
         .action(edit)
-        .action(security::disable_person_button(visit, id, &self::name(principal), principal.enabled))
+        .action(security::disable_person_button(ctx, id, &self::name(principal), principal.enabled))
         .add(html! { @if !principal.enabled { (disabled) } })
         .add(content)
         .reply()

@@ -8,23 +8,23 @@ use only1mcp_text::visible;
 
 use super::grants::{Grants, Side};
 use super::{conditions, groups, permissions, role_groups, role_tools, roles};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
-async fn load(visit: &Visit) -> Result<pb::GetRoleResponse, ConsoleError> {
+async fn load(ctx: &Context) -> Result<pb::GetRoleResponse, ConsoleError> {
     let request = pb::GetRoleRequest {
-        tenant: visit.tenant.clone(),
-        role: visit.params.get("id").to_owned(),
+        tenant: ctx.tenant.clone(),
+        role: ctx.params.get("id").to_owned(),
         ..Default::default()
     };
-    Ok(visit.admin.roles().get_role(request).await?.into_inner())
+    Ok(ctx.admin.roles().get_role(request).await?.into_inner())
 }
 
-fn permissions_card(visit: &Visit, role: &m::Role, ancestors: &[m::Role]) -> Card {
+fn permissions_card(ctx: &Context, role: &m::Role, ancestors: &[m::Role]) -> Card {
     let empty = Empty::new(
         icons::LuIdCard,
         "No permissions",
@@ -44,7 +44,7 @@ fn permissions_card(visit: &Visit, role: &m::Role, ancestors: &[m::Role]) -> Car
     }
     Card::new("Permissions")
         .note("Denies and restrictions apply on top.")
-        .action(visit.link_button("access", "small", "Access explorer"))
+        .action(ctx.link_button("access", "small", "Access explorer"))
         .flush(table)
 }
 
@@ -67,46 +67,46 @@ fn conditions_card(role: &m::Role, ancestors: &[m::Role]) -> Card {
 
 /// The tools and groups, or nothing if the caller may not change them.
 async fn form(
-    visit: &Visit,
+    ctx: &Context,
     role: &m::Role,
     is_built_in: bool,
     rejection: &Rejection,
 ) -> Result<Markup, ConsoleError> {
     let path = roles::path(&role.id);
-    if !visit.may_request(&http::Method::POST, &path) {
+    if !ctx.may_request(&http::Method::POST, &path) {
         return Ok(Markup::default());
     }
-    let tools = if is_built_in { None } else { Some(role_tools::card(visit, role).await) };
-    let groups = role_groups::card(visit, &role.id, rejection).await?;
+    let tools = if is_built_in { None } else { Some(role_tools::card(ctx, role).await) };
+    let groups = role_groups::card(ctx, &role.id, rejection).await?;
     let content = html! {
         (rejection.callout)
         @if let Some(tools) = tools { (tools) }
         (groups)
         div.actions { button.button.primary { "Save role" } }
     };
-    Ok(visit.post_form(&path, content))
+    Ok(ctx.post_form(&path, content))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    Box::pin(page(visit, &Rejection::default())).await
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    Box::pin(page(ctx, &Rejection::default())).await
 }
 
-pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
-    let id = visit.params.get("id");
+pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
+    let id = ctx.params.get("id");
     let filter = pb::ListGroupsRequest { role: id.to_owned(), ..Default::default() };
     let (found, grants, groups) = tokio::try_join!(
-        Box::pin(load(visit)),
-        Box::pin(Grants::load(visit, Side::OfRole(id))),
-        Box::pin(groups::list(visit, filter))
+        Box::pin(load(ctx)),
+        Box::pin(Grants::load(ctx, Side::OfRole(id))),
+        Box::pin(groups::list(ctx, filter))
     )?;
     let record = found.record.as_ref().ok_or(ConsoleError::NotFound)?;
     let role = record.role.as_ref().ok_or(ConsoleError::NotFound)?;
-    let form = Box::pin(form(visit, role, record.built_in, rejection)).await?;
+    let form = Box::pin(form(ctx, role, record.built_in, rejection)).await?;
     let details = facts([
         ("ID", copyable(id)),
-        ("Inherits from", roles::links(visit, &role.inherits_from)),
-        ("Inherited by", roles::links(visit, &found.heirs)),
-        ("Given to groups", html! { @if form.0.is_empty() { (groups::links(visit, &groups)) } }),
+        ("Inherits from", roles::links(ctx, &role.inherits_from)),
+        ("Inherited by", roles::links(ctx, &found.heirs)),
+        ("Given to groups", html! { @if form.0.is_empty() { (groups::links(ctx, &groups)) } }),
         (
             "Created",
             html! { @if !record.built_in { (format::date(role.created_at_ms)) span.subtext { "by " (role.created_by) } } },
@@ -114,25 +114,25 @@ pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
     ]);
     let mut holders = Card::new("Holders");
     if record.grants > 0 {
-        let people = visit.url_with("people", &[("role", id)]);
+        let people = ctx.url_with("people", &[("role", id)]);
         holders = holders
             .note(&format::quantity(record.grants, "grant", "grants"))
             .action(html! { a.button.small href=(people) { "Search holders" } });
     }
     let content = html! {
         div.with-aside {
-            div.stack { (form) (permissions_card(visit, role, &found.ancestors)) (grants.card(visit, holders)) }
+            div.stack { (form) (permissions_card(ctx, role, &found.ancestors)) (grants.card(ctx, holders)) }
             div.stack { (Card::new("Details").body(details)) (conditions_card(role, &found.ancestors)) }
         }
     };
-    let edit = visit.link_button(
+    let edit = ctx.link_button(
         &format!("records/role/{}/edit", segment(id)),
         "",
         html! { (icon(icons::LuPencil)) "Edit" },
     );
     Page::new(&roles::role_name(role))
         .status(rejection.status)
-        .parent("Roles", visit.url("roles"))
+        .parent("Roles", ctx.url("roles"))
         .description(visible(&role.description))
         .badge(html! { @if record.built_in { (badge(Tone::Neutral, "Built-in")) } })
         .action(html! { @if !record.built_in { (edit) } })

@@ -9,12 +9,12 @@ use only1mcp_proto::{admin as pb, model as m};
 use pb::plan_tool_change_request::Change;
 
 use super::{role, role_groups, role_tools, roles};
+use crate::context::Context;
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::Step;
 use crate::tools::{GroupChoices, Plan};
-use crate::visit::Visit;
 
 pub(super) const NEW_PATH: &str = "roles/-/new";
 
@@ -27,15 +27,15 @@ pub(super) struct Checkboxes<'a> {
 }
 
 /// Returns the values that the person checked, and those that they unchecked.
-fn changes(visit: &Visit, name: &str) -> [BTreeSet<String>; 2] {
-    let values = |name: &str| visit.form.all(name).map(str::to_owned).collect::<BTreeSet<_>>();
+fn changes(ctx: &Context, name: &str) -> [BTreeSet<String>; 2] {
+    let values = |name: &str| ctx.form.all(name).map(str::to_owned).collect::<BTreeSet<_>>();
     let (now, before) = (values(name), values(&format!("had_{name}")));
     [&now - &before, &before - &now]
 }
 
 impl<'a> Checkboxes<'a> {
-    pub(super) fn new(visit: &Visit, name: &'static str, stored: &'a BTreeSet<String>) -> Self {
-        let [added, removed] = changes(visit, name);
+    pub(super) fn new(ctx: &Context, name: &'static str, stored: &'a BTreeSet<String>) -> Self {
+        let [added, removed] = changes(ctx, name);
         Self { name, stored, added, removed }
     }
 
@@ -52,37 +52,36 @@ impl<'a> Checkboxes<'a> {
     }
 }
 
-pub(super) async fn show_new(visit: &Visit) -> Outcome {
-    Box::pin(new_page(visit, &Rejection::default())).await
+pub(super) async fn show_new(ctx: &Context) -> Outcome {
+    Box::pin(new_page(ctx, &Rejection::default())).await
 }
 
-async fn new_page(visit: &Visit, rejection: &Rejection) -> Outcome {
-    let tools = role_tools::card(visit, &m::Role::default()).await;
-    let groups = role_groups::card(visit, "", rejection).await?;
-    let field =
-        |name, label| Field::text(name, label).value(visit.form.get(name)).error(rejection.error(name));
+async fn new_page(ctx: &Context, rejection: &Rejection) -> Outcome {
+    let tools = role_tools::card(ctx, &m::Role::default()).await;
+    let groups = role_groups::card(ctx, "", rejection).await?;
+    let field = |name, label| Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name));
     let content = html! {
         (rejection.callout)
         (Card::new("").body(html! { (field("name", "Name").required()) (field("description", "Description")) }))
         (tools) (groups)
-        div.actions { button.button.primary { "Create role" } a.button href=(visit.url("roles")) { "Cancel" } }
+        div.actions { button.button.primary { "Create role" } a.button href=(ctx.url("roles")) { "Cancel" } }
     };
     Page::new("Create role")
-        .parent("Roles", visit.url("roles"))
+        .parent("Roles", ctx.url("roles"))
         .status(rejection.status)
-        .description(html! { "For administrative permissions, models and conditions, use the " (visit.anchor("new/role", "full editor")) "." })
-        .add(html! { div.narrow { (visit.post_form(NEW_PATH, content)) } })
+        .description(html! { "For administrative permissions, models and conditions, use the " (ctx.anchor("new/role", "full editor")) "." })
+        .add(html! { div.narrow { (ctx.post_form(NEW_PATH, content)) } })
         .reply()
 }
 
-fn entered(visit: &Visit) -> pb::RoleEdit {
-    let [add_tools, remove_tools] = changes(visit, role_tools::FIELD).map(Vec::from_iter);
-    let [mut add_groups, remove_groups] = changes(visit, role_groups::FIELD)
+fn entered(ctx: &Context) -> pb::RoleEdit {
+    let [add_tools, remove_tools] = changes(ctx, role_tools::FIELD).map(Vec::from_iter);
+    let [mut add_groups, remove_groups] = changes(ctx, role_groups::FIELD)
         .map(|values| values.iter().map(|value| role_groups::parse(value)).collect::<Vec<_>>());
-    add_groups.extend(GroupChoices::entered(visit));
-    let [name, description] = ["name", "description"].map(|name| visit.form.get(name).to_owned());
+    add_groups.extend(GroupChoices::entered(ctx));
+    let [name, description] = ["name", "description"].map(|name| ctx.form.get(name).to_owned());
     pb::RoleEdit {
-        role: visit.params.get("id").to_owned(),
+        role: ctx.params.get("id").to_owned(),
         name,
         description,
         add_tools,
@@ -92,15 +91,15 @@ fn entered(visit: &Visit) -> pb::RoleEdit {
     }
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let (mut plan, is_new) = (Plan::default(), visit.path == NEW_PATH);
-    plan.add(visit, Vec::new(), Change::EditRole(entered(visit))).await?;
-    match plan.save(visit, "Save the role?").await? {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let (mut plan, is_new) = (Plan::default(), ctx.path == NEW_PATH);
+    plan.add(ctx, Vec::new(), Change::EditRole(entered(ctx))).await?;
+    match plan.save(ctx, "Save the role?").await? {
         Step::Saved(saved) => {
-            saved.redirect(visit.url(&roles::path(&plan.planned.role)), plan.notice("The role was saved."))
+            saved.redirect(ctx.url(&roles::path(&plan.planned.role)), plan.notice("The role was saved."))
         }
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) if is_new => Box::pin(new_page(visit, &rejection)).await,
-        Step::Rejected(rejection) => Box::pin(role::page(visit, &rejection)).await,
+        Step::Rejected(rejection) if is_new => Box::pin(new_page(ctx, &rejection)).await,
+        Step::Rejected(rejection) => Box::pin(role::page(ctx, &rejection)).await,
     }
 }

@@ -8,12 +8,12 @@ use only1mcp_proto::admin as pb;
 
 use super::role_form::Checkboxes;
 use super::roles;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::rejection::Rejection;
 use crate::sso::GROUP_ROLE_PREFIX;
 use crate::tools::{GroupChoices, group_name};
-use crate::visit::Visit;
 
 pub(super) const FIELD: &str = "mapping";
 /// With more groups than this, those without the role are folded.
@@ -25,10 +25,10 @@ pub(super) fn parse(value: &str) -> pb::ProviderGroup {
     pb::ProviderGroup { provider: provider.to_owned(), name: name.to_owned() }
 }
 
-pub(super) async fn card(visit: &Visit, role: &str, rejection: &Rejection) -> Result<Card, ConsoleError> {
+pub(super) async fn card(ctx: &Context, role: &str, rejection: &Rejection) -> Result<Card, ConsoleError> {
     let (choices, found) = tokio::try_join!(
-        Box::pin(GroupChoices::load(visit)),
-        Box::pin(roles::list(visit, GROUP_ROLE_PREFIX, WINDOW_ROWS, ""))
+        Box::pin(GroupChoices::load(ctx)),
+        Box::pin(roles::list(ctx, GROUP_ROLE_PREFIX, WINDOW_ROWS, ""))
     )?;
     let heirs = found.records.iter().filter_map(|record| record.role.as_ref());
     let heirs = heirs.filter(|heir| {
@@ -47,7 +47,7 @@ pub(super) async fn card(visit: &Visit, role: &str, rejection: &Rejection) -> Re
         );
     }
     let held: BTreeSet<String> = with.iter().map(|(value, _)| (*value).clone()).collect();
-    let boxes = Checkboxes::new(visit, FIELD, &held);
+    let boxes = Checkboxes::new(ctx, FIELD, &held);
     let (shown, folded) =
         if groups.len() <= UNFOLDED_GROUPS { (groups.iter().collect(), Vec::new()) } else { (with, without) };
     let list = |groups: &[(&String, &&pb::GroupInfo)]| {
@@ -60,6 +60,6 @@ pub(super) async fn card(visit: &Visit, role: &str, rejection: &Rejection) -> Re
     Ok(card.body(html! {
         @if !shown.is_empty() { (list(&shown)) }
         @if !folded.is_empty() { details { summary { (format::quantity(folded.len() as u64, "other group", "other groups")) } (list(&folded)) } }
-        (choices.fields(visit, "Add a group", rejection))
+        (choices.fields(ctx, "Add a group", rejection))
     }))
 }

@@ -9,28 +9,28 @@ use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
 
 use super::role_form::Checkboxes;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::tools::{survey, unavailable};
-use crate::visit::Visit;
 
 pub(super) const FIELD: &str = "tool";
 /// With more tools than this, upstreams are folded.
 const UNFOLDED_TOOLS: usize = 60;
 
-pub(super) async fn card(visit: &Visit, role: &m::Role) -> Card {
+pub(super) async fn card(ctx: &Context, role: &m::Role) -> Card {
     // The rest of the page is needed most when upstreams fail.
-    let content = Box::pin(load(visit, role)).await.unwrap_or_else(|error| error.callout());
+    let content = Box::pin(load(ctx, role)).await.unwrap_or_else(|error| error.callout());
     Card::new("Tools")
         .note("What holders may call. Other permissions of the role stay as they are.")
         .body(content)
 }
 
-async fn load(visit: &Visit, role: &m::Role) -> Result<Markup, ConsoleError> {
+async fn load(ctx: &Context, role: &m::Role) -> Result<Markup, ConsoleError> {
     let request =
         |role: &str| pb::SurveyToolsRequest { names_only: true, role: role.to_owned(), ..Default::default() };
     let (all, callable) = match role.id.as_str() {
-        "" => (survey(visit, request("")).await?, Default::default()),
-        id => tokio::try_join!(survey(visit, request("")), survey(visit, request(id)))?,
+        "" => (survey(ctx, request("")).await?, Default::default()),
+        id => tokio::try_join!(survey(ctx, request("")), survey(ctx, request(id)))?,
     };
     let held =
         role.permissions.iter().filter_map(|text| text.strip_prefix("ToolExecute(")?.strip_suffix(')'));
@@ -40,15 +40,15 @@ async fn load(visit: &Visit, role: &m::Role) -> Result<Markup, ConsoleError> {
     for name in all.names.iter().filter(|name| !name.contains('*')) {
         by_upstream.entry(split_item(name).unwrap_or_default().0).or_default().push(name);
     }
-    let (boxes, callable) = (Checkboxes::new(visit, FIELD, &held), BTreeSet::from_iter(callable.names));
+    let (boxes, callable) = (Checkboxes::new(ctx, FIELD, &held), BTreeSet::from_iter(callable.names));
     let remark = |name: &str| match (held.contains(name), callable.contains(name)) {
         (true, false) => "Refused by a rule",
         (false, true) => "Allowed by another permission",
         _ => "",
     };
     Ok(html! {
-        (unavailable(visit, &all))
-        @if by_upstream.is_empty() { p.muted { "There are no tools yet. " (visit.anchor("add-server", "Add a server")) " first." } }
+        (unavailable(ctx, &all))
+        @if by_upstream.is_empty() { p.muted { "There are no tools yet. " (ctx.anchor("add-server", "Add a server")) " first." } }
         @for (upstream, names) in &by_upstream {
             @let allowed = names.iter().filter(|name| callable.contains(**name)).count();
             details.upstream-tools open[all.names.len() <= UNFOLDED_TOOLS || (allowed > 0 && names.len() <= UNFOLDED_TOOLS)] {
@@ -62,6 +62,6 @@ async fn load(visit: &Visit, role: &m::Role) -> Result<Markup, ConsoleError> {
                 }
             }
         }
-        @if all.names.len() < all.total as usize { p.muted { "More tools are in the " (visit.anchor("tools", "table of tools")) "." } }
+        @if all.names.len() < all.total as usize { p.muted { "More tools are in the " (ctx.anchor("tools", "table of tools")) "." } }
     })
 }

@@ -7,13 +7,13 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::permissions;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 const PERMISSIONS_PER_ROW: usize = 2;
@@ -29,35 +29,35 @@ pub(super) fn path(id: &str) -> String {
 }
 
 /// Links to roles, separated by commas.
-pub(super) fn links<'a>(visit: &Visit, ids: impl IntoIterator<Item = &'a String>) -> Markup {
-    html! { @for (position, id) in ids.into_iter().enumerate() { @if position > 0 { ", " } (visit.anchor(&path(id), id)) } }
+pub(super) fn links<'a>(ctx: &Context, ids: impl IntoIterator<Item = &'a String>) -> Markup {
+    html! { @for (position, id) in ids.into_iter().enumerate() { @if position > 0 { ", " } (ctx.anchor(&path(id), id)) } }
 }
 
 /// Returns one page of the roles that people defined, and the built-in ones. Their names are for display.
 pub(crate) async fn list(
-    visit: &Visit,
+    ctx: &Context,
     search: &str,
     page_size: u32,
     page_token: &str,
 ) -> Result<pb::ListRolesResponse, ConsoleError> {
     let request = pb::ListRolesRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         page_size,
         page_token: page_token.to_owned(),
         search: search.to_owned(),
         skip_generated: true,
         ..Default::default()
     };
-    let mut found = visit.admin.roles().list_roles(request).await?.into_inner();
+    let mut found = ctx.admin.roles().list_roles(request).await?.into_inner();
     let roles = found.records.iter_mut().filter_map(|record| record.role.as_mut()).collect();
-    name_owners(visit, roles).await;
+    name_owners(ctx, roles).await;
     Ok(found)
 }
 
 /// Names personal roles after their owners, for display only.
-pub(super) async fn name_owners(visit: &Visit, roles: Vec<&mut m::Role>) {
+pub(super) async fn name_owners(ctx: &Context, roles: Vec<&mut m::Role>) {
     let owners = roles.iter().filter_map(|role| owner(role)).collect();
-    let names = Box::pin(Names::load(visit, owners)).await;
+    let names = Box::pin(Names::load(ctx, owners)).await;
     for role in roles {
         if let Some(id) = owner(role) {
             role.name = format!("{PERSONAL_NAME_PREFIX}{}", names.text(&id));
@@ -73,11 +73,11 @@ fn owner(role: &m::Role) -> Option<String> {
         .map(str::to_owned)
 }
 
-fn row(visit: &Visit, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {
+fn row(ctx: &Context, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {
     let more = role.permissions.len().saturating_sub(PERMISSIONS_PER_ROW);
     [
         html! {
-            a href=(visit.url(&path(&role.id))) { (role_name(role)) }
+            a href=(ctx.url(&path(&role.id))) { (role_name(role)) }
             @if record.built_in { " " (badge(Tone::Neutral, "Built-in")) }
             span.subtext.clamp { (visible(&role.description)) }
         },
@@ -89,14 +89,14 @@ fn row(visit: &Visit, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {
             }
             @if more > 0 { span.muted { " and " (more) " more" } }
         },
-        links(visit, &role.inherits_from),
+        links(ctx, &role.inherits_from),
         html! { (format::count(record.grants)) },
     ]
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let search = visit.query.get("q");
-    let found = list(visit, search, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let search = ctx.query.get("q");
+    let found = list(ctx, search, WINDOW_ROWS, ctx.query.get(PAGE_PARAM)).await?;
     let empty = match found.next_page_token.is_empty() {
         true => Empty::new(icons::LuSearchX, "No role matches", "Check the spelling, or reset the search."),
         false => {
@@ -112,20 +112,17 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .empty(empty);
     for record in &found.records {
         if let Some(role) = &record.role {
-            table.push(row(visit, record, role));
+            table.push(row(ctx, record, role));
         }
     }
-    let create = visit.link_button(
-        super::role_form::NEW_PATH,
-        "primary",
-        html! { (icon(icons::LuPlus)) "Create role" },
-    );
+    let create =
+        ctx.link_button(super::role_form::NEW_PATH, "primary", html! { (icon(icons::LuPlus)) "Create role" });
     Page::new("Roles")
         .description("A role is a set of permissions. A grant gives it to a person or a service account.")
         .action(create)
-        .add(visit.filters(
+        .add(ctx.filters(
             Field::input("search", "q", "Search").value(search).placeholder("Name, ID or description"),
         ))
-        .add(panel(visit.list(table).nouns("role", "roles").next(&found.next_page_token)))
+        .add(panel(ctx.list(table).nouns("role", "roles").next(&found.next_page_token)))
         .reply()
 }

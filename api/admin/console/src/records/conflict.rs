@@ -12,10 +12,10 @@ use super::draft_state::DraftState;
 use super::submit::{BACK, OPERATION_FIELD, REVIEW};
 use super::target::Target;
 use super::words::label;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::page::Page;
-use crate::visit::Visit;
 
 const MINE: &str = "mine";
 /// How long the audit log is searched for the colleague.
@@ -28,22 +28,21 @@ pub(super) async fn rebase(
     state: &mut DraftState,
     record: &mut pb::Record,
 ) -> Result<Option<Page>, ConsoleError> {
-    let (visit, kind) = (target.visit, target.kind);
-    let who = Box::pin(colleague(visit, kind.name(), target.name.unwrap_or_default())).await;
+    let (ctx, kind) = (target.ctx, target.kind);
+    let who = Box::pin(colleague(ctx, kind.name(), target.name.unwrap_or_default())).await;
     let theirs = target.stored_record().ok_or(ConsoleError::NotFound)?;
     let revision = target.current_revision();
     let choose = |path: &str| {
-        if visit.form.get(&choice_field(revision, path)) == MINE { Side::Mine } else { Side::Theirs }
+        if ctx.form.get(&choice_field(revision, path)) == MINE { Side::Mine } else { Side::Theirs }
     };
     let (file, conflicts) =
-        merge(kind.spec, &visit.tenant, target.base.as_deref(), [&*record, theirs], &choose);
-    if conflicts.iter().any(|conflict| visit.form.get(&choice_field(revision, &conflict.path)).is_empty()) {
+        merge(kind.spec, &ctx.tenant, target.base.as_deref(), [&*record, theirs], &choose);
+    if conflicts.iter().any(|conflict| ctx.form.get(&choice_field(revision, &conflict.path)).is_empty()) {
         return Ok(Some(page(target, state, &who, &conflicts)));
     }
     *record = file.record().map_err(|error| ConsoleError::Invalid(error.problem))?;
-    let merged = DraftState::of_record(kind, &visit.tenant, record);
-    *state =
-        if matches!(state, DraftState::Form(_)) { merged } else { merged.into_yaml(kind, &visit.tenant) };
+    let merged = DraftState::of_record(kind, &ctx.tenant, record);
+    *state = if matches!(state, DraftState::Form(_)) { merged } else { merged.into_yaml(kind, &ctx.tenant) };
     target.base_on_stored();
     target.merge_note = callout(
         Tone::Info,
@@ -62,7 +61,7 @@ fn choice_field(revision: u64, path: &str) -> String {
 }
 
 fn page(target: &Target<'_>, state: &DraftState, who: &Markup, conflicts: &[Conflict]) -> Page {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     let choices = html! {
         @for conflict in conflicts {
             fieldset.record-set {
@@ -82,7 +81,7 @@ fn page(target: &Target<'_>, state: &DraftState, who: &Markup, conflicts: &[Conf
     };
     let content = html! {
         (target.hidden_fields())
-        (state.hidden_fields(visit))
+        (state.hidden_fields(ctx))
         (callout(Tone::Warning, html! {
             (who) " changed this " (kind.noun()) " while you were editing it. Nothing was saved. Changes to other fields are merged."
         }))
@@ -93,20 +92,20 @@ fn page(target: &Target<'_>, state: &DraftState, who: &Markup, conflicts: &[Conf
             (target.cancel_button())
         }
     };
-    kind.page(visit, "Choose which values to keep")
+    kind.page(ctx, "Choose which values to keep")
         .status(StatusCode::CONFLICT)
-        .add(html! { div.record-editor { (visit.post_form(&visit.path, content)) } })
+        .add(html! { div.record-editor { (ctx.post_form(&ctx.path, content)) } })
 }
 
 /// Names who last changed a record, for the start of a sentence. It takes the permission to read the audit log.
-pub(crate) async fn colleague(visit: &Visit, kind: &str, name: &str) -> Markup {
-    let name = match Box::pin(last_actor(visit, kind, name)).await {
+pub(crate) async fn colleague(ctx: &Context, kind: &str, name: &str) -> Markup {
+    let name = match Box::pin(last_actor(ctx, kind, name)).await {
         None => return html! { "Somebody else" },
-        Some((tenant, id)) if tenant == visit.caller.tenant && id == visit.caller.principal => {
+        Some((tenant, id)) if tenant == ctx.caller.tenant && id == ctx.caller.principal => {
             return html! { "You, in another tab or tool," };
         }
-        Some((tenant, id)) if tenant == visit.tenant => {
-            Names::load(visit, [id.clone()].into()).await.text(&id).to_owned()
+        Some((tenant, id)) if tenant == ctx.tenant => {
+            Names::load(ctx, [id.clone()].into()).await.text(&id).to_owned()
         }
         Some((tenant, id)) => foreign_actor(&format!("{tenant}/{id}")),
     };
@@ -114,23 +113,23 @@ pub(crate) async fn colleague(visit: &Visit, kind: &str, name: &str) -> Markup {
 }
 
 /// Returns a tenant and a principal.
-async fn last_actor(visit: &Visit, kind: &str, name: &str) -> Option<(String, String)> {
-    if !visit.has(&only1mcp_domain::model::Permission::AuditView) {
+async fn last_actor(ctx: &Context, kind: &str, name: &str) -> Option<(String, String)> {
+    if !ctx.has(&only1mcp_domain::model::Permission::AuditView) {
         return None;
     }
     let resource = if matches!(kind, "deny" | "restriction") { "rule" } else { kind };
     let fields = [("resource_kind".to_owned(), resource.to_owned())].into();
     let filter =
-        pb::AuditFilter { tenant: visit.tenant.clone(), item: name.to_owned(), fields, ..Default::default() };
+        pb::AuditFilter { tenant: ctx.tenant.clone(), item: name.to_owned(), fields, ..Default::default() };
     let request = pb::QueryAuditRequest {
-        consistency: visit.admin.consistency(),
+        consistency: ctx.admin.consistency(),
         filter: Some(filter),
         page_size: 20,
         search_ms: SEARCH_MS,
         ..Default::default()
     };
     let found =
-        visit.admin.audit().query_audit(crate::progress::without_waiting(request)).await.ok()?.into_inner();
+        ctx.admin.audit().query_audit(crate::progress::without_waiting(request)).await.ok()?.into_inner();
     let mut events =
         found.records.into_iter().filter_map(|record| Event::decode(record).ok()).map(|event| event.content);
     let change = events.find(|event| event.before_state.is_some() || event.after_state.is_some())?;

@@ -3,14 +3,14 @@
 use maud::Markup;
 use only1mcp_files::editor::Draft;
 
-use crate::visit::Visit;
+use crate::context::Context;
 
 pub(crate) struct Custom {
     /// Fills in a new record, after its presets and the URL's parameters.
-    pub(crate) defaults: fn(&Visit, &mut Draft),
+    pub(crate) defaults: fn(&Context, &mut Draft),
     /// Describes the field at a path.
     pub(crate) wording: fn(&Draft, &str) -> Wording,
-    pub(crate) above: fn(&Visit, &Draft) -> Markup,
+    pub(crate) above: fn(&Context, &Draft) -> Markup,
     /// Runs before the review.
     pub(crate) complete: fn(&mut Draft),
 }

@@ -8,10 +8,10 @@ use tonic::Status;
 use super::kind::RecordKind;
 use super::values::Values;
 use crate::bulk::{self, BulkAction, Item, Progress};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::task;
-use crate::visit::Visit;
 
 /// Followed by a record's name, the field with the revision that the confirmation showed.
 const REVISION_PREFIX: &str = "revision.";
@@ -20,8 +20,8 @@ pub(super) fn verbs(kind: RecordKind) -> (&'static str, &'static str) {
     if kind.name() == "grant" { ("Revoke", "revoked") } else { ("Delete", "deleted") }
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let kind = RecordKind::of(visit)?;
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let kind = RecordKind::of(ctx)?;
     let ((verb, participle), singular, plural) = (verbs(kind), kind.noun(), kind.plural_noun());
     let action = BulkAction {
         verb,
@@ -30,25 +30,25 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
         effect: "This takes effect at once, and cannot be undone.",
         is_destructive: true,
     };
-    let (mut items, records) = Box::pin(load(visit, kind)).await?;
-    let mut checked = apply(visit, ready(&items, &records), None).await;
+    let (mut items, records) = Box::pin(load(ctx, kind)).await?;
+    let mut checked = apply(ctx, ready(&items, &records), None).await;
     if !checked.as_ref().is_ok_and(is_permitted) {
         for (item, record) in items.iter_mut().zip(&records) {
             if item.is_ready() {
-                item.progress = match apply(visit, vec![record], None).await {
+                item.progress = match apply(ctx, vec![record], None).await {
                     Ok(response) if is_permitted(&response) => Progress::Ready,
                     Ok(_) => Progress::refused(ConsoleError::Forbidden),
                     Err(status) => Progress::refused(status),
                 };
             }
         }
-        checked = apply(visit, ready(&items, &records), None).await;
+        checked = apply(ctx, ready(&items, &records), None).await;
     }
     let progress = match checked {
         Err(status) => Progress::refused(status),
-        Ok(_) if bulk::is_confirmed(visit) => {
-            let options = pb::WriteOptions { wait: true, ..visit.write_options() };
-            let applied = apply(visit, ready(&items, &records), Some(options)).await;
+        Ok(_) if bulk::is_confirmed(ctx) => {
+            let options = pb::WriteOptions { wait: true, ..ctx.write_options() };
+            let applied = apply(ctx, ready(&items, &records), Some(options)).await;
             Progress::after_write(applied.map(|response| response.result))
         }
         Ok(response) => {
@@ -63,29 +63,29 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
                     input type="hidden" name={ (REVISION_PREFIX) (item.id) } value=(record.revision);
                 }
             };
-            return action.confirmation(visit, &items, &warnings, &revisions);
+            return action.confirmation(ctx, &items, &warnings, &revisions);
         }
     };
     items.iter_mut().filter(|item| item.is_ready()).for_each(|item| item.progress = progress.clone());
-    action.report(visit, &items)
+    action.report(ctx, &items)
 }
 
 /// Returns the selected items, and the record of each. That of a missing item is empty.
 async fn load(
-    visit: &Visit,
+    ctx: &Context,
     kind: RecordKind,
 ) -> Result<(Vec<Item<'_>>, Vec<pb::KnownRecord>), ConsoleError> {
-    let (ids, mut records) = (bulk::selected(visit)?, Vec::new());
+    let (ids, mut records) = (bulk::selected(ctx)?, Vec::new());
     for id in &ids {
-        records.push(task::get(visit, kind.name(), id).await?.unwrap_or_default());
+        records.push(task::get(ctx, kind.name(), id).await?.unwrap_or_default());
     }
     let contents: Vec<_> = records
         .iter()
         .map(|known| known.record.as_ref().and_then(to_complete_value).unwrap_or_default())
         .collect();
-    let values = Values::load(visit, kind, &contents).await;
+    let values = Values::load(ctx, kind, &contents).await;
     let items = ids.into_iter().zip(records.iter().zip(&contents)).map(|(id, (known, content))| {
-        let progress = match visit.form.get(&format!("{REVISION_PREFIX}{id}")).parse::<u64>() {
+        let progress = match ctx.form.get(&format!("{REVISION_PREFIX}{id}")).parse::<u64>() {
             _ if known.record.is_none() => return Item::missing(id),
             Ok(shown) if shown != known.revision => {
                 Progress::Unchanged("Somebody changed it after you selected it.".to_owned())
@@ -107,7 +107,7 @@ fn is_permitted(response: &pb::ApplyResponse) -> bool {
 
 /// Without `options`, it is a dry run.
 async fn apply(
-    visit: &Visit,
+    ctx: &Context,
     records: Vec<&pb::KnownRecord>,
     options: Option<pb::WriteOptions>,
 ) -> Result<pb::ApplyResponse, Status> {
@@ -118,5 +118,5 @@ async fn apply(
         if_revisions: records.iter().map(|record| record.revision).collect(),
         ..Default::default()
     };
-    Box::pin(visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await })).await
+    Box::pin(ctx.admin.repeat(|| async { ctx.admin.records().apply(request.clone()).await })).await
 }

@@ -9,10 +9,10 @@ use only1mcp_proto::admin as pb;
 
 use super::kind::RecordKind;
 use super::words::problem_sentence;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 pub(super) const YAML_FIELD: &str = "_yaml";
 const SECRET_PREFIX: &str = "_secret.";
@@ -100,8 +100,8 @@ impl DraftState {
     }
 
     /// Returns the state for a page that has no editor.
-    pub(super) fn hidden_fields(&self, visit: &Visit) -> Markup {
-        visit.carry_all(self.fields().iter())
+    pub(super) fn hidden_fields(&self, ctx: &Context) -> Markup {
+        ctx.carry_all(self.fields().iter())
     }
 }
 

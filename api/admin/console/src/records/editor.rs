@@ -16,12 +16,12 @@ use super::submit::{OPERATION_FIELD, REVIEW, SHOWN_TYPE_FIELD, TO_FORM, TO_YAML}
 use super::target::Target;
 use super::words::hint;
 use super::{custom, snapshot};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::params::Params;
 use crate::reply::Outcome;
 use crate::text::with_code;
-use crate::visit::Visit;
 
 pub(super) const ONLY_YAML: &str =
     "This record has values that the form cannot hold exactly, so it is edited as YAML.";
@@ -53,25 +53,25 @@ impl Feedback {
     }
 }
 
-pub(super) async fn open(visit: &Visit) -> Outcome {
-    let target = Box::pin(Target::load(visit)).await?;
+pub(super) async fn open(ctx: &Context) -> Outcome {
+    let target = Box::pin(Target::load(ctx)).await?;
     if !target.is_permitted {
         return Err(ConsoleError::Forbidden);
     }
     let state = match target.stored_record() {
-        Some(record) => DraftState::of_record(target.kind, &visit.tenant, record),
+        Some(record) => DraftState::of_record(target.kind, &ctx.tenant, record),
         None => {
-            let mut draft = prefilled(target.kind, &visit.query);
+            let mut draft = prefilled(target.kind, &ctx.query);
             // As part of the name, it has no default.
             if target.kind.spec.key_fields().contains(&"valid_from") && !draft.has_input("valid_from") {
-                draft.set("valid_from", &format::text(visit.now_ms, "%FT00:00%:z"));
+                draft.set("valid_from", &format::text(ctx.now_ms, "%FT00:00%:z"));
             }
-            (custom::of(target.kind.name()).defaults)(visit, &mut draft);
+            (custom::of(target.kind.name()).defaults)(ctx, &mut draft);
             DraftState::Form(draft)
         }
     };
     let notice = html! { @if matches!(state, DraftState::Yaml { .. }) { (callout(Tone::Info, ONLY_YAML)) } };
-    show(&target, &state, Feedback { notice, ..Feedback::focus(visit.query.get("focus")) }).await
+    show(&target, &state, Feedback { notice, ..Feedback::focus(ctx.query.get("focus")) }).await
 }
 
 /// Returns the draft of a new record. A parameter is the path of a field; one that names a list adds a row to it.
@@ -112,11 +112,11 @@ fn control_at<'f>(fields: &'f [Field], path: &str) -> Option<&'f Control> {
 }
 
 pub(super) async fn show(target: &Target<'_>, state: &DraftState, feedback: Feedback) -> Outcome {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     let fields = match state {
         DraftState::Form(draft) => Box::pin(form(target, draft, &feedback)).await,
         DraftState::Yaml { text, secrets } => html! {
-            (visit.carry_all(state.fields().iter().filter(|(name, _)| *name != YAML_FIELD)))
+            (ctx.carry_all(state.fields().iter().filter(|(name, _)| *name != YAML_FIELD)))
             (yaml(kind, text, secrets, &feedback))
         },
     };
@@ -140,37 +140,37 @@ pub(super) async fn show(target: &Target<'_>, state: &DraftState, feedback: Feed
         }
     };
     let mut page =
-        kind.page(visit, &format!("{} {}", if target.name.is_some() { "Edit" } else { "New" }, kind.noun()));
+        kind.page(ctx, &format!("{} {}", if target.name.is_some() { "Edit" } else { "New" }, kind.noun()));
     if let Some(name) = target.name {
-        page = page.parent(name, visit.url(&kind.record_path(name)));
+        page = page.parent(name, ctx.url(&kind.record_path(name)));
     }
     page.status(feedback.status)
         .description(with_code(&kind.summary()))
-        .add(html! { div.record-editor { (visit.post_form(&visit.path, content)) } })
+        .add(html! { div.record-editor { (ctx.post_form(&ctx.path, content)) } })
         .reply()
 }
 
 async fn form(target: &Target<'_>, draft: &Draft, feedback: &Feedback) -> Markup {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     let is_person =
         |path: &str| path.split('.').any(|name| referenced_kind(kind.name(), name) == Some(PRINCIPAL));
     let people = draft.iter().filter(|(path, text)| is_person(path) && !text.is_empty());
     let people = people.map(|(_, id)| id.to_owned()).collect();
-    let (suggestions, names) = tokio::join!(Suggestions::load(visit, kind), Names::load(visit, people));
+    let (suggestions, names) = tokio::join!(Suggestions::load(ctx, kind), Names::load(ctx, people));
     let form = Form {
         kind,
         draft,
         problems: &feedback.problems,
         focus: &feedback.focus,
         is_new: target.name.is_none(),
-        is_operator: visit.may(&CREATE_TENANT),
+        is_operator: ctx.may(&CREATE_TENANT),
         suggestions: &suggestions,
         names: &names,
-        keep_secret: &|path, text| visit.kept_secret(path, text),
+        keep_secret: &|path, text| ctx.kept_secret(path, text),
     };
     html! {
         input type="hidden" name=(SHOWN_TYPE_FIELD) value=(draft.text(selector(kind)));
-        ((custom::of(kind.name()).above)(visit, draft))
+        ((custom::of(kind.name()).above)(ctx, draft))
         (Card::new("").flush(form.render()))
     }
 }

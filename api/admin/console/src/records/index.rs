@@ -7,19 +7,19 @@ use only1mcp_design::{Card, format};
 use only1mcp_domain::model::KindGroup;
 
 use super::kind::RecordKind;
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::text::with_code;
-use crate::visit::Visit;
 
-pub(super) fn show(visit: &Visit) -> Outcome {
-    let readable = visit.kinds.iter().filter(|kind| kind.may_read);
+pub(super) fn show(ctx: &Context) -> Outcome {
+    let readable = ctx.kinds.iter().filter(|kind| kind.may_read);
     let mut readable: Vec<(RecordKind, u64)> =
         readable.filter_map(|kind| Some((RecordKind::named(&kind.name)?, kind.count))).collect();
     readable.sort_by_key(|(kind, _)| kind.info.position);
     let mut groups: BTreeMap<KindGroup, Vec<Markup>> = BTreeMap::new();
     for (kind, count) in readable {
-        groups.entry(kind.info.group).or_default().push(row(visit, kind, count));
+        groups.entry(kind.info.group).or_default().push(row(ctx, kind, count));
     }
     let cards = html! {
         div.record-groups {
@@ -30,14 +30,14 @@ pub(super) fn show(visit: &Visit) -> Outcome {
     };
     Page::new("Configuration")
         .description("Every record of this tenant. A change shows its diff and its effect on past calls before it is saved.")
-        .action(visit.link_button("secrets", "", "Secret references"))
+        .action(ctx.link_button("secrets", "", "Secret references"))
         .add(cards)
         .reply()
 }
 
-fn row(visit: &Visit, kind: RecordKind, count: u64) -> Markup {
+fn row(ctx: &Context, kind: RecordKind, count: u64) -> Markup {
     html! {
-        li { a href=(visit.url(&kind.list_path())) {
+        li { a href=(ctx.url(&kind.list_path())) {
             span { strong { (kind.plural()) } span.subtext { (with_code(&kind.summary())) } }
             span.muted { (format::count(count)) span.visually-hidden { " records" } }
         } }

@@ -5,11 +5,11 @@ use only1mcp_files::{Kind, kind_named};
 use only1mcp_proto::admin as pb;
 
 use super::words::label;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::{Params, segment};
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 #[derive(Clone, Copy)]
 pub(super) struct RecordKind {
@@ -23,8 +23,8 @@ pub(crate) fn kind_title(name: &str) -> String {
 }
 
 /// The guard of a route with the parameter `kind`. It leaves an unknown kind to the handler, which answers 404.
-pub(super) fn allows(visit: &Visit, params: &Params, check: fn(RecordKind, &Visit) -> bool) -> bool {
-    RecordKind::named(params.get("kind")).is_none_or(|kind| check(kind, visit))
+pub(super) fn allows(ctx: &Context, params: &Params, check: fn(RecordKind, &Context) -> bool) -> bool {
+    RecordKind::named(params.get("kind")).is_none_or(|kind| check(kind, ctx))
 }
 
 impl RecordKind {
@@ -33,8 +33,8 @@ impl RecordKind {
         Some(Self { spec, info: spec.info })
     }
 
-    pub(super) fn of(visit: &Visit) -> Result<Self, ConsoleError> {
-        Self::named(visit.params.get("kind")).ok_or(ConsoleError::NotFound)
+    pub(super) fn of(ctx: &Context) -> Result<Self, ConsoleError> {
+        Self::named(ctx.params.get("kind")).ok_or(ConsoleError::NotFound)
     }
 
     pub(super) fn name(self) -> &'static str {
@@ -70,54 +70,54 @@ impl RecordKind {
     }
 
     /// Starts a page below this kind's list.
-    pub(super) fn page(self, visit: &Visit, title: &str) -> Page {
+    pub(super) fn page(self, ctx: &Context, title: &str) -> Page {
         let mut page = Page::new(title).menu("records");
         for (text, path) in
             [("Configuration".to_owned(), "records".to_owned()), (self.plural(), self.list_path())]
         {
-            if let Some(url) = visit.link(&path, &[]) {
+            if let Some(url) = ctx.link(&path, &[]) {
                 page = page.parent(&text, url);
             }
         }
         page
     }
 
-    fn access(self, visit: &Visit) -> Option<&pb::list_kinds_response::Kind> {
-        visit.kinds.iter().find(|kind| kind.name == self.name())
+    fn access(self, ctx: &Context) -> Option<&pb::list_kinds_response::Kind> {
+        ctx.kinds.iter().find(|kind| kind.name == self.name())
     }
 
-    pub(super) fn may_read(self, visit: &Visit) -> bool {
-        self.access(visit).is_some_and(|kind| kind.may_read)
+    pub(super) fn may_read(self, ctx: &Context) -> bool {
+        self.access(ctx).is_some_and(|kind| kind.may_read)
     }
 
-    pub(super) fn may_create(self, visit: &Visit) -> bool {
-        self.spec.is_in_files() && self.may_write(visit)
+    pub(super) fn may_create(self, ctx: &Context) -> bool {
+        self.spec.is_in_files() && self.may_write(ctx)
     }
 
     /// Whether the caller may change any record of the kind. `GetRecord` says it of a particular one.
-    pub(super) fn may_change(self, visit: &Visit) -> bool {
+    pub(super) fn may_change(self, ctx: &Context) -> bool {
         let is_permitted = match self.name() {
-            "principal" => visit.may(&pb::principals_methods::UPDATE_PRINCIPAL),
-            "upstream" => visit.may(&pb::upstreams_methods::SET_UPSTREAM_ENABLED),
-            _ => self.may_write(visit),
+            "principal" => ctx.may(&pb::principals_methods::UPDATE_PRINCIPAL),
+            "upstream" => ctx.may(&pb::upstreams_methods::SET_UPSTREAM_ENABLED),
+            _ => self.may_write(ctx),
         };
-        is_permitted && self.spec.is_in_files() && self.may_read(visit)
+        is_permitted && self.spec.is_in_files() && self.may_read(ctx)
     }
 
-    pub(super) fn may_delete(self, visit: &Visit) -> bool {
+    pub(super) fn may_delete(self, ctx: &Context) -> bool {
         let is_permitted = match self.name() {
-            "principal" => visit.may(&pb::principals_methods::DELETE_PRINCIPAL),
-            "upstream" => visit.may(&pb::upstreams_methods::DELETE_UPSTREAM),
+            "principal" => ctx.may(&pb::principals_methods::DELETE_PRINCIPAL),
+            "upstream" => ctx.may(&pb::upstreams_methods::DELETE_UPSTREAM),
             // Tenants are closed instead.
             "tenant" => false,
-            "upstream_login" | "exposure" => self.may_write(visit),
-            _ => self.may_create(visit),
+            "upstream_login" | "exposure" => self.may_write(ctx),
+            _ => self.may_create(ctx),
         };
-        is_permitted && self.may_read(visit)
+        is_permitted && self.may_read(ctx)
     }
 
     /// Apart from principals and upstreams, one permission creates, changes and deletes the records of a kind.
-    fn may_write(self, visit: &Visit) -> bool {
-        self.access(visit).is_some_and(|kind| kind.may_create)
+    fn may_write(self, ctx: &Context) -> bool {
+        self.access(ctx).is_some_and(|kind| kind.may_create)
     }
 }

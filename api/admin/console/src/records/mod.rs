@@ -46,27 +46,27 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("records", |visit| Box::pin(async move { index::show(visit) }))
-            .guard(|visit, _| visit.kinds.iter().any(|kind| kind.may_read)),
-        Route::get("secrets", |visit| Box::pin(secrets::show(visit)))
+        Route::get("records", |ctx| Box::pin(async move { index::show(ctx) }))
+            .guard(|ctx, _| ctx.kinds.iter().any(|kind| kind.may_read)),
+        Route::get("secrets", |ctx| Box::pin(secrets::show(ctx)))
             .needs(&only1mcp_proto::admin::records_methods::GET_SECRET_STATUS),
-        Route::get("records/{kind}", |visit| Box::pin(list::show(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
-        Route::get("records/{kind}/{name}", |visit| Box::pin(show::show(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
-        Route::post("delete/{kind}", |visit| Box::pin(delete_selected::submit(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
-        Route::get("new/{kind}", |visit| Box::pin(editor::open(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_create)),
-        Route::post("new/{kind}", |visit| Box::pin(submit::edit(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_create)),
-        Route::get("records/{kind}/{name}/edit", |visit| Box::pin(editor::open(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_change)),
-        Route::post("records/{kind}/{name}/edit", |visit| Box::pin(submit::edit(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_change)),
-        Route::get("records/{kind}/{name}/delete", |visit| Box::pin(submit::delete(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
-        Route::post("records/{kind}/{name}/delete", |visit| Box::pin(submit::delete(visit)))
-            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
+        Route::get("records/{kind}", |ctx| Box::pin(list::show(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_read)),
+        Route::get("records/{kind}/{name}", |ctx| Box::pin(show::show(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_read)),
+        Route::post("delete/{kind}", |ctx| Box::pin(delete_selected::submit(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_delete)),
+        Route::get("new/{kind}", |ctx| Box::pin(editor::open(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_create)),
+        Route::post("new/{kind}", |ctx| Box::pin(submit::edit(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_create)),
+        Route::get("records/{kind}/{name}/edit", |ctx| Box::pin(editor::open(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_change)),
+        Route::post("records/{kind}/{name}/edit", |ctx| Box::pin(submit::edit(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_change)),
+        Route::get("records/{kind}/{name}/delete", |ctx| Box::pin(submit::delete(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_delete)),
+        Route::post("records/{kind}/{name}/delete", |ctx| Box::pin(submit::delete(ctx)))
+            .guard(|ctx, params| allows(ctx, params, RecordKind::may_delete)),
     ]
 }

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::kind::RecordKind;
 use super::references::{PERMISSION, PRINCIPAL, referenced_kind};
-use crate::visit::Visit;
+use crate::context::Context;
 
 /// Of a kind with more records, only the first are suggested. Any other can still be typed.
 const SUGGESTIONS_MAX: u32 = 200;
@@ -43,10 +43,10 @@ pub(super) fn key_kind(owner: &str, field: &str) -> Option<&'static str> {
 pub(super) struct Suggestions(BTreeMap<&'static str, Vec<String>>);
 
 impl Suggestions {
-    pub(super) async fn load(visit: &Visit, kind: RecordKind) -> Self {
+    pub(super) async fn load(ctx: &Context, kind: RecordKind) -> Self {
         let mut wanted = BTreeSet::new();
         collect_kinds(kind.name(), kind.spec.fields(), &mut wanted);
-        let lists = join_all(wanted.iter().map(|kind| suggestions(visit, kind))).await;
+        let lists = join_all(wanted.iter().map(|kind| suggestions(ctx, kind))).await;
         Self(wanted.into_iter().zip(lists).collect())
     }
 
@@ -67,7 +67,7 @@ fn collect_kinds(owner: &str, fields: &[Field], kinds: &mut BTreeSet<&'static st
 }
 
 /// Returns the sorted values of a kind. What the caller cannot list is left out.
-pub(crate) fn suggestions<'a>(visit: &'a Visit, kind: &'a str) -> BoxFuture<'a, Vec<String>> {
+pub(crate) fn suggestions<'a>(ctx: &'a Context, kind: &'a str) -> BoxFuture<'a, Vec<String>> {
     Box::pin(async move {
         let mut all = BTreeSet::new();
         match kind {
@@ -76,40 +76,38 @@ pub(crate) fn suggestions<'a>(visit: &'a Visit, kind: &'a str) -> BoxFuture<'a, 
                 all.extend(
                     ["ToolExecute(*)", "ToolView(*)", "ModelUse(*)", "ProviderToolUse(*)"].map(str::to_owned),
                 );
-                all.extend(
-                    suggestions(visit, "tool").await.iter().map(|tool| format!("ToolExecute({tool})")),
-                );
+                all.extend(suggestions(ctx, "tool").await.iter().map(|tool| format!("ToolExecute({tool})")));
             }
-            PRINCIPAL => all.extend(stored(visit, kind, &["email", "id"]).await),
+            PRINCIPAL => all.extend(stored(ctx, kind, &["email", "id"]).await),
             "role" => all.extend(
-                stored(visit, kind, &["id"]).await.into_iter().chain(BUILT_IN_ROLES.map(str::to_owned)),
+                stored(ctx, kind, &["id"]).await.into_iter().chain(BUILT_IN_ROLES.map(str::to_owned)),
             ),
-            "tool" => all.extend(suggestions(visit, "upstream").await.iter().map(|id| format!("{id}__*"))),
+            "tool" => all.extend(suggestions(ctx, "upstream").await.iter().map(|id| format!("{id}__*"))),
             "cost_center" | "team" => {
                 for owner in ["attribution", "tenant"] {
-                    all.extend(stored(visit, owner, &[kind]).await);
+                    all.extend(stored(ctx, owner, &[kind]).await);
                 }
             }
-            _ => all.extend(stored(visit, kind, &["id"]).await),
+            _ => all.extend(stored(ctx, kind, &["id"]).await),
         }
-        all.extend(timeout(PATIENCE, Box::pin(listed(visit, kind))).await.ok().flatten().unwrap_or_default());
+        all.extend(timeout(PATIENCE, Box::pin(listed(ctx, kind))).await.ok().flatten().unwrap_or_default());
         all.remove("");
         Vec::from_iter(all)
     })
 }
 
 /// Returns, of each record of a kind, the first of `fields` that is set.
-async fn stored(visit: &Visit, kind: &str, fields: &[&str]) -> Vec<String> {
-    if !visit.kinds.iter().any(|known| known.name == kind && known.count > 0) {
+async fn stored(ctx: &Context, kind: &str, fields: &[&str]) -> Vec<String> {
+    if !ctx.kinds.iter().any(|known| known.name == kind && known.count > 0) {
         return Vec::new();
     }
     let request = pb::ListRecordsRequest {
         kind: kind.to_owned(),
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         page_size: SUGGESTIONS_MAX,
         ..Default::default()
     };
-    let records = visit.admin.records().list_records(request).await.map(|found| found.into_inner().records);
+    let records = ctx.admin.records().list_records(request).await.map(|found| found.into_inner().records);
     let text = |known: pb::KnownRecord| {
         let value = to_complete_value(&known.record?)?;
         fields.iter().find_map(|field| Some(value.get(*field)?.as_str()?.to_owned()))
@@ -118,27 +116,27 @@ async fn stored(visit: &Visit, kind: &str, fields: &[&str]) -> Vec<String> {
 }
 
 /// Returns the values that no record of the tenant holds.
-async fn listed(visit: &Visit, kind: &str) -> Option<Vec<String>> {
-    let (admin, tenant, page_size) = (&visit.admin, visit.tenant.clone(), SUGGESTIONS_MAX);
+async fn listed(ctx: &Context, kind: &str) -> Option<Vec<String>> {
+    let (admin, tenant, page_size) = (&ctx.admin, ctx.tenant.clone(), SUGGESTIONS_MAX);
     Some(match kind {
-        "upstream" if visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) => {
+        "upstream" if ctx.may(&pb::upstreams_methods::LIST_UPSTREAMS) => {
             let request = pb::ListUpstreamsRequest { tenant, page_size, ..Default::default() };
             let found = admin.upstreams().list_upstreams(request).await.ok()?.into_inner();
             found.records.into_iter().filter_map(|record| Some(record.upstream?.id)).collect()
         }
-        "tool" if visit.may(&pb::tools_methods::LIST_TOOLS) => {
+        "tool" if ctx.may(&pb::tools_methods::LIST_TOOLS) => {
             let request = pb::ListToolsRequest { tenant, page_size, ..Default::default() };
             let found = admin.tools().list_tools(request).await.ok()?.into_inner();
             found.tools.into_iter().map(|tool| tool.name).collect()
         }
-        "group" if visit.may(&pb::principals_methods::LIST_GROUPS) => {
+        "group" if ctx.may(&pb::principals_methods::LIST_GROUPS) => {
             let request = pb::ListGroupsRequest { tenant, page_size, ..Default::default() };
             let found = admin.principals().list_groups(request).await.ok()?.into_inner();
             found.groups.into_iter().map(|group| group.name).collect()
         }
-        "cost_center" if visit.has(&Permission::CostView) => {
+        "cost_center" if ctx.has(&Permission::CostView) => {
             let (from_ms, to_ms, by) =
-                (visit.now_ms.saturating_sub(MONTH_MS), visit.now_ms, pb::CostDimension::CostCenter.into());
+                (ctx.now_ms.saturating_sub(MONTH_MS), ctx.now_ms, pb::CostDimension::CostCenter.into());
             let request = pb::ReportCostsRequest {
                 tenant,
                 from_ms,

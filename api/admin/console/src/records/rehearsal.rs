@@ -11,30 +11,30 @@ use serde_json::Value;
 use super::replay::{Calls, Group, Replay};
 use super::submit::{OPERATION_FIELD, REHEARSE};
 use super::target::Target;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
 use crate::time::DAY_MS;
-use crate::visit::Visit;
 
 const PERIOD_MS: u64 = 7 * DAY_MS;
 /// How long a node replays for one review, newest calls first.
 const DURATION_MS_MAX: u64 = 5_000;
 const ROWS: usize = 20;
 
-fn is_permitted(visit: &Visit) -> bool {
-    visit.may(&pb::policy_methods::REHEARSE_POLICY) && visit.has(&Permission::GlobalRead)
+fn is_permitted(ctx: &Context) -> bool {
+    ctx.may(&pb::policy_methods::REHEARSE_POLICY) && ctx.has(&Permission::GlobalRead)
 }
 
 /// Returns the card, whose content the script loads by posting the form around it. A draft may hold secrets, so it must
 /// not be part of a URL.
 pub(super) fn card(target: &Target<'_>, record: &Value) -> Card {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     let card = Card::new("Effect on last week's calls");
     let why_not = match kind.info.not_replayed {
         "" if kind.name() == "tenant" && target.name.is_none() => "A new tenant has no calls yet.",
-        "" if !is_permitted(visit) => {
+        "" if !is_permitted(ctx) => {
             "Past calls were not replayed, because that needs the permissions AuditView and GlobalRead. This change may still affect calls."
         }
         why_not => why_not,
@@ -42,7 +42,7 @@ pub(super) fn card(target: &Target<'_>, record: &Value) -> Card {
     if !why_not.is_empty() {
         return card.body(html! { p.muted { (why_not) } });
     }
-    let url = visit.url_with(&visit.path, &[(OPERATION_FIELD, REHEARSE)]);
+    let url = ctx.url_with(&ctx.path, &[(OPERATION_FIELD, REHEARSE)]);
     let note = match record.get("observe") {
         Some(_) => "A rule that only observes refuses nothing. Turn that off to see what it would refuse.",
         None => {
@@ -58,31 +58,31 @@ pub(super) fn card(target: &Target<'_>, record: &Value) -> Card {
 }
 
 pub(super) async fn run(target: &Target<'_>, record: Option<&pb::Record>) -> Outcome {
-    let visit = target.visit;
-    if !is_permitted(visit) {
+    let ctx = target.ctx;
+    if !is_permitted(ctx) {
         return Err(ConsoleError::Forbidden);
     }
-    let tenant = target.name.filter(|_| target.kind.name() == "tenant").unwrap_or(&visit.tenant).to_owned();
+    let tenant = target.name.filter(|_| target.kind.name() == "tenant").unwrap_or(&ctx.tenant).to_owned();
     let period =
-        pb::TrailPeriod { tenant, from_ms: visit.now_ms.saturating_sub(PERIOD_MS), ..Default::default() };
+        pb::TrailPeriod { tenant, from_ms: ctx.now_ms.saturating_sub(PERIOD_MS), ..Default::default() };
     let request = pb::RehearsePolicyRequest {
         period: Some(period),
         change: Some(target.request(record, None)),
         duration_ms_max: DURATION_MS_MAX,
     };
-    let replay = Box::pin(Replay::run(&visit.admin, request)).await?;
+    let replay = Box::pin(Replay::run(&ctx.admin, request)).await?;
     let mut groups: Vec<(&Group, &Calls)> = replay.groups.iter().collect();
     groups.sort_by_key(|(group, calls)| (group.after.is_none(), std::cmp::Reverse(calls.count)));
     groups.truncate(ROWS);
-    let names = Names::load(visit, groups.iter().map(|(group, _)| group.principal.clone()).collect()).await;
+    let names = Names::load(ctx, groups.iter().map(|(group, _)| group.principal.clone()).collect()).await;
 
     let mut table = Table::new("Affected calls").column("Caller").column("Tool").column("Today");
     table = table.column("With this change").number("Calls").column("Latest");
     for (group, calls) in &groups {
-        table.push(row(visit, &names, group, calls));
+        table.push(row(ctx, &names, group, calls));
     }
     Ok(Reply::Fragment(html! {
-        div.card-body { (overview(visit, &replay)) }
+        div.card-body { (overview(ctx, &replay)) }
         @if !groups.is_empty() { (table) }
         @if replay.groups.len() > ROWS {
             div.pagination { "Only the " (ROWS) " most frequent combinations of caller and tool are listed." }
@@ -90,7 +90,7 @@ pub(super) async fn run(target: &Target<'_>, record: Option<&pb::Record>) -> Out
     }))
 }
 
-fn overview(visit: &Visit, replay: &Replay) -> Markup {
+fn overview(ctx: &Context, replay: &Replay) -> Markup {
     let summary = &replay.summary;
     let of = |outcome: PolicyOutcome| replay.outcomes.get(&outcome).copied().unwrap_or(0);
     let figures = [
@@ -131,14 +131,14 @@ fn overview(visit: &Visit, replay: &Replay) -> Markup {
                 format::quantity(summary.unreadable_events, "event", "events")
             )))
         }
-        @if visit.tenant == "system" {
+        @if ctx.tenant == "system" {
             p.muted { "Only the calls of the tenant system were replayed. A shared record can affect other tenants too." }
         }
     }
 }
 
-fn row(visit: &Visit, names: &Names, group: &Group, calls: &Calls) -> [Markup; 6] {
-    let is_own = group.principal_tenant == visit.tenant;
+fn row(ctx: &Context, names: &Names, group: &Group, calls: &Calls) -> [Markup; 6] {
+    let is_own = group.principal_tenant == ctx.tenant;
     [
         html! { @if is_own { (names.text(&group.principal)) } @else { (group.principal_tenant) "/" (group.principal) } },
         html! { @if group.item.is_empty() { span.muted { "Not recorded" } } @else { code { (visible(&group.item)) } } },
@@ -151,8 +151,8 @@ fn row(visit: &Visit, names: &Names, group: &Group, calls: &Calls) -> [Markup; 6
         html! { (format::count(calls.count)) },
         // In the side panel, because leaving the page would lose the draft.
         html! {
-            @let time = format::relative(calls.newest_at_ms, visit.now_ms);
-            @if let Some(url) = visit.link(&format!("audit/events/{}", calls.newest_index), &[]) {
+            @let time = format::relative(calls.newest_at_ms, ctx.now_ms);
+            @if let Some(url) = ctx.link(&format!("audit/events/{}", calls.newest_index), &[]) {
                 a href=(url) data-panel { (time) }
             } @else { (time) }
         },

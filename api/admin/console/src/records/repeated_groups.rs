@@ -18,7 +18,7 @@ pub(super) async fn save(
     (repeated, rest): (RepeatedGroups, Draft),
 ) -> Result<Outcome, Feedback> {
     let url =
-        target.return_url().unwrap_or_else(|| target.visit.url(&target.kind.record_path(rest.text("id"))));
+        target.return_url().unwrap_or_else(|| target.ctx.url(&target.kind.record_path(rest.text("id"))));
     let mut provider = record(target, &DraftState::Form(rest)).map_err(Feedback::problems)?;
     if target.is_stale() {
         match Box::pin(conflict::rebase(target, state, &mut provider)).await {
@@ -30,9 +30,9 @@ pub(super) async fn save(
             repeated.restore(draft);
         }
     }
-    let (visit, revision) = (target.visit, target.revision);
+    let (ctx, revision) = (target.ctx, target.revision);
     let step = async {
-        let task = repeated.task(visit, &provider, revision).await?;
+        let task = repeated.task(ctx, &provider, revision).await?;
         task.save(&[]).await
     };
     match Box::pin(step).await {

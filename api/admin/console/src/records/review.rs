@@ -19,20 +19,20 @@ use crate::widgets::{ctl_command, panel};
 
 /// Reviews writing a record, or without `edit` deleting the target.
 pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Record)>) -> Outcome {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     let record = edit.map(|(_, record)| record);
     let request =
         pb::ApplyRequest { dry_run: true, ..target.request(record, Some(pb::WriteOptions::default())) };
-    let dry_run = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
+    let dry_run = ctx.admin.repeat(|| async { ctx.admin.records().apply(request.clone()).await }).await?;
     let difference = dry_run.differences.first();
     let result = difference.and_then(|difference| difference.after.as_ref().or(difference.before.as_ref()));
     let value = result.or(record).and_then(to_complete_value).unwrap_or_default();
-    let values = Values::load(visit, kind, std::slice::from_ref(&value)).await;
+    let values = Values::load(ctx, kind, std::slice::from_ref(&value)).await;
     let name = difference.and_then(|difference| difference.name.as_ref()).map(|name| name.name.as_str());
     let name = name.or(target.name).unwrap_or_default();
 
     let test =
-        Box::pin(crate::upstreams::review_test(visit, record, difference, super::submit::field_link)).await;
+        Box::pin(crate::upstreams::review_test(ctx, record, difference, super::submit::field_link)).await;
     let removal = if kind.name() == "grant" { "Revoke" } else { "Delete" };
     let (verb, consequence) = match (edit, target.name) {
         (None, _) => (removal, "it is created again"),
@@ -42,7 +42,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
     let content = html! {
         (target.hidden_fields())
         input type="hidden" name=(NAME_FIELD) value=(name);
-        @if let Some((state, _)) = edit { (state.hidden_fields(visit)) }
+        @if let Some((state, _)) = edit { (state.hidden_fields(ctx)) }
         (target.merge_note)
         @if let Some(difference) = difference {
             @let comparison = Comparison::new(kind.spec, difference, record);
@@ -50,7 +50,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
             (target.source_warning(consequence))
             @if edit.is_none() && !kind.info.on_delete.is_empty() { (callout(Tone::Warning, kind.info.on_delete)) }
             (with_discarded_secrets(&dry_run.warnings, &comparison))
-            (free_prices::affected(visit, &dry_run))
+            (free_prices::affected(ctx, &dry_run))
             (test)
             div.columns {
                 (Card::new("Diff").body(diff("Diff", &comparison.before, &comparison.after)))
@@ -66,7 +66,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
         }
         div.actions {
             @if difference.is_some_and(|difference| !difference.forbidden) {
-                @let remedy = free_prices::offer(visit, &dry_run, (OPERATION_FIELD, SAVE));
+                @let remedy = free_prices::offer(ctx, &dry_run, (OPERATION_FIELD, SAVE));
                 (remedy)
                 button.button.primary[remedy.0.is_empty()].danger[edit.is_none()] name=(OPERATION_FIELD) value=(SAVE) {
                     @if edit.is_some() { "Save" } @else { (removal) }
@@ -79,9 +79,9 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
         }
         (equivalent(target, record, name))
     };
-    kind.page(visit, &format!("{verb} {} “{}”?", kind.noun(), values.title(name, &value)))
+    kind.page(ctx, &format!("{verb} {} “{}”?", kind.noun(), values.title(name, &value)))
         .description("Nothing has changed yet. Review the change, then confirm it below.")
-        .add(visit.post_form(&visit.path, content))
+        .add(ctx.post_form(&ctx.path, content))
         .reply()
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn warnings(all: &[String]) -> Markup {
 
 /// The same change for a repository or a script.
 fn equivalent(target: &Target<'_>, record: Option<&pb::Record>, name: &str) -> Markup {
-    let (tenant, kind) = (target.visit.tenant.as_str(), target.kind);
+    let (tenant, kind) = (target.ctx.tenant.as_str(), target.kind);
     let Some(record) = record else { return ctl_command(&["delete", kind.name(), name, "--tenant", tenant]) };
     let (file, file_name) =
         (RecordFile::of_record(kind.spec, tenant, record), format!("{}.yaml", kind.name()));

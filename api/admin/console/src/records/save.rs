@@ -7,24 +7,24 @@ use only1mcp_proto::admin as pb;
 use tonic::Status;
 
 use super::target::Target;
+use crate::context::Context;
 use crate::dispatch::ROOT;
 use crate::free_prices;
 use crate::reply::{Outcome, Reply};
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 /// The name that the dry run gave the record. The answer to a repeated save does not say it.
 pub(super) const NAME_FIELD: &str = "_name";
 
 /// Writes `record`, or else deletes the target.
 pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Outcome {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
     let wait = kind.info.not_replayed.is_empty();
-    let request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
-    let applied = match Box::pin(apply(visit, request)).await {
+    let request = target.request(record, Some(pb::WriteOptions { wait, ..ctx.write_options() }));
+    let applied = match Box::pin(apply(ctx, request)).await {
         // A repeated form finds its tools priced, so its request differs from the first. INVARIANT: P8
-        Err(status) if free_prices::is_chosen(visit) && error_code(&status) == "COMMAND_ID_CONFLICT" => {
+        Err(status) if free_prices::is_chosen(ctx) && error_code(&status) == "COMMAND_ID_CONFLICT" => {
             let url = target.return_url().unwrap_or_else(|| target.list_url());
             return Reply::redirect(url, "This form was already saved.");
         }
@@ -32,15 +32,15 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
     };
     let difference = applied.differences.iter().find(|one| record.is_none() || one.position == Some(0));
     let saved = difference.and_then(|difference| difference.name.as_ref());
-    let name = saved.map_or(visit.form.raw(NAME_FIELD), |saved| saved.name.as_str());
+    let name = saved.map_or(ctx.form.raw(NAME_FIELD), |saved| saved.name.as_str());
 
     let record_url = match saved {
         // Exchange rates belong to `system`, wherever an operator enters them.
-        Some(saved) if saved.tenant != visit.tenant => {
+        Some(saved) if saved.tenant != ctx.tenant => {
             Some(format!("{ROOT}/{}/{}", saved.tenant, kind.record_path(name)))
         }
-        _ if kind.name() == "upstream" => visit.link(&crate::upstreams::path(name), &[]),
-        _ => visit.link(&kind.record_path(name), &[]),
+        _ if kind.name() == "upstream" => ctx.link(&crate::upstreams::path(name), &[]),
+        _ => ctx.link(&kind.record_path(name), &[]),
     };
     let url =
         target.return_url().or(record_url.filter(|_| record.is_some())).unwrap_or_else(|| target.list_url());
@@ -52,7 +52,7 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
             (code_block("Signing secret", secret))
             div.actions { a.button.primary href=(url) { "Continue" } }
         };
-        let page = kind.page(visit, &format!("{} created", capitalized(&kind.noun())));
+        let page = kind.page(ctx, &format!("{} created", capitalized(&kind.noun())));
         return page.add(html! { div.narrow { (Card::new("").body(content)) } }).reply();
     }
     let verb = match (record, target.name) {
@@ -75,13 +75,13 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
     Reply::redirect(url, notice)
 }
 
-async fn apply(visit: &Visit, mut request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
-    let admin = &visit.admin;
-    if free_prices::is_chosen(visit) {
+async fn apply(ctx: &Context, mut request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
+    let admin = &ctx.admin;
+    if free_prices::is_chosen(ctx) {
         request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
         let trial = pb::ApplyRequest { dry_run: true, ..request.clone() };
         let dry_run = admin.repeat(|| async { admin.records().apply(trial.clone()).await }).await?;
-        free_prices::add(visit, &dry_run, &mut request);
+        free_prices::add(ctx, &dry_run, &mut request);
     }
     admin.repeat(|| async { admin.records().apply(request.clone()).await }).await
 }

@@ -4,26 +4,24 @@ use maud::{Markup, html};
 use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icons};
 use only1mcp_proto::admin as pb;
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::text::{capitalized, with_code};
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let request = pb::GetSecretStatusRequest { tenant: visit.tenant.clone() };
-    let status = visit
-        .admin
-        .repeat(|| async { visit.admin.records().get_secret_status(request.clone()).await })
-        .await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let request = pb::GetSecretStatusRequest { tenant: ctx.tenant.clone() };
+    let status =
+        ctx.admin.repeat(|| async { ctx.admin.records().get_secret_status(request.clone()).await }).await?;
     let mut table = Table::new("Secret references")
         .column("Record")
         .column("Reference")
         .column("State")
         .column("Version");
     for reference in &status.references {
-        table.push(row(visit, reference));
+        table.push(row(ctx, reference));
     }
     let empty = Empty::new(
         icons::LuKeyRound,
@@ -38,8 +36,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             "Allowed prefixes:" @for prefix in &status.prefixes { " " code { (prefix) } }
         }
     };
-    let mut page =
-        Page::new("Secret references").menu("records").parent("Configuration", visit.url("records"));
+    let mut page = Page::new("Secret references").menu("records").parent("Configuration", ctx.url("records"));
     if !status.unreadable_upstreams.is_empty() {
         let names = status.unreadable_upstreams.join(", ");
         page = page.add(callout(
@@ -48,12 +45,12 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ));
     }
     page.description(description)
-        .add(panel(visit.list(table.empty(empty)).nouns("reference", "references")))
-        .add(ctl_command(&["secret", "list", "--tenant", &visit.tenant]))
+        .add(panel(ctx.list(table.empty(empty)).nouns("reference", "references")))
+        .add(ctl_command(&["secret", "list", "--tenant", &ctx.tenant]))
         .reply()
 }
 
-fn row(visit: &Visit, status: &pb::SecretStatus) -> [Markup; 4] {
+fn row(ctx: &Context, status: &pb::SecretStatus) -> [Markup; 4] {
     let tone = match status.state.as_str() {
         "current" => Tone::Success,
         "stale" | "pending" => Tone::Warning,
@@ -61,7 +58,7 @@ fn row(visit: &Visit, status: &pb::SecretStatus) -> [Markup; 4] {
     };
     let path = format!("records/{}/{}", status.kind, segment(&status.name));
     [
-        html! { (visit.anchor(&path, &status.name)) span.subtext { (status.kind.replace('_', " ")) ", " (status.field) } },
+        html! { (ctx.anchor(&path, &status.name)) span.subtext { (status.kind.replace('_', " ")) ", " (status.field) } },
         html! { code { (status.reference) } },
         html! { (badge(tone, &capitalized(&status.state))) span.subtext { (with_code(&status.problem)) } },
         html! { (status.version) @if let Some(ms) = status.age_ms { span.subtext { "read " (format::duration(ms)) " ago" } } },

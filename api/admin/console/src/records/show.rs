@@ -10,22 +10,22 @@ use super::list::how_it_changes;
 use super::target::fetch;
 use super::values::Values;
 use super::words::{label, page_link};
+use crate::context::Context;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// The kinds whose designed page has one for each record, at its id.
 pub(super) const WITH_OWN_PAGE: [&str; 7] =
     ["role", "principal", "upstream", "approval", "budget", "dashboard", "closed_month"];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (kind, name) = (RecordKind::of(visit)?, visit.params.raw("name"));
-    let pb::GetRecordResponse { record, may_change, may_delete, .. } = fetch(visit, kind, name).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (kind, name) = (RecordKind::of(ctx)?, ctx.params.raw("name"));
+    let pb::GetRecordResponse { record, may_change, may_delete, .. } = fetch(ctx, kind, name).await?;
     let known = record.unwrap_or_default();
     let record = known.record.as_ref().and_then(to_complete_value).unwrap_or_default();
-    let values = Values::load(visit, kind, std::slice::from_ref(&record)).await;
+    let values = Values::load(ctx, kind, std::slice::from_ref(&record)).await;
 
     let stamps: Vec<(String, Markup)> = kind
         .spec
@@ -49,12 +49,12 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let yaml = to_yaml(known.record.as_slice(), SecretPlaceholder::Variables).unwrap_or_default();
     let file = html! {
         @if kind.spec.is_in_files() { (code_block("YAML", &yaml)) }
-        (ctl_command(&["get", kind.name(), name, "--tenant", &visit.tenant]))
+        (ctl_command(&["get", kind.name(), name, "--tenant", &ctx.tenant]))
     };
     let content = html! {
         div.with-aside {
             div.stack {
-                (crate::sso::record_card(visit, known.record.as_ref()))
+                (crate::sso::record_card(ctx, known.record.as_ref()))
                 (Card::new("Fields").body(fields))
                 @if kind.spec.is_in_files() { (Card::new("As a file").body(file)) } @else { (file) }
             }
@@ -62,21 +62,21 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         }
     };
 
-    let mut page = kind.page(visit, &values.title(name, &record));
+    let mut page = kind.page(ctx, &values.title(name, &record));
     if !known.source.is_empty() {
         page = page.badge(badge(Tone::Info, &format!("Managed by {}", known.source)));
     }
     if WITH_OWN_PAGE.contains(&kind.name()) {
         let path = format!("{}/{}", kind.info.page, segment(name));
-        page = page.action(visit.link_button(&path, "", page_link(kind.info.page)));
+        page = page.action(ctx.link_button(&path, "", page_link(kind.info.page)));
     }
     let path = kind.record_path(name);
     if may_delete {
         let verb = if kind.name() == "grant" { "Revoke" } else { "Delete" };
-        page = page.action(visit.link_button(&format!("{path}/delete"), "danger", verb));
+        page = page.action(ctx.link_button(&format!("{path}/delete"), "danger", verb));
     }
     if may_change {
-        page = page.action(visit.link_button(
+        page = page.action(ctx.link_button(
             &format!("{path}/edit"),
             "primary",
             html! { (icon(icons::LuPencil)) "Edit" },

@@ -6,8 +6,8 @@ use only1mcp_files::editor::{Control, Field, Input, is_displayable_reference};
 
 use super::draft_state::DraftState;
 use super::target::Target;
+use crate::context::Context;
 use crate::error::ConsoleError;
-use crate::visit::Visit;
 
 const SNAPSHOT_FIELD: &str = "_snapshot";
 
@@ -21,15 +21,15 @@ pub(super) fn field(target: &Target<'_>, state: &DraftState) -> Markup {
             !is_secret || text.is_empty() || is_displayable_reference(text)
         }));
     }
-    let encrypted = target.visit.cipher.encrypt(&values).unwrap_or_default();
+    let encrypted = target.ctx.cipher.encrypt(&values).unwrap_or_default();
     html! { input type="hidden" name=(SNAPSHOT_FIELD) value=(encrypted) disabled data-draft data-secrets=(names.join("|")); }
 }
 
 /// Completes the submitted changes with the values of the snapshot.
-pub(super) fn restore(visit: &Visit, state: &mut DraftState) -> Result<(), ConsoleError> {
+pub(super) fn restore(ctx: &Context, state: &mut DraftState) -> Result<(), ConsoleError> {
     if let DraftState::Form(draft) = state {
         let values: Vec<(String, String)> =
-            visit.cipher.decrypt(visit.form.get(SNAPSHOT_FIELD)).ok_or(ConsoleError::Csrf)?;
+            ctx.cipher.decrypt(ctx.form.get(SNAPSHOT_FIELD)).ok_or(ConsoleError::Csrf)?;
         *draft =
             values.iter().map(|(path, text)| (path.as_str(), text.as_str())).chain(draft.iter()).collect();
     }

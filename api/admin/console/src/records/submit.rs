@@ -13,10 +13,10 @@ use super::form_layout::selector;
 use super::problems::locate;
 use super::target::Target;
 use super::{conflict, custom, rehearsal, review, save, snapshot};
+use crate::context::Context;
 use crate::error::{ConsoleError, message, metadata};
 use crate::notify::{ADD_SINK, SinkStep, add_sink, has_new_sink};
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
 /// The name of the submit buttons. The other constants are their values.
 pub(super) const OPERATION_FIELD: &str = "_op";
@@ -44,23 +44,23 @@ pub(super) fn field_link(path: &str, label: &str) -> maud::Markup {
 }
 
 /// The script submits without a button, so it can only name the harmless `rehearse`, in the URL.
-fn operation(visit: &Visit) -> &str {
-    if visit.query.get(OPERATION_FIELD) == REHEARSE { REHEARSE } else { visit.form.get(OPERATION_FIELD) }
+fn operation(ctx: &Context) -> &str {
+    if ctx.query.get(OPERATION_FIELD) == REHEARSE { REHEARSE } else { ctx.form.get(OPERATION_FIELD) }
 }
 
-pub(super) async fn edit(visit: &Visit) -> Outcome {
-    let mut target = Box::pin(Target::load(visit)).await?;
-    let mut state = DraftState::from_form(&visit.form)?;
-    let operation = operation(visit);
+pub(super) async fn edit(ctx: &Context) -> Outcome {
+    let mut target = Box::pin(Target::load(ctx)).await?;
+    let mut state = DraftState::from_form(&ctx.form)?;
+    let operation = operation(ctx);
     let feedback = match (operation, &mut state) {
         (TO_YAML, _) => {
-            state = state.into_yaml(target.kind, &visit.tenant);
+            state = state.into_yaml(target.kind, &ctx.tenant);
             Feedback::default()
         }
         (TO_FORM, DraftState::Yaml { .. }) => switch_to_form(&target, &mut state),
         (TO_FORM | BACK, _) => Feedback::default(),
         ("", DraftState::Form(draft))
-            if draft.text(selector(target.kind)) != visit.form.get(SHOWN_TYPE_FIELD) =>
+            if draft.text(selector(target.kind)) != ctx.form.get(SHOWN_TYPE_FIELD) =>
         {
             Feedback::focus(selector(target.kind))
         }
@@ -68,16 +68,16 @@ pub(super) async fn edit(visit: &Visit) -> Outcome {
             change_rows(draft, operation)
         }
         _ if operation.starts_with(FOCUS) => Feedback::focus(operation.trim_start_matches(FOCUS)),
-        (REVIEW, _) if has_new_sink(visit) => {
+        (REVIEW, _) if has_new_sink(ctx) => {
             let notice = callout(Tone::Warning, "Create the new sink first, or clear its fields.");
             Feedback::notice(StatusCode::BAD_REQUEST, notice)
         }
-        (ADD_SINK, DraftState::Form(draft)) => match Box::pin(add_sink(visit, draft)).await? {
+        (ADD_SINK, DraftState::Form(draft)) => match Box::pin(add_sink(ctx, draft)).await? {
             SinkStep::Notice(notice) => Feedback::notice(StatusCode::OK, notice),
             SinkStep::Confirm(page) => return page.reply(),
         },
         (RESTORE, _) => {
-            snapshot::restore(visit, &mut state)?;
+            snapshot::restore(ctx, &mut state)?;
             let text = "This record has changed since you began this draft. The review merges both changes.";
             Feedback::notice(
                 StatusCode::OK,
@@ -126,7 +126,7 @@ async fn proceed(
         }
     }
     if let Some(name) = target.name.filter(|_| target.stored.is_none() && target.revision != 0) {
-        let who = Box::pin(conflict::colleague(target.visit, target.kind.name(), name)).await;
+        let who = Box::pin(conflict::colleague(target.ctx, target.kind.name(), name)).await;
         let content = html! {
             p { (who) " deleted this " (target.kind.noun()) " while you were editing it. Your input is still here." }
             button.button.small name=(OPERATION_FIELD) value=(RECREATE) { "Create it again" }
@@ -138,13 +138,13 @@ async fn proceed(
 }
 
 /// Serves the review of a deletion, and its form.
-pub(super) async fn delete(visit: &Visit) -> Outcome {
-    let target = Box::pin(Target::load(visit)).await?;
+pub(super) async fn delete(ctx: &Context) -> Outcome {
+    let target = Box::pin(Target::load(ctx)).await?;
     if !target.is_permitted {
         return Err(ConsoleError::Forbidden);
     }
     // A GET has no form, and only reviews.
-    let operation = visit.form.iter().next().map(|_| operation(visit));
+    let operation = ctx.form.iter().next().map(|_| operation(ctx));
     let outcome = match operation {
         Some(REHEARSE) => return Box::pin(rehearsal::run(&target, None)).await,
         Some(SAVE) => Box::pin(save::save(&target, None)).await,
@@ -160,7 +160,7 @@ pub(super) async fn delete(visit: &Visit) -> Outcome {
             ),
             false => error.callout(),
         };
-        let page = target.kind.page(visit, &format!("The {} cannot be deleted", target.kind.noun()));
+        let page = target.kind.page(ctx, &format!("The {} cannot be deleted", target.kind.noun()));
         page.status(error.status())
             .add(notice)
             .add(html! { div.actions { (target.cancel_button()) } })
@@ -189,8 +189,7 @@ pub(super) fn change_rows(draft: &mut Draft, operation: &str) -> Feedback {
 
 /// The text stays as it is unless the form can hold all of it.
 fn switch_to_form(target: &Target<'_>, state: &mut DraftState) -> Feedback {
-    match record(target, state)
-        .map(|record| DraftState::of_record(target.kind, &target.visit.tenant, &record))
+    match record(target, state).map(|record| DraftState::of_record(target.kind, &target.ctx.tenant, &record))
     {
         Ok(form @ DraftState::Form(_)) => {
             *state = form;
@@ -207,7 +206,7 @@ fn switch_to_form(target: &Target<'_>, state: &mut DraftState) -> Feedback {
 /// Returns the record that the draft describes, which must still have the name of the edited one.
 pub(super) fn record(target: &Target<'_>, state: &DraftState) -> Result<pb::Record, Problems> {
     let spec = target.kind.spec;
-    let record = state.record(target.kind, &target.visit.tenant)?;
+    let record = state.record(target.kind, &target.ctx.tenant)?;
     let Some(stored) = target.stored_record() else { return Ok(record) };
     let (old, new) = (Draft::of(spec, stored), Draft::of(spec, &record));
     let Some(key) = spec.key_fields().iter().find(|key| old.text(key) != new.text(key)) else {
@@ -220,12 +219,12 @@ pub(super) fn record(target: &Target<'_>, state: &DraftState) -> Result<pb::Reco
 }
 
 fn explain(target: &Target<'_>, state: &DraftState, status: Status) -> Feedback {
-    let (visit, kind) = (target.visit, target.kind);
+    let (ctx, kind) = (target.ctx, target.kind);
     if only1mcp_client::error_code(&status) == "REVISION_MISMATCH" {
         let content = html! {
             @if target.name.is_none() {
                 @let name = metadata(&status, "name");
-                "Nothing was saved, because the " (kind.noun()) " " (visit.anchor(&kind.record_path(&name), &name))
+                "Nothing was saved, because the " (kind.noun()) " " (ctx.anchor(&kind.record_path(&name), &name))
                 " already exists. Edit that one, or choose another ID."
             } @else {
                 "Somebody else has just changed this record. Nothing was saved. Review your changes again to merge them."

@@ -9,8 +9,8 @@ use only1mcp_proto::admin as pb;
 use prost::Message as _;
 
 use super::kind::RecordKind;
+use crate::context::Context;
 use crate::error::ConsoleError;
-use crate::visit::Visit;
 
 const REVISION_FIELD: &str = "_revision";
 const BASE_FIELD: &str = "_base";
@@ -19,7 +19,7 @@ const RETURN_FIELD: &str = "_return";
 pub(super) const SHORTEN_FIELD: &str = "_shorten";
 
 pub(super) struct Target<'v> {
-    pub(super) visit: &'v Visit,
+    pub(super) ctx: &'v Context,
     pub(super) kind: RecordKind,
     /// `None` for a new record.
     pub(super) name: Option<&'v str>,
@@ -38,44 +38,44 @@ pub(super) struct Target<'v> {
 }
 
 pub(super) async fn fetch(
-    visit: &Visit,
+    ctx: &Context,
     kind: RecordKind,
     name: &str,
 ) -> Result<pb::GetRecordResponse, ConsoleError> {
     // A tenant's record belongs to that tenant, whichever one the request names.
-    if kind.name() == "tenant" && name != visit.tenant && !visit.may(&pb::tenants_methods::LIST_TENANTS) {
+    if kind.name() == "tenant" && name != ctx.tenant && !ctx.may(&pb::tenants_methods::LIST_TENANTS) {
         return Err(ConsoleError::NotFound);
     }
     let name =
-        pb::RecordName { kind: kind.name().to_owned(), tenant: visit.tenant.clone(), name: name.to_owned() };
-    let request = pb::GetRecordRequest { consistency: visit.admin.consistency(), name: Some(name) };
-    Ok(visit.admin.repeat(|| async { visit.admin.records().get_record(request.clone()).await }).await?)
+        pb::RecordName { kind: kind.name().to_owned(), tenant: ctx.tenant.clone(), name: name.to_owned() };
+    let request = pb::GetRecordRequest { consistency: ctx.admin.consistency(), name: Some(name) };
+    Ok(ctx.admin.repeat(|| async { ctx.admin.records().get_record(request.clone()).await }).await?)
 }
 
-fn submitted_base(visit: &Visit) -> Option<Box<pb::Record>> {
-    let encoded: String = visit.cipher.decrypt(visit.form.get(BASE_FIELD))?;
+fn submitted_base(ctx: &Context) -> Option<Box<pb::Record>> {
+    let encoded: String = ctx.cipher.decrypt(ctx.form.get(BASE_FIELD))?;
     pb::Record::decode(STANDARD.decode(encoded).ok()?.as_slice()).ok().map(Box::new)
 }
 
 impl<'v> Target<'v> {
     /// Reads the target from the URL of a first visit, or from the form that continues it.
-    pub(super) async fn load(visit: &'v Visit) -> Result<Self, ConsoleError> {
-        let kind = RecordKind::of(visit)?;
-        let name = Some(visit.params.raw("name")).filter(|name| !name.is_empty());
-        let seen: Option<u64> = visit.form.get(REVISION_FIELD).parse().ok();
+    pub(super) async fn load(ctx: &'v Context) -> Result<Self, ConsoleError> {
+        let kind = RecordKind::of(ctx)?;
+        let name = Some(ctx.params.raw("name")).filter(|name| !name.is_empty());
+        let seen: Option<u64> = ctx.form.get(REVISION_FIELD).parse().ok();
         let found = match name {
-            Some(name) => match Box::pin(fetch(visit, kind, name)).await {
+            Some(name) => match Box::pin(fetch(ctx, kind, name)).await {
                 Err(error) if error.status() == StatusCode::NOT_FOUND && seen.is_some() => None,
                 found => Some(found?),
             },
             None => None,
         };
-        let is_deletion = visit.path.ends_with("/delete");
+        let is_deletion = ctx.path.ends_with("/delete");
         let is_permitted =
             found.as_ref().is_none_or(|found| if is_deletion { found.may_delete } else { found.may_change });
         let stored = found.and_then(|found| found.record);
         let mut target = Self {
-            visit,
+            ctx,
             kind,
             name,
             stored,
@@ -87,10 +87,10 @@ impl<'v> Target<'v> {
         };
         target.base_on_stored();
         if let Some(seen) = seen.filter(|seen| name.is_some() && *seen != target.revision) {
-            (target.revision, target.base) = (seen, submitted_base(visit));
+            (target.revision, target.base) = (seen, submitted_base(ctx));
         }
         target.return_path =
-            if seen.is_some() { visit.form.get(RETURN_FIELD) } else { visit.query.get("return") };
+            if seen.is_some() { ctx.form.get(RETURN_FIELD) } else { ctx.query.get("return") };
         Ok(target)
     }
 
@@ -116,7 +116,7 @@ impl<'v> Target<'v> {
         let base = self
             .base
             .as_ref()
-            .and_then(|base| self.visit.cipher.encrypt(&STANDARD.encode(base.encode_to_vec())));
+            .and_then(|base| self.ctx.cipher.encrypt(&STANDARD.encode(base.encode_to_vec())));
         html! {
             input type="hidden" name=(REVISION_FIELD) value=(self.revision) data-draft;
             input type="hidden" name=(BASE_FIELD) value=(base.unwrap_or_default()) data-draft;
@@ -131,7 +131,7 @@ impl<'v> Target<'v> {
         options: Option<pb::WriteOptions>,
     ) -> pb::ApplyRequest {
         let options = options.map(|options| pb::WriteOptions { if_revision: Some(self.revision), ..options });
-        let allow_shorter_retention = !self.visit.form.get(SHORTEN_FIELD).is_empty();
+        let allow_shorter_retention = !self.ctx.form.get(SHORTEN_FIELD).is_empty();
         let mut request = pb::ApplyRequest { options, allow_shorter_retention, ..Default::default() };
         match record {
             Some(record) => {
@@ -139,7 +139,7 @@ impl<'v> Target<'v> {
             }
             None => request.delete.push(pb::RecordName {
                 kind: self.kind.name().to_owned(),
-                tenant: self.visit.tenant.clone(),
+                tenant: self.ctx.tenant.clone(),
                 name: self.name.unwrap_or_default().to_owned(),
             }),
         }
@@ -148,16 +148,16 @@ impl<'v> Target<'v> {
 
     /// Returns the page that sent the person here, if one did.
     pub(super) fn return_url(&self) -> Option<String> {
-        self.visit.return_url(self.return_path)
+        self.ctx.return_url(self.return_path)
     }
 
     pub(super) fn list_url(&self) -> String {
-        self.visit.link(&self.kind.list_path(), &[]).unwrap_or_else(|| self.visit.url(""))
+        self.ctx.link(&self.kind.list_path(), &[]).unwrap_or_else(|| self.ctx.url(""))
     }
 
     pub(super) fn cancel_button(&self) -> Markup {
         let record =
-            || self.stored.as_ref().and(self.name).map(|name| self.visit.url(&self.kind.record_path(name)));
+            || self.stored.as_ref().and(self.name).map(|name| self.ctx.url(&self.kind.record_path(name)));
         html! { a.button href=(self.return_url().or_else(record).unwrap_or_else(|| self.list_url())) { "Cancel" } }
     }
 

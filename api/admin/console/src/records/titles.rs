@@ -6,12 +6,12 @@ use only1mcp_proto::admin as pb;
 use super::kind::RecordKind;
 use super::show::WITH_OWN_PAGE;
 use super::values::Values;
+use crate::context::Context;
 use crate::params::segment;
-use crate::visit::Visit;
 
 /// Returns the name, the path of the best page and the title of each record.
 pub(crate) async fn path_and_title(
-    visit: &Visit,
+    ctx: &Context,
     kind: &str,
     records: &[pb::KnownRecord],
 ) -> Vec<(String, String, String)> {
@@ -20,7 +20,7 @@ pub(crate) async fn path_and_title(
         Some((known.name.as_ref()?.name.clone(), to_complete_value(known.record.as_ref()?)?))
     });
     let (names, contents): (Vec<_>, Vec<_>) = named.unzip();
-    let values = Values::load(visit, kind, &contents).await;
+    let values = Values::load(ctx, kind, &contents).await;
     let path = |name: &str| {
         let page = match kind.name() {
             "tenant" => Some("tenants"),
@@ -28,7 +28,7 @@ pub(crate) async fn path_and_title(
             other => WITH_OWN_PAGE.contains(&other).then_some(kind.info.page),
         };
         let own = page.map(|page| format!("{page}/{}", segment(name)));
-        own.filter(|path| visit.link(path, &[]).is_some()).unwrap_or_else(|| kind.record_path(name))
+        own.filter(|path| ctx.link(path, &[]).is_some()).unwrap_or_else(|| kind.record_path(name))
     };
     names
         .iter()

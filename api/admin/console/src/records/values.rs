@@ -12,9 +12,9 @@ use serde_json::Value;
 use super::kind::RecordKind;
 use super::references::{PRINCIPAL, collect_principals, principal_id, referenced_kind};
 use super::words::{choice, label};
+use crate::context::Context;
 use crate::names::Names;
 use crate::params::segment;
-use crate::visit::Visit;
 
 /// The items of a list that a table cell shows.
 const CELL_ITEMS: usize = 3;
@@ -40,7 +40,7 @@ const CODE_FIELDS: [&str; 14] = [
 ];
 
 pub(super) struct Values<'v> {
-    visit: &'v Visit,
+    ctx: &'v Context,
     kind: RecordKind,
     names: Names,
     /// Whether values must fit into a table cell.
@@ -49,12 +49,10 @@ pub(super) struct Values<'v> {
 
 impl<'v> Values<'v> {
     /// Looks up the names of the people in `records`.
-    pub(super) async fn load(visit: &'v Visit, kind: RecordKind, records: &[Value]) -> Self {
+    pub(super) async fn load(ctx: &'v Context, kind: RecordKind, records: &[Value]) -> Self {
         let mut ids = BTreeSet::new();
-        records
-            .iter()
-            .for_each(|record| collect_principals(&visit.tenant, kind.name(), "", record, &mut ids));
-        Self { visit, kind, names: Names::load(visit, ids).await, is_compact: false }
+        records.iter().for_each(|record| collect_principals(&ctx.tenant, kind.name(), "", record, &mut ids));
+        Self { ctx, kind, names: Names::load(ctx, ids).await, is_compact: false }
     }
 
     /// Returns what people call a record, which is `name` if it has nothing better.
@@ -172,12 +170,12 @@ impl<'v> Values<'v> {
     }
 
     fn text(&self, name: &str, text: &str) -> Markup {
-        let link = |path: String| self.visit.anchor(&path, visible(text));
+        let link = |path: String| self.ctx.anchor(&path, visible(text));
         match referenced_kind(self.kind.name(), name) {
-            Some(PRINCIPAL) => match principal_id(&self.visit.tenant, text) {
+            Some(PRINCIPAL) => match principal_id(&self.ctx.tenant, text) {
                 // An operator, or the cluster itself.
                 id if name == "created_by" && id == text => html! { (visible(text)) },
-                id => self.names.link(self.visit, id),
+                id => self.names.link(self.ctx, id),
             },
             Some("role") if self.kind.name() != "api_key" => link(format!("roles/{}", segment(text))),
             Some(kind @ ("sink" | "provider" | "dashboard" | "alert" | "checker")) => {

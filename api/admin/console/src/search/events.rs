@@ -6,9 +6,9 @@ use only1mcp_domain::ids::CallId;
 use only1mcp_proto::admin as pb;
 
 use super::sources::HITS;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::security::event_table;
-use crate::visit::Visit;
 
 /// How long the trail is searched, newest first.
 const SEARCH_MS: u32 = 3_000;
@@ -16,10 +16,10 @@ const SEARCH_MS: u32 = 3_000;
 const SEARCHED_BYTES: usize = 12;
 
 /// Nothing if the whole trail was searched in vain.
-pub(super) async fn card(visit: &Visit, id: &str) -> Result<Markup, ConsoleError> {
+pub(super) async fn card(ctx: &Context, id: &str) -> Result<Markup, ConsoleError> {
     let part = id.get(id.len().saturating_sub(SEARCHED_BYTES)..).unwrap_or_default();
     let filter = pb::AuditFilter {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         text: part.to_owned(),
         // Earlier searches for the id are events that mention it.
         fields: [("action".to_owned(), "!audit.query".to_owned())].into(),
@@ -32,17 +32,17 @@ pub(super) async fn card(visit: &Visit, id: &str) -> Result<Markup, ConsoleError
         search_ms: SEARCH_MS,
         ..Default::default()
     };
-    let found = visit.admin.audit().query_audit(request).await?.into_inner();
-    let all = visit.url_with("audit", &[("show", "all"), ("q", part)]);
+    let found = ctx.admin.audit().query_audit(request).await?.into_inner();
+    let all = ctx.url_with("audit", &[("show", "all"), ("q", part)]);
     if found.records.is_empty() {
         let advice = html! {
             "Only the newest part of the audit log was searched. " a href=(all) { "Search older events" } "."
             // Calls have an index, so one of any age is found at once.
-            @if CallId::parse_hex(id).is_some() { " If it is the ID of a call, " (visit.anchor(&format!("audit/calls/{id}"), "open that call")) "." }
+            @if CallId::parse_hex(id).is_some() { " If it is the ID of a call, " (ctx.anchor(&format!("audit/calls/{id}"), "open that call")) "." }
         };
         return Ok(html! { @if !found.next_page_token.is_empty() { (callout(Tone::Warning, advice)) } });
     }
     let more = html! { a.button.small href=(all) { "All events" } };
-    let table = event_table(visit, found.records).await?;
+    let table = event_table(ctx, found.records).await?;
     Ok(html! { div.events { (Card::new("Audit log").action(more).flush(table)) } })
 }

@@ -12,10 +12,10 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("search", |visit| Box::pin(results::show(visit))),
-        Route::post("search", |visit| Box::pin(async move { results::submit(visit) })),
-        Route::post("filter", |visit| Box::pin(async move { redaction::submit(visit) })),
-        Route::get("search/tools", |visit| Box::pin(results::slow_part(visit)))
+        Route::get("search", |ctx| Box::pin(results::show(ctx))),
+        Route::post("search", |ctx| Box::pin(async move { results::submit(ctx) })),
+        Route::post("filter", |ctx| Box::pin(async move { redaction::submit(ctx) })),
+        Route::get("search/tools", |ctx| Box::pin(results::slow_part(ctx)))
             .needs(&only1mcp_proto::admin::tools_methods::LIST_TOOLS),
     ]
 }

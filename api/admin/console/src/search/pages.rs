@@ -5,10 +5,10 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_proto::admin as pb;
 
 use super::results::Hit;
+use crate::context::Context;
 use crate::menu::{self, Entry};
 use crate::params::segment;
 use crate::records::kind_title;
-use crate::visit::Visit;
 
 /// Words of a query that do not tell pages apart.
 const FILLER: &str =
@@ -49,9 +49,9 @@ fn entries(query: &str) -> Vec<&'static Entry> {
     found
 }
 
-pub(super) fn pages(visit: &Visit, query: &str) -> Vec<Hit> {
+pub(super) fn pages(ctx: &Context, query: &str) -> Vec<Hit> {
     let entries = entries(query);
-    let page = |entry: &&Entry| Some(Hit::new(visit.link(entry.path, &[])?, entry.icon, entry.label, ""));
+    let page = |entry: &&Entry| Some(Hit::new(ctx.link(entry.path, &[])?, entry.icon, entry.label, ""));
     let list = |kind: &pb::list_kinds_response::Kind| {
         let (title, path) = (kind_title(&kind.name), format!("records/{}", segment(&kind.name)));
         if !describes(&format!("{title} {}", kind.name), query)
@@ -60,18 +60,18 @@ pub(super) fn pages(visit: &Visit, query: &str) -> Vec<Hit> {
             return None;
         }
         let note = format!("Configuration, {}", format::quantity(kind.count, "record", "records"));
-        Some(Hit::new(visit.link(&path, &[])?, icons::LuFileText, &title, &note))
+        Some(Hit::new(ctx.link(&path, &[])?, icons::LuFileText, &title, &note))
     };
-    entries.iter().filter_map(page).chain(visit.kinds.iter().filter_map(list)).collect()
+    entries.iter().filter_map(page).chain(ctx.kinds.iter().filter_map(list)).collect()
 }
 
 /// Returns the page of an event index, a cost record, a month or a node, or the refusals with a reason code.
-pub(super) fn shortcuts(visit: &Visit, id: &str) -> Vec<Hit> {
-    let page = numbered(id).and_then(|(path, title)| Some((visit.link(&path, &[])?, title)));
+pub(super) fn shortcuts(ctx: &Context, id: &str) -> Vec<Hit> {
+    let page = numbered(id).and_then(|(path, title)| Some((ctx.link(&path, &[])?, title)));
     let reason =
         Reason::ALL.iter().find(|reason| reason.code().eq_ignore_ascii_case(id)).and_then(|reason| {
             Some((
-                visit.link("audit", &[("reason", reason.code())])?,
+                ctx.link("audit", &[("reason", reason.code())])?,
                 format!("Refusals with the reason {}", reason.code()),
             ))
         });

@@ -9,12 +9,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::{events, pages, pasted, records, sources};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::redaction::{PLACEHOLDER, redact};
 use crate::reply::{Outcome, Reply};
 use crate::session::CSRF_FIELD;
-use crate::visit::Visit;
 use crate::widgets::{deferred, panel};
 
 /// The characters of a description that are shown.
@@ -60,25 +60,25 @@ impl Hits {
     }
 }
 
-fn nothing_found(visit: &Visit, query: &str) -> Markup {
+fn nothing_found(ctx: &Context, query: &str) -> Markup {
     let text = "Check the spelling, or try fewer words. The search covers only what your roles let you see.";
-    let audit = visit.link("audit", &[("show", "all")]);
+    let audit = ctx.link("audit", &[("show", "all")]);
     let further = html! {
         @if let Some(url) = audit { a.button href=(url) { "Open the audit log" } }
-        @else if pasted::is_generated(query) { (visit.link_button("me/calls", "", "Look in my recent calls")) }
+        @else if pasted::is_generated(query) { (ctx.link_button("me/calls", "", "Look in my recent calls")) }
     };
     html! { (panel(Empty::new(icons::LuSearchX, "No results", text).action(further))) }
 }
 
-async fn find(visit: &Visit, query: &str) -> Result<Markup, ConsoleError> {
+async fn find(ctx: &Context, query: &str) -> Result<Markup, ConsoleError> {
     let (people, roles, upstreams, keys, records) = tokio::try_join!(
-        Box::pin(sources::people(visit, query)),
-        Box::pin(sources::roles(visit, query)),
-        Box::pin(sources::upstreams(visit, query)),
-        Box::pin(sources::keys(visit, query)),
-        Box::pin(records::find(visit, query)),
+        Box::pin(sources::people(ctx, query)),
+        Box::pin(sources::roles(ctx, query)),
+        Box::pin(sources::upstreams(ctx, query)),
+        Box::pin(sources::keys(ctx, query)),
+        Box::pin(records::find(ctx, query)),
     )?;
-    let pages = pages::shortcuts(visit, query).into_iter().chain(pages::pages(visit, query)).collect();
+    let pages = pages::shortcuts(ctx, query).into_iter().chain(pages::pages(ctx, query)).collect();
     let mut groups = [
         ("Pages", Hits { list: pages, more: None }),
         ("People and service accounts", people),
@@ -94,38 +94,35 @@ async fn find(visit: &Visit, query: &str) -> Result<Markup, ConsoleError> {
     let cards = html! { @for (title, hits) in &groups { (hits.card(title)) } };
     // Only the last part to arrive knows whether there are no results at all.
     let alone = if cards.0.is_empty() { "true" } else { "" };
-    Ok(match visit.link("search/tools", &[(ENCRYPTED_PARAM, &encrypted(visit, query)), ("alone", alone)]) {
+    Ok(match ctx.link("search/tools", &[(ENCRYPTED_PARAM, &encrypted(ctx, query)), ("alone", alone)]) {
         Some(url) => html! { (cards) (deferred("more results", &url)) },
-        None if cards.0.is_empty() => nothing_found(visit, query),
+        None if cards.0.is_empty() => nothing_found(ctx, query),
         None => cards,
     })
 }
 
-fn encrypted(visit: &Visit, query: &str) -> String {
-    visit.cipher.encrypt(&query).unwrap_or_default()
+fn encrypted(ctx: &Context, query: &str) -> String {
+    ctx.cipher.encrypt(&query).unwrap_or_default()
 }
 
-fn normalized(visit: &Visit, text: &str) -> String {
-    let mut query = pasted::id_in(redact(text), &visit.tenant);
+fn normalized(ctx: &Context, text: &str) -> String {
+    let mut query = pasted::id_in(redact(text), &ctx.tenant);
     // The audit log takes the shortest query of all sources.
     query.truncate(query.floor_char_boundary(LABEL_BYTES_MAX));
     query
 }
 
-fn query_of(visit: &Visit) -> String {
-    visit
-        .cipher
-        .decrypt(visit.query.get(ENCRYPTED_PARAM))
-        .unwrap_or_else(|| normalized(visit, visit.query.get("q")))
+fn query_of(ctx: &Context) -> String {
+    ctx.cipher.decrypt(ctx.query.get(ENCRYPTED_PARAM)).unwrap_or_else(|| normalized(ctx, ctx.query.get("q")))
 }
 
-pub(super) fn submit(visit: &Visit) -> Outcome {
-    let query = encrypted(visit, &normalized(visit, visit.form.get("q")));
-    Reply::redirect(visit.url_with("search", &[(ENCRYPTED_PARAM, &query)]), "")
+pub(super) fn submit(ctx: &Context) -> Outcome {
+    let query = encrypted(ctx, &normalized(ctx, ctx.form.get("q")));
+    Reply::redirect(ctx.url_with("search", &[(ENCRYPTED_PARAM, &query)]), "")
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let query = query_of(visit);
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let query = query_of(ctx);
     let results = match query.as_str() {
         "" => {
             let text = "Find pages, people, keys, tools and records by name, or paste any ID, refusal or receipt. Press / on \
@@ -136,11 +133,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             let text = "It was discarded. Stored secrets cannot be searched; look for the name of the record instead.";
             html! { (panel(Empty::new(icons::LuKeyRound, "That looks like a secret", text))) }
         }
-        query => find(visit, query).await?,
+        query => find(ctx, query).await?,
     };
     let form = html! {
-        form.filters.search-form method="post" action=(visit.url("search")) autocomplete="off" data-no-draft {
-            input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+        form.filters.search-form method="post" action=(ctx.url("search")) autocomplete="off" data-no-draft {
+            input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
             (Field::input("search", "q", "Search for").value(&query))
             button.button.primary { "Search" }
         }
@@ -149,18 +146,18 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 /// The results that can take seconds: tools and audit events.
-pub(super) async fn slow_part(visit: &Visit) -> Outcome {
-    let query = query_of(visit);
+pub(super) async fn slow_part(ctx: &Context) -> Outcome {
+    let query = query_of(ctx);
     let events = async {
         // The trail records what it is searched for, and other text could be a password.
-        match visit.may(&pb::audit_methods::QUERY_AUDIT) && pasted::is_generated(&query) {
-            true => events::card(visit, &query).await,
+        match ctx.may(&pb::audit_methods::QUERY_AUDIT) && pasted::is_generated(&query) {
+            true => events::card(ctx, &query).await,
             false => Ok(Markup::default()),
         }
     };
-    let (tools, events) = tokio::join!(Box::pin(sources::tools(visit, &query)), Box::pin(events));
+    let (tools, events) = tokio::join!(Box::pin(sources::tools(ctx, &query)), Box::pin(events));
     let parts = [tools.map(|tools| tools.card("Tools")).map_err(ConsoleError::from), events];
     let cards = html! { @for part in parts { (part.unwrap_or_else(|error| error.callout())) } };
-    let is_alone = !visit.query.get("alone").is_empty();
-    Ok(Reply::Fragment(if cards.0.is_empty() && is_alone { nothing_found(visit, &query) } else { cards }))
+    let is_alone = !ctx.query.get("alone").is_empty();
+    Ok(Reply::Fragment(if cards.0.is_empty() && is_alone { nothing_found(ctx, &query) } else { cards }))
 }

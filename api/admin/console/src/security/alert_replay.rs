@@ -11,11 +11,11 @@ use only1mcp_text::visible;
 
 use super::alerts::{WATCHES, create_button};
 use super::period;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred, panel};
 
 /// Load balancers usually wait a minute.
@@ -23,58 +23,58 @@ const REPLAY_TIMEOUT: Duration = Duration::from_secs(45);
 const PERIOD_DEFAULT: &str = "7d";
 
 /// Replays the stored alert `alert`, or else the watch `watch` with its default settings.
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let alert = visit.query.get("alert");
-    let watch = AlertSource::parse(visit.query.get("watch")).unwrap_or(AlertSource::Decoy);
-    let (from_ms, _) = period::parse(&visit.calendar, &visit.query, PERIOD_DEFAULT, visit.now_ms)?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let alert = ctx.query.get("alert");
+    let watch = AlertSource::parse(ctx.query.get("watch")).unwrap_or(AlertSource::Decoy);
+    let (from_ms, _) = period::parse(&ctx.calendar, &ctx.query, PERIOD_DEFAULT, ctx.now_ms)?;
     let from_ms = from_ms.max(1);
-    if visit.is_fragment() {
-        let result = Box::pin(result(visit, alert, watch, from_ms)).await;
+    if ctx.is_fragment() {
+        let result = Box::pin(result(ctx, alert, watch, from_ms)).await;
         return Ok(Reply::Fragment(result.unwrap_or_else(|error| error.callout())));
     }
-    let filters = visit.filters(html! {
+    let filters = ctx.filters(html! {
         @if alert.is_empty() {
             (Field::select("watch", "Watch", WATCHES.map(|(watch, title, _)| (watch.name(), title))).value(watch.name()))
         } @else {
             input type="hidden" name="alert" value=(alert);
         }
-        (period::recent_presets(&visit.query, PERIOD_DEFAULT))
+        (period::recent_presets(&ctx.query, PERIOD_DEFAULT))
     });
     let from = only1mcp_text::time::rfc3339_seconds(from_ms);
     let mut command = vec!["alert", "replay"];
     let mut page = Page::new(&format!("Replay of {}", if alert.is_empty() { watch.name() } else { alert }))
         .description("When the alert would have fired. A replay notifies nobody and revokes nothing.");
-    if let Some(url) = visit.link("alerts", &[]) {
+    if let Some(url) = ctx.link("alerts", &[]) {
         page = page.parent("Alerts", url);
     }
     if alert.is_empty() {
         command.extend(["--watch", watch.name()]);
-        page = page.action(create_button(visit, watch, "primary"));
+        page = page.action(create_button(ctx, watch, "primary"));
     } else {
         command.push(alert);
     }
-    command.extend(["--from", from.as_str(), "--tenant", visit.tenant.as_str()]);
-    let result = deferred("the replay", &visit.here_with(&[(FRAGMENT_PARAM, "replay")]));
+    command.extend(["--from", from.as_str(), "--tenant", ctx.tenant.as_str()]);
+    let result = deferred("the replay", &ctx.here_with(&[(FRAGMENT_PARAM, "replay")]));
     page.add(filters).add(result).add(ctl_command(&command)).reply()
 }
 
 async fn result(
-    visit: &Visit,
+    ctx: &Context,
     alert: &str,
     watch: AlertSource,
     from_ms: u64,
 ) -> Result<Markup, ConsoleError> {
     let name = watch.name().to_owned();
     let mut request = tonic::Request::new(pb::ReplayAlertRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         alert: alert.to_owned(),
         definition: alert.is_empty().then(|| Alert { id: name.clone(), watch: name, ..Default::default() }),
         from_ms,
     });
     request.set_timeout(REPLAY_TIMEOUT);
-    let replay = visit.admin.sinks().replay_alert(request).await?.into_inner();
-    let own = replay.firings.iter().filter(|firing| firing.tenant == visit.tenant);
-    let names = Names::load(visit, own.map(|firing| firing.principal.clone()).collect()).await;
+    let replay = ctx.admin.sinks().replay_alert(request).await?.into_inner();
+    let own = replay.firings.iter().filter(|firing| firing.tenant == ctx.tenant);
+    let names = Names::load(ctx, own.map(|firing| firing.principal.clone()).collect()).await;
     let empty = if replay.complete && replay.unreadable == 0 {
         Empty::new(icons::LuCircleCheck, "It would not have fired", "Try a longer period.")
     } else {
@@ -87,18 +87,18 @@ async fn result(
         .number("Count")
         .empty(empty);
     for firing in &replay.firings {
-        table.push(cells(visit, &names, firing));
+        table.push(cells(ctx, &names, firing));
     }
     Ok(html! { div.stack { (summary(&replay)) (panel(table)) } })
 }
 
-fn cells(visit: &Visit, names: &Names, firing: &pb::AlertFiring) -> [Markup; 4] {
-    let (time, is_own) = (format::time(firing.at_ms), firing.tenant == visit.tenant);
+fn cells(ctx: &Context, names: &Names, firing: &pb::AlertFiring) -> [Markup; 4] {
+    let (time, is_own) = (format::time(firing.at_ms), firing.tenant == ctx.tenant);
     let is_known = is_own && names.text(&firing.principal) != firing.principal;
     [
-        if is_own { visit.anchor(&format!("audit/events/{}/story", firing.index), time) } else { time },
+        if is_own { ctx.anchor(&format!("audit/events/{}/story", firing.index), time) } else { time },
         if is_known {
-            names.link(visit, &firing.principal)
+            names.link(ctx, &firing.principal)
         } else {
             html! { (firing.principal) }
         },

@@ -6,15 +6,15 @@ use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, format, icon, ic
 use only1mcp_domain::model::AlertSource;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
-use only1mcp_proto::model::{Alert, Matter};
+use only1mcp_proto::model::{Alert, AlertInstance};
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::notify;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
 
 /// More than a tenant can have.
@@ -36,52 +36,51 @@ pub(super) const WATCHES: [(AlertSource, &str, &str); 6] = [
     ),
 ];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (alerts, _) = Box::pin(list(visit, "alert", ALERT_ROWS, "")).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (alerts, _) = Box::pin(list(ctx, "alert", ALERT_ROWS, "")).await?;
     let alerts: Vec<Alert> = alerts
         .into_iter()
         .filter_map(|kind| if let Kind::Alert(alert) = kind { Some(alert) } else { None })
         .collect();
-    let (instances, next_page_token) = Box::pin(firing_instances(visit, &alerts)).await?;
+    let (instances, next_page_token) = Box::pin(firing_instances(ctx, &alerts)).await?;
     let firing = Card::new("Firing").flush(
-        visit
-            .list(firing_table(visit, &alerts, &instances, !next_page_token.is_empty()))
+        ctx.list(firing_table(ctx, &alerts, &instances, !next_page_token.is_empty()))
             .nouns("firing alert", "firing alerts")
             .named("firing")
             .next(&next_page_token),
     );
-    let sinks = Box::pin(notify::sinks(visit)).await?;
+    let sinks = Box::pin(notify::sinks(ctx)).await?;
     let mut page = Page::new("Alerts")
         .description(
             "Alerts watch the audit log and notify sinks. Replay one over the past before you enable it.",
         )
-        .action(visit.link_button("notify", "", "Add destination"))
-        .action(new_button(visit, &[], "primary", "New alert"))
-        .add(unheard(visit, &alerts, &sinks))
+        .action(ctx.link_button("notify", "", "Add destination"))
+        .action(new_button(ctx, &[], "primary", "New alert"))
+        .add(unheard(ctx, &alerts, &sinks))
         .add(firing)
-        .add(
-            Card::new("Alerts")
-                .flush(visit.list(alert_table(visit, &alerts, &sinks)).nouns("alert", "alerts")),
-        );
+        .add(Card::new("Alerts").flush(ctx.list(alert_table(ctx, &alerts, &sinks)).nouns("alert", "alerts")));
     // The kind exists from the same feature level as the watches.
-    if visit.kinds.iter().any(|kind| kind.name == "decoy") {
-        let decoys = visit.link_button("records/decoy", "small", "Manage decoys");
-        page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(visit)));
+    if ctx.kinds.iter().any(|kind| kind.name == "decoy") {
+        let decoys = ctx.link_button("records/decoy", "small", "Manage decoys");
+        page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(ctx)));
     }
-    page.add(ctl_command(&["alert", "list", "--tenant", &visit.tenant])).reply()
+    page.add(ctl_command(&["alert", "list", "--tenant", &ctx.tenant])).reply()
 }
 
 /// Returns a page of instances, and the token of the next one. Those of `first_use` alerts are only their memory.
-async fn firing_instances(visit: &Visit, alerts: &[Alert]) -> Result<(Vec<Matter>, String), ConsoleError> {
+async fn firing_instances(
+    ctx: &Context,
+    alerts: &[Alert],
+) -> Result<(Vec<AlertInstance>, String), ConsoleError> {
     let first_uses: Vec<&String> =
         alerts.iter().filter(|alert| source(alert) == AlertSource::FirstUse).map(|alert| &alert.id).collect();
     let page_size = if first_uses.is_empty() { PAGE_ROWS } else { PAGE_SIZE };
-    let (mut firing, mut token) = (Vec::new(), visit.query.get(PAGE_PARAM).to_owned());
+    let (mut firing, mut token) = (Vec::new(), ctx.query.get(PAGE_PARAM).to_owned());
     for _ in 0..READS_MAX {
-        let (records, next) = Box::pin(list(visit, "matter", page_size, &token)).await?;
+        let (records, next) = Box::pin(list(ctx, "matter", page_size, &token)).await?;
         token = next;
         for record in records {
-            if let Kind::Matter(instance) = record
+            if let Kind::AlertInstance(instance) = record
                 && !first_uses.contains(&&instance.alert)
             {
                 firing.push(instance);
@@ -96,19 +95,19 @@ async fn firing_instances(visit: &Visit, alerts: &[Alert]) -> Result<(Vec<Matter
 
 /// Returns a page of records, and the token of the next one.
 async fn list(
-    visit: &Visit,
+    ctx: &Context,
     kind: &str,
     page_size: u32,
     token: &str,
 ) -> Result<(Vec<Kind>, String), ConsoleError> {
     let request = pb::ListRecordsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         kind: kind.to_owned(),
         page_size,
         page_token: token.to_owned(),
         ..Default::default()
     };
-    let page = visit.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.records().list_records(request).await?.into_inner();
     let content = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(plain) => plain.kind,
         _ => None,
@@ -120,23 +119,23 @@ fn source(alert: &Alert) -> AlertSource {
     AlertSource::parse(&alert.watch).unwrap_or(AlertSource::Events)
 }
 
-fn alert_link(visit: &Visit, id: &str) -> Markup {
-    visit.anchor(&format!("records/alert/{}", segment(id)), id)
+fn alert_link(ctx: &Context, id: &str) -> Markup {
+    ctx.anchor(&format!("records/alert/{}", segment(id)), id)
 }
 
 /// A notification's command becomes a link to the page that does the same.
-fn text_line(visit: &Visit, line: &str) -> Markup {
+fn text_line(ctx: &Context, line: &str) -> Markup {
     let Some((before, command)) = line.split_once("only1mcp ctl ") else { return html! { (line) } };
-    let story = command.strip_prefix(&format!("audit story --tenant {} --index ", visit.tenant));
+    let story = command.strip_prefix(&format!("audit story --tenant {} --index ", ctx.tenant));
     match story.and_then(|index| index.parse::<u64>().ok()) {
         Some(index) => {
-            html! { (before) (visit.anchor(&format!("audit/events/{index}/story"), "Show the event")) }
+            html! { (before) (ctx.anchor(&format!("audit/events/{index}/story"), "Show the event")) }
         }
-        None => html! { (before) (crate::advice::render(visit, &format!("Run `only1mcp ctl {command}`."))) },
+        None => html! { (before) (crate::advice::render(ctx, &format!("Run `only1mcp ctl {command}`."))) },
     }
 }
 
-fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter], has_more: bool) -> Table {
+fn firing_table(ctx: &Context, alerts: &[Alert], instances: &[AlertInstance], has_more: bool) -> Table {
     let empty = if has_more {
         Empty::new(icons::LuBell, "None found so far", "Select Next to look at the remaining alerts.")
     } else {
@@ -151,27 +150,27 @@ fn firing_table(visit: &Visit, alerts: &[Alert], instances: &[Matter], has_more:
     for instance in instances {
         let counted = |text: &str| visible(&text.replace("{count}", &instance.count.to_string()));
         table.push([
-            alert_link(visit, &instance.alert),
+            alert_link(ctx, &instance.alert),
             html! {
                 bdi { (counted(&instance.title)) }
-                @for line in instance.text.lines() { bdi.subtext { (text_line(visit, &counted(line))) } }
+                @for line in instance.text.lines() { bdi.subtext { (text_line(ctx, &counted(line))) } }
             },
             html! {
                 @if let Some(alert) = alerts.iter().find(|alert| alert.id == instance.alert) {
                     (super::alert_count::with_unit(alert, &instance.subject, instance.count))
                 }
             },
-            format::relative(instance.opened_at_ms, visit.now_ms),
+            format::relative(instance.opened_at_ms, ctx.now_ms),
         ]);
     }
     table
 }
 
-fn unheard(visit: &Visit, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Markup {
+fn unheard(ctx: &Context, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Markup {
     let count = alerts.iter().filter(|alert| notify::notifies_nobody(alert, sinks)).count() as u64;
     let content = html! {
         strong { (format::quantity(count, "enabled alert notifies", "enabled alerts notify")) " nobody. " }
-        @if let Some(url) = visit.link("notify", &[]) { a href=(url) { "Choose where to send alerts" } "." }
+        @if let Some(url) = ctx.link("notify", &[]) { a href=(url) { "Choose where to send alerts" } "." }
     };
     html! { @if count > 0 { (callout(Tone::Warning, content)) } }
 }
@@ -187,50 +186,50 @@ fn status(alert: &Alert, sinks: &[pb::SinkStatus]) -> Markup {
     }
 }
 
-fn alert_table(visit: &Visit, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Table {
+fn alert_table(ctx: &Context, alerts: &[Alert], sinks: &[pb::SinkStatus]) -> Table {
     let empty =
         Empty::new(icons::LuBell, "No alerts yet", "Create one to be notified by chat, email or pager.");
     let columns = ["Alert", "Watch", "Status", "Sinks"];
     let mut table = columns.into_iter().fold(Table::new("Alert rules"), Table::column).actions().empty(empty);
     for alert in alerts {
         table.push([
-            alert_link(visit, &alert.id),
+            alert_link(ctx, &alert.id),
             html! { code { (source(alert).name()) } @if alert.revoke_key { span.subtext { "Revokes the key" } } },
             status(alert, sinks),
             html! { @if alert.sinks.is_empty() { span.muted { "None" } } @else { (alert.sinks.join(", ")) } },
-            html! { @if source(alert).can_be_replayed() { (replay_button(visit, "alert", &alert.id)) } },
+            html! { @if source(alert).can_be_replayed() { (replay_button(ctx, "alert", &alert.id)) } },
         ]);
     }
     table
 }
 
-fn watch_table(visit: &Visit) -> Table {
+fn watch_table(ctx: &Context) -> Table {
     let mut table = Table::new("Available watches").column("Watch").column("Fires by default when").actions();
     for (watch, title, rule) in WATCHES {
         table.push([
             html! { (title) span.subtext.mono { (watch.name()) } },
             html! { (rule) },
-            html! { (replay_button(visit, "watch", watch.name())) (create_button(visit, watch, "small")) },
+            html! { (replay_button(ctx, "watch", watch.name())) (create_button(ctx, watch, "small")) },
         ]);
     }
     table
 }
 
-fn replay_button(visit: &Visit, parameter: &str, name: &str) -> Markup {
-    let url = visit.link("alerts/replay", &[(parameter, name)]);
+fn replay_button(ctx: &Context, parameter: &str, name: &str) -> Markup {
+    let url = ctx.link("alerts/replay", &[(parameter, name)]);
     html! { @if let Some(url) = url { a.button.small href=(url) aria-label={ "Replay " (name) } { "Replay" } } }
 }
 
 /// A link to the form for an alert with this watch.
-pub(super) fn create_button(visit: &Visit, watch: AlertSource, class: &str) -> Markup {
+pub(super) fn create_button(ctx: &Context, watch: AlertSource, class: &str) -> Markup {
     let id = watch.name().replace('_', "-");
-    new_button(visit, &[("id", id.as_str()), ("watch", watch.name())], class, "Create alert")
+    new_button(ctx, &[("id", id.as_str()), ("watch", watch.name())], class, "Create alert")
 }
 
-fn new_button(visit: &Visit, fields: &[(&str, &str)], class: &str, label: &str) -> Markup {
+fn new_button(ctx: &Context, fields: &[(&str, &str)], class: &str, label: &str) -> Markup {
     let mut query = fields.to_vec();
     query.push(("return", "alerts"));
-    let may_create = visit.kinds.iter().any(|kind| kind.name == "alert" && kind.may_create);
-    let url = visit.link("new/alert", &query).filter(|_| may_create);
+    let may_create = ctx.kinds.iter().any(|kind| kind.name == "alert" && kind.may_create);
+    let url = ctx.link("new/alert", &query).filter(|_| may_create);
     html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) (label) } } }
 }

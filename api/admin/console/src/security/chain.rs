@@ -12,9 +12,9 @@ use only1mcp_proofs::{Pinned, ProofError, Signed, check_signers, hex};
 use only1mcp_proto::admin as pb;
 
 use super::{event, filter};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred};
 
 /// A checkpoint is signed every ten seconds, and a proof waits for the one that covers its event.
@@ -31,20 +31,20 @@ fn with_timeout<T>(message: T, timeout: Duration) -> tonic::Request<T> {
     request
 }
 
-async fn signers(visit: &Visit) -> Result<Pinned, ConsoleError> {
-    let request = pb::GetSignersRequest { consistency: visit.admin.consistency() };
-    Ok(pinned(&visit.admin.audit().get_signers(request).await?.into_inner())?)
+async fn signers(ctx: &Context) -> Result<Pinned, ConsoleError> {
+    let request = pb::GetSignersRequest { consistency: ctx.admin.consistency() };
+    Ok(pinned(&ctx.admin.audit().get_signers(request).await?.into_inner())?)
 }
 
-async fn newest_checkpoint(visit: &Visit, timeout: Duration) -> Result<String, ConsoleError> {
+async fn newest_checkpoint(ctx: &Context, timeout: Duration) -> Result<String, ConsoleError> {
     let request = with_timeout(pb::GetCheckpointRequest::default(), timeout);
-    Ok(visit.admin.audit().get_checkpoint(request).await?.into_inner().checkpoint)
+    Ok(ctx.admin.audit().get_checkpoint(request).await?.into_inner().checkpoint)
 }
 
 /// Returns the signers, and the newest checkpoint as checked against them, as far as there are any.
-async fn signed(visit: &Visit) -> (Option<Pinned>, Option<Result<Signed, ProofError>>) {
+async fn signed(ctx: &Context) -> (Option<Pinned>, Option<Result<Signed, ProofError>>) {
     let (signers, note) =
-        tokio::join!(Box::pin(signers(visit)), Box::pin(newest_checkpoint(visit, CHECKPOINT_TIMEOUT)));
+        tokio::join!(Box::pin(signers(ctx)), Box::pin(newest_checkpoint(ctx, CHECKPOINT_TIMEOUT)));
     let signers = signers.ok();
     let signed =
         signers.as_ref().zip(note.ok()).map(|(keys, note)| check_signers(&note, keys.origin, &keys.signers));
@@ -63,26 +63,26 @@ fn proof_file(index: u64) -> String {
     format!("proof-{index}.json")
 }
 
-pub(super) async fn proof(visit: &Visit) -> Outcome {
-    let index = event::load(visit).await?.index;
+pub(super) async fn proof(ctx: &Context) -> Outcome {
+    let index = event::load(ctx).await?.index;
     let request = with_timeout(pb::ProveAuditRequest { index }, PROOF_TIMEOUT);
-    let bundle = bundle(index, visit.admin.audit().prove_audit(request).await?.into_inner())?;
+    let bundle = bundle(index, ctx.admin.audit().prove_audit(request).await?.into_inner())?;
     let json =
         serde_json::to_string_pretty(&bundle).map_err(|error| tonic::Status::internal(error.to_string()))?;
     file(&proof_file(index), "application/json", json + "\n")
 }
 
-pub(super) async fn keys(visit: &Visit) -> Outcome {
-    file(KEYS_FILE, "application/json", signers(visit).await?.text())
+pub(super) async fn keys(ctx: &Context) -> Outcome {
+    file(KEYS_FILE, "application/json", signers(ctx).await?.text())
 }
 
-pub(super) async fn checkpoint(visit: &Visit) -> Outcome {
-    file("checkpoint.txt", "text/plain; charset=utf-8", newest_checkpoint(visit, PROOF_TIMEOUT).await?)
+pub(super) async fn checkpoint(ctx: &Context) -> Outcome {
+    file("checkpoint.txt", "text/plain; charset=utf-8", newest_checkpoint(ctx, PROOF_TIMEOUT).await?)
 }
 
 /// An event's place in the chain, and how to prove it to somebody else.
-pub(super) async fn place_card(visit: &Visit, event: &Event) -> Card {
-    let (_, signed) = signed(visit).await;
+pub(super) async fn place_card(ctx: &Context, event: &Event) -> Card {
+    let (_, signed) = signed(ctx).await;
     let covered = match signed {
         Some(Ok(signed)) if signed.checkpoint.tree.size >= event.index => html! {
             (badge(Tone::Success, "Signed")) " by " (signed.by.len()) " of " (format::quantity(signed.of as u64, "node", "nodes"))
@@ -103,21 +103,21 @@ pub(super) async fn place_card(visit: &Visit, event: &Event) -> Card {
             ("Chain hash", copyable(&hex(&sealed.hash))),
         ]))
         div.actions {
-            (download_button(&visit.url(&format!("audit/events/{}/proof", event.index)), "primary", "Download proof"))
-            (download_button(&visit.url("audit/chain/keys"), "", "Download signing keys"))
+            (download_button(&ctx.url(&format!("audit/events/{}/proof", event.index)), "primary", "Download proof"))
+            (download_button(&ctx.url("audit/chain/keys"), "", "Download signing keys"))
         }
         (code_block("Command that verifies the proof", &command))
         p.subtext { "The check is strongest with signing keys that you saved earlier, outside the cluster." }
     })
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let request = pb::GetAuditHeadRequest { consistency: visit.admin.consistency() };
-    let head = visit.admin.audit().get_audit_head(request).await?.into_inner();
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(verify(visit, head.index).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let request = pb::GetAuditHeadRequest { consistency: ctx.admin.consistency() };
+    let head = ctx.admin.audit().get_audit_head(request).await?.into_inner();
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(verify(ctx, head.index).await?));
     }
-    let (signers, signed) = signed(visit).await;
+    let (signers, signed) = signed(ctx).await;
     let problem = signed.clone().and_then(Result::err).map(|error| {
         callout(
             Tone::Danger,
@@ -143,7 +143,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let checkpoint = signed.as_ref().map(|signed| signed.checkpoint);
     let state = Card::new("Chain")
         .note("Each hash covers all events before it. Save a checkpoint to detect a later rewrite.")
-        .action(download_button(&visit.url("audit/chain/checkpoint"), "small", "Download checkpoint"))
+        .action(download_button(&ctx.url("audit/chain/checkpoint"), "small", "Download checkpoint"))
         .body(facts([
             ("Head", copyable(&format!("{}:{}", head.index, hex(&head.hash)))),
             (
@@ -153,19 +153,19 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             ("Origin", checkpoint.map(|one| copyable(&one.origin.to_string())).unwrap_or_default()),
         ]));
     let check = Card::new("Check this node’s copy").body(html! {
-        @if visit.query.get("verify").is_empty() {
+        @if ctx.query.get("verify").is_empty() {
             div.actions {
-                a.button href=(visit.here_with(&[("verify", "true")])) { (icon(icons::LuShieldCheck)) "Verify now" }
+                a.button href=(ctx.here_with(&[("verify", "true")])) { (icon(icons::LuShieldCheck)) "Verify now" }
                 span.muted { "Recomputes the hashes of the newest " (format::count(VERIFIED_EVENTS)) " events. Use ctl for the whole chain." }
             }
-        } @else { (deferred("the result", &visit.here_with(&[(FRAGMENT_PARAM, "verify")]))) }
+        } @else { (deferred("the result", &ctx.here_with(&[(FRAGMENT_PARAM, "verify")]))) }
         (ctl_command(&["audit", "verify"]))
     });
-    let page = filter::page(visit).add(problem.unwrap_or_default()).add(figures).add(state);
-    page.add(signers_card(visit, signers.as_ref(), signed.as_ref())).add(check).reply()
+    let page = filter::page(ctx).add(problem.unwrap_or_default()).add(figures).add(state);
+    page.add(signers_card(ctx, signers.as_ref(), signed.as_ref())).add(check).reply()
 }
 
-fn signers_card(visit: &Visit, signers: Option<&Pinned>, signed: Option<&Signed>) -> Card {
+fn signers_card(ctx: &Context, signers: Option<&Pinned>, signed: Option<&Signed>) -> Card {
     let none =
         html! { div.card-body { p.muted { "No node signs yet. A new cluster needs a few seconds." } } };
     let mut table = Table::new("Signers")
@@ -183,14 +183,14 @@ fn signers_card(visit: &Visit, signers: Option<&Pinned>, signed: Option<&Signed>
     }
     Card::new("Signers")
         .note("Offline checks trust only these keys. Keep a copy where no administrator of the cluster can change it.")
-        .action(download_button(&visit.url("audit/chain/keys"), "small", "Download signing keys"))
+        .action(download_button(&ctx.url("audit/chain/keys"), "small", "Download signing keys"))
         .flush(table)
 }
 
-async fn verify(visit: &Visit, head: u64) -> Result<Markup, ConsoleError> {
+async fn verify(ctx: &Context, head: u64) -> Result<Markup, ConsoleError> {
     let request =
         pb::VerifyAuditRequest { from_index: head.saturating_sub(VERIFIED_EVENTS) + 1, to_index: head };
-    let report = visit.admin.audit().verify_audit(with_timeout(request, PROOF_TIMEOUT)).await?.into_inner();
+    let report = ctx.admin.audit().verify_audit(with_timeout(request, PROOF_TIMEOUT)).await?.into_inner();
     let node = report.read.map_or(0, |read| read.node);
     let (from, to) = (format::count(report.from_index), format::count(report.to_index));
     Ok(match report.valid {

@@ -12,21 +12,21 @@ use only1mcp_text::{Layout, visible, visible_json};
 use super::person::Person;
 use super::sentence::{Narrator, acting_node};
 use super::{chain, disable_person_button, findings, keys, rows};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reasons;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 /// Returns the index in the path.
-pub(super) fn index(visit: &Visit) -> Result<u64, ConsoleError> {
-    visit.params.get("index").parse().ok().filter(|index| *index > 0).ok_or(ConsoleError::NotFound)
+pub(super) fn index(ctx: &Context) -> Result<u64, ConsoleError> {
+    ctx.params.get("index").parse().ok().filter(|index| *index > 0).ok_or(ConsoleError::NotFound)
 }
 
 /// Reads the event of the path. Errors: it is of another tenant, or retention has dropped it.
-pub(super) async fn load(visit: &Visit) -> Result<Event, ConsoleError> {
-    let (tenant, index) = (visit.tenant.clone(), index(visit)?);
+pub(super) async fn load(ctx: &Context) -> Result<Event, ConsoleError> {
+    let (tenant, index) = (ctx.tenant.clone(), index(ctx)?);
     let filter = pb::AuditFilter {
         tenant,
         from_index: index,
@@ -34,32 +34,32 @@ pub(super) async fn load(visit: &Visit) -> Result<Event, ConsoleError> {
         join_calls: true,
         ..Default::default()
     };
-    Box::pin(find(&visit.admin, filter, false, 1)).await?.pop().ok_or(ConsoleError::NotFound)
+    Box::pin(find(&ctx.admin, filter, false, 1)).await?.pop().ok_or(ConsoleError::NotFound)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let event = load(visit).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let event = load(ctx).await?;
     let (narrator, actor, place) = tokio::join!(
-        Box::pin(Narrator::new(&visit.admin, &visit.tenant, std::slice::from_ref(&event))),
-        Box::pin(actor_card(visit, &event)),
-        Box::pin(chain::place_card(visit, &event)),
+        Box::pin(Narrator::new(&ctx.admin, &ctx.tenant, std::slice::from_ref(&event))),
+        Box::pin(actor_card(ctx, &event)),
+        Box::pin(chain::place_card(ctx, &event)),
     );
     let story = match event.content.call {
         Some(call) => format!("audit/calls/{call}"),
         None => format!("audit/events/{}/story", event.index),
     };
     Page::new(&format!("Event {}", event.index))
-        .parent("Audit log", visit.url("audit"))
+        .parent("Audit log", ctx.url("audit"))
         .badge(rows::outcome(&event))
         .description(narrator.sentence(&event))
-        .action(visit.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
+        .action(ctx.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
         .add(html! {
             div.with-aside[!actor.0.is_empty()] {
-                (summary(visit, &narrator, &event))
+                (summary(ctx, &narrator, &event))
                 (actor)
             }
         })
-        .add(findings::card(visit, &Finding::of_details(&event.content.details).collect::<Vec<_>>()))
+        .add(findings::card(ctx, &Finding::of_details(&event.content.details).collect::<Vec<_>>()))
         .add(change(&event))
         .add(place)
         .reply()
@@ -87,21 +87,19 @@ pub(super) fn context(event: &Event, name: &str) -> String {
 }
 
 /// Returns the page that explains a refused call.
-pub(super) fn explain_url(visit: &Visit, event: &Event) -> Option<String> {
+pub(super) fn explain_url(ctx: &Context, event: &Event) -> Option<String> {
     let content = &event.content;
-    let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == visit.tenant;
-    visit
-        .link("access", &[("event", &event.index.to_string())])
-        .filter(|_| is_refusal && event.decides_call())
+    let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == ctx.tenant;
+    ctx.link("access", &[("event", &event.index.to_string())]).filter(|_| is_refusal && event.decides_call())
 }
 
-fn summary(visit: &Visit, narrator: &Narrator, event: &Event) -> Card {
+fn summary(ctx: &Context, narrator: &Narrator, event: &Event) -> Card {
     let content = &event.content;
     let (kind, item) = match &event.record.origin {
         Some(origin) => (origin.item_kind.as_str(), origin.item.as_str()),
         None => (content.resource.kind.as_str(), content.resource.id.as_str()),
     };
-    let why = explain_url(visit, event);
+    let why = explain_url(ctx, event);
     let reason = html! {
         @if content.outcome != EventOutcome::Success {
             (reasons::sentence(&content.reason)) " " code.muted { (content.reason) }
@@ -112,7 +110,7 @@ fn summary(visit: &Visit, narrator: &Narrator, event: &Event) -> Card {
     let resource = html! {
         @if !item.is_empty() {
             span.muted { (kind.replace('_', " ")) } " "
-            a href=(visit.url_with("audit", &[("item", item)])) title="All events about it" { code { (visible(item)) } }
+            a href=(ctx.url_with("audit", &[("item", item)])) title="All events about it" { code { (visible(item)) } }
         }
     };
     let allowed_by = html! {
@@ -174,7 +172,7 @@ fn change(event: &Event) -> Markup {
 }
 
 /// Says who acted and with which key, with the buttons that stop either. Empty for what a node did.
-pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
+pub(super) async fn actor_card(ctx: &Context, event: &Event) -> Markup {
     let actor = &event.content.actor;
     let (tenant, principal) = match &event.record.origin {
         Some(origin) => (origin.principal_tenant.as_str(), origin.principal.as_str()),
@@ -189,29 +187,29 @@ pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
         ("Country", text(&country)),
         ("Client", text(&context(event, "user_agent"))),
     ];
-    if tenant != visit.tenant {
+    if tenant != ctx.tenant {
         let who = [("Account", text(principal)), ("Tenant", text(tenant)), ("Credential", text(&actor.via))];
         return Card::new("Who did it").body(facts(who.into_iter().chain(origin))).render();
     }
-    let person = Person::get(visit, principal).await;
+    let person = Person::get(ctx, principal).await;
     let (is_enabled, key) =
-        tokio::join!(Box::pin(person.is_enabled(visit)), Box::pin(keys::get(visit, event.key())));
+        tokio::join!(Box::pin(person.is_enabled(ctx)), Box::pin(keys::get(ctx, event.key())));
     let account = html! {
-        (visit.anchor(&format!("audit/people/{}", segment(principal)), html! { bdi { (person.name) } }))
+        (ctx.anchor(&format!("audit/people/{}", segment(principal)), html! { bdi { (person.name) } }))
         @if is_enabled == Some(false) { " " (badge(Tone::Danger, "Disabled")) }
         @if person.name != principal { span.subtext { (principal) } }
     };
     let credential = html! {
         @if let Some(key) = &key {
-            a href=(visit.url_with("audit", &[("key", event.key())])) { bdi { (visible(&keys::label(key))) } } " " (keys::status(key))
+            a href=(ctx.url_with("audit", &[("key", event.key())])) { bdi { (visible(&keys::label(key))) } } " " (keys::status(key))
             span.subtext { (event.key()) }
         } @else if event.record.origin.is_none() && !actor.via.starts_with("node:") { code { (actor.via) } }
     };
     let impersonator =
         html! { @if let Some(by) = &event.content.impersonator { (by.id) " of " (by.tenant) } };
     let buttons = html! {
-        @if let Some(key) = &key { (keys::revoke_button(visit, key)) }
-        @if let Some(is_enabled) = is_enabled { (disable_person_button(visit, principal, &person.name, is_enabled)) }
+        @if let Some(key) = &key { (keys::revoke_button(ctx, key)) }
+        @if let Some(is_enabled) = is_enabled { (disable_person_button(ctx, principal, &person.name, is_enabled)) }
     };
     let agent = html! { @if let Some(agent) = event.content.detail("agent") { code { (visible(agent)) } } };
     let who = [

@@ -9,34 +9,34 @@ use pb::outlook::Status;
 use super::abilities::{command, role_path};
 use super::explorer::Inquiry;
 use super::person::Person;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::text::capitalized;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::deferred;
 use crate::{outlook, reasons};
 
 /// The circumstances of the call, which conditions can ask for.
-pub(super) fn fields(visit: &Visit) -> Markup {
+pub(super) fn fields(ctx: &Context) -> Markup {
     html! {
-        (Field::text("ip", "Client address").placeholder("None").value(visit.query.get("ip")))
-        (Field::text("project", "Project").placeholder("None").value(visit.query.get("project")))
-        (Field::text("agent", "Agent").placeholder("None").value(visit.query.get("agent")))
-        (Field::checkbox("mfa", "Second factor", !visit.query.get("mfa").is_empty()))
+        (Field::text("ip", "Client address").placeholder("None").value(ctx.query.get("ip")))
+        (Field::text("project", "Project").placeholder("None").value(ctx.query.get("project")))
+        (Field::text("agent", "Agent").placeholder("None").value(ctx.query.get("agent")))
+        (Field::checkbox("mfa", "Second factor", !ctx.query.get("mfa").is_empty()))
     }
 }
 
-pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {
+pub(super) async fn explain(ctx: &Context, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {
     let (ip, project, mfa) =
-        (visit.query.get("ip"), visit.query.get("project"), !visit.query.get("mfa").is_empty());
-    let agent = visit.query.get("agent");
+        (ctx.query.get("ip"), ctx.query.get("project"), !ctx.query.get("mfa").is_empty());
+    let agent = ctx.query.get("agent");
     let question = pb::Question {
         agent: agent.to_owned(),
         ip: ip.to_owned(),
         project: project.to_owned(),
         mfa,
-        ..inquiry.question(visit)
+        ..inquiry.question(ctx)
     };
     let mut options = [["--ip", ip], ["--project", project], ["--agent", agent]]
         .into_iter()
@@ -44,34 +44,34 @@ pub(super) async fn explain(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
         .flatten()
         .collect::<Vec<_>>();
     options.extend(mfa.then_some("--mfa"));
-    let response = Box::pin(ask(visit, question, 0)).await?;
-    let answer = Box::pin(answer(visit, inquiry, response)).await;
-    Ok(html! { (answer) (command(visit, inquiry, "explain", &options)) })
+    let response = Box::pin(ask(ctx, question, 0)).await?;
+    let answer = Box::pin(answer(ctx, inquiry, response)).await;
+    Ok(html! { (answer) (command(ctx, inquiry, "explain", &options)) })
 }
 
 /// Explains the call that an audit event admitted or refused.
-pub(super) async fn of_event(visit: &Visit, index: u64) -> Outcome {
-    if !visit.is_fragment() {
+pub(super) async fn of_event(ctx: &Context, index: u64) -> Outcome {
+    if !ctx.is_fragment() {
         return Page::new("Explanation of a call")
-            .parent("Access explorer", visit.url("access"))
+            .parent("Access explorer", ctx.url("access"))
             .description("What the gateway decided, and why.")
-            .action(visit.link_button(&format!("audit/events/{index}"), "", "Open the event"))
-            .add(deferred("the answer", &visit.here_with(&[(FRAGMENT_PARAM, "answer")])))
+            .action(ctx.link_button(&format!("audit/events/{index}"), "", "Open the event"))
+            .add(deferred("the answer", &ctx.here_with(&[(FRAGMENT_PARAM, "answer")])))
             .reply();
     }
-    let question = pb::Question { tenant: visit.tenant.clone(), ..Default::default() };
-    let mut response = Box::pin(ask(visit, question, index)).await?;
+    let question = pb::Question { tenant: ctx.tenant.clone(), ..Default::default() };
+    let mut response = Box::pin(ask(ctx, question, index)).await?;
     let question = response
         .question
         .take()
-        .filter(|question| question.principal_tenant == visit.tenant)
+        .filter(|question| question.principal_tenant == ctx.tenant)
         .unwrap_or_default();
     let Some(pb::question::Action::Execute(tool)) = &question.action else {
         return Err(ConsoleError::NotFound);
     };
-    let person = Person::get(visit, &question.principal).await;
+    let person = Person::get(ctx, &question.principal).await;
     let inquiry = Inquiry { person: &person, tool, as_of_ms: question.as_of_ms, until_ms: 0 };
-    let answer = Box::pin(answer(visit, &inquiry, response)).await;
+    let answer = Box::pin(answer(ctx, &inquiry, response)).await;
     let same = [
         ("principal", &question.principal),
         ("tool", tool),
@@ -79,21 +79,21 @@ pub(super) async fn of_event(visit: &Visit, index: u64) -> Outcome {
         ("agent", &question.agent),
         ("ip", &question.ip),
     ];
-    let now = visit.url_with("access", &same.map(|(name, value)| (name, value.as_str())));
+    let now = ctx.url_with("access", &same.map(|(name, value)| (name, value.as_str())));
     Ok(Reply::Fragment(html! { (answer) div.actions { a.button href=(now) { "Check the same call now" } } }))
 }
 
 async fn ask(
-    visit: &Visit,
+    ctx: &Context,
     question: pb::Question,
     event_index: u64,
 ) -> Result<Box<pb::ExplainResponse>, ConsoleError> {
     let request =
-        pb::ExplainRequest { consistency: visit.admin.consistency(), question: Some(question), event_index };
-    Ok(Box::new(visit.admin.decisions().explain(request).await?.into_inner()))
+        pb::ExplainRequest { consistency: ctx.admin.consistency(), question: Some(question), event_index };
+    Ok(Box::new(ctx.admin.decisions().explain(request).await?.into_inner()))
 }
 
-fn headline(visit: &Visit, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook: &pb::Outlook) -> Markup {
+fn headline(ctx: &Context, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook: &pb::Outlook) -> Markup {
     // The outlook leaves the project and the agent open, which this form states.
     let is_denied =
         !verdict.allowed && verdict.depends_on.is_empty() && verdict.reason != "approval_required";
@@ -108,7 +108,7 @@ fn headline(visit: &Visit, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook
         Status::NeedsApproval => (Tone::Info, " needs an approval to call ", "."),
         Status::Unknown | Status::Unspecified => (Tone::Info, " had a role for ", "."),
     };
-    let calls = visit.link("audit", &[("principal", &inquiry.person.id), ("item", inquiry.tool)]);
+    let calls = ctx.link("audit", &[("principal", &inquiry.person.id), ("item", inquiry.tool)]);
     let text = html! {
         strong { bdi { (inquiry.person.name) } (before) code { (visible(inquiry.tool)) } (after) } " "
         @if !outlook.reason.is_empty() { (outlook::summary(outlook)) }
@@ -121,10 +121,10 @@ fn headline(visit: &Visit, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook
     callout(tone, text)
 }
 
-async fn answer(visit: &Visit, inquiry: &Inquiry<'_>, mut response: Box<pb::ExplainResponse>) -> Markup {
+async fn answer(ctx: &Context, inquiry: &Inquiry<'_>, mut response: Box<pb::ExplainResponse>) -> Markup {
     let mut verdict = response.verdict.take().unwrap_or_default();
     let outlook = verdict.outlook.take().unwrap_or_default();
-    let limits = Box::pin(outlook::limits(visit, &outlook)).await;
+    let limits = Box::pin(outlook::limits(ctx, &outlook)).await;
     let (reason, rule) = if outlook.reason.is_empty() {
         (&verdict.reason, &verdict.rule)
     } else {
@@ -134,7 +134,7 @@ async fn answer(visit: &Visit, inquiry: &Inquiry<'_>, mut response: Box<pb::Expl
     let decision = facts([
         (
             if verdict.permission.is_empty() { "Nearest role" } else { "Through role" },
-            role_path(visit, verdict.path.as_ref()),
+            role_path(ctx, verdict.path.as_ref()),
         ),
         ("Grant", verdict.path.as_ref().map(|path| code(&path.grant)).unwrap_or_default()),
         ("Permission", code(&verdict.permission)),
@@ -151,20 +151,20 @@ async fn answer(visit: &Visit, inquiry: &Inquiry<'_>, mut response: Box<pb::Expl
         ("Policy revision", html! { (verdict.policy_revision) }),
     ]);
     html! {
-        (headline(visit, inquiry, &verdict, &outlook))
+        (headline(ctx, inquiry, &verdict, &outlook))
         (limits)
         div.columns {
             (Card::new("Decision").note(&inquiry.when()).body(decision))
-            @if inquiry.as_of_ms == 0 && !response.remedies.is_empty() { (remedies(visit, &response)) }
+            @if inquiry.as_of_ms == 0 && !response.remedies.is_empty() { (remedies(ctx, &response)) }
             (outlook::conditions(&outlook))
         }
-        @if !response.paths.is_empty() { (paths(visit, &response.paths)) }
+        @if !response.paths.is_empty() { (paths(ctx, &response.paths)) }
     }
 }
 
-fn remedies(visit: &Visit, response: &pb::ExplainResponse) -> Card {
+fn remedies(ctx: &Context, response: &pb::ExplainResponse) -> Card {
     Card::new("What would allow it").body(html! {
-        ul.remedies { @for remedy in &response.remedies { li { (crate::advice::render(visit, &capitalized(&visible(remedy)))) } } }
+        ul.remedies { @for remedy in &response.remedies { li { (crate::advice::render(ctx, &capitalized(&visible(remedy)))) } } }
         @if let Some(grant) = &response.smallest_grant {
             p.muted { "The smallest grant" @if grant.needs_approval { ", with which each call still needs an approval" } ":" }
             (code_block("Commands for the smallest grant", &grant.commands.join("\n")))
@@ -172,7 +172,7 @@ fn remedies(visit: &Visit, response: &pb::ExplainResponse) -> Card {
     })
 }
 
-fn paths(visit: &Visit, paths: &[pb::explain_response::Path]) -> Card {
+fn paths(ctx: &Context, paths: &[pb::explain_response::Path]) -> Card {
     let mut table = Table::new("Role paths")
         .column("Role")
         .column("Result")
@@ -185,7 +185,7 @@ fn paths(visit: &Visit, paths: &[pb::explain_response::Path]) -> Card {
             (false, false) => badge(Tone::Warning, "Conditions not met"),
         };
         table.push([
-            role_path(visit, path.path.as_ref()),
+            role_path(ctx, path.path.as_ref()),
             result,
             html! { code { (visible(&path.permission)) } },
             html! { @for reason in &path.failed { div { (reasons::sentence(reason)) } } },

@@ -9,11 +9,11 @@ use only1mcp_text::visible;
 
 use super::person::{self, Person};
 use super::{abilities, explanation, period, rows, search};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{deferred, panel};
 
 /// The calls from which the empty page takes its suggestions, and how many it shows of each kind.
@@ -30,9 +30,9 @@ pub(super) struct Inquiry<'a> {
 }
 
 impl Inquiry<'_> {
-    pub(super) fn question(&self, visit: &Visit) -> pb::Question {
+    pub(super) fn question(&self, ctx: &Context) -> pb::Question {
         pb::Question {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             principal: self.person.id.clone(),
             action: (!self.tool.is_empty()).then(|| pb::question::Action::Execute(self.tool.to_owned())),
             as_of_ms: self.as_of_ms,
@@ -55,59 +55,59 @@ impl Inquiry<'_> {
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if let Some(index) = visit.query.get("event").parse::<u64>().ok().filter(|index| *index > 0) {
-        return Box::pin(explanation::of_event(visit, index)).await;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if let Some(index) = ctx.query.get("event").parse::<u64>().ok().filter(|index| *index > 0) {
+        return Box::pin(explanation::of_event(ctx, index)).await;
     }
-    let (query, tool) = (&visit.query, visit.query.get("tool"));
+    let (query, tool) = (&ctx.query, ctx.query.get("tool"));
     let is_about_tool = !tool.is_empty() && query.get("principal").is_empty();
-    let filters = visit.filters(html! {
+    let filters = ctx.filters(html! {
         (Field::text("tool", "Tool").placeholder("upstream__tool").value(tool))
-        (person::field(visit))
-        (period::time_field(query, "as_of", "As of", visit.now_ms))
-        @if is_about_tool { (period::time_field(query, "until", "Or at any time until", visit.now_ms)) }
-        @else if !tool.is_empty() { (explanation::fields(visit)) }
+        (person::field(ctx))
+        (period::time_field(query, "as_of", "As of", ctx.now_ms))
+        @if is_about_tool { (period::time_field(query, "until", "Or at any time until", ctx.now_ms)) }
+        @else if !tool.is_empty() { (explanation::fields(ctx)) }
     });
     let page = Page::new("Access explorer")
         .description("Who can call a tool, what a person can call, and why. Decided like a real call.")
         .add(filters);
-    let person = match Person::of_query(visit).await {
+    let person = match Person::of_query(ctx).await {
         Ok(person) => person,
-        Err(choices) if visit.is_fragment() => return Ok(Reply::Fragment(choices)),
+        Err(choices) if ctx.is_fragment() => return Ok(Reply::Fragment(choices)),
         Err(choices) => return page.add(choices).reply(),
     };
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(answer(visit, &person)).await?));
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(answer(ctx, &person)).await?));
     }
     if tool.is_empty() && person.id.is_empty() {
-        return page.add(Box::pin(start(visit)).await).reply();
+        return page.add(Box::pin(start(ctx)).await).reply();
     }
-    let page = page.add(person.bar(visit).await);
+    let page = page.add(person.bar(ctx).await);
     // A past policy has to be rebuilt, and upstreams without pinned tools have to be asked for theirs.
     if tool.is_empty() || !query.get("as_of").is_empty() {
-        return page.add(deferred("the answer", &visit.here_with(&[(FRAGMENT_PARAM, "answer")]))).reply();
+        return page.add(deferred("the answer", &ctx.here_with(&[(FRAGMENT_PARAM, "answer")]))).reply();
     }
-    match Box::pin(answer(visit, &person)).await {
+    match Box::pin(answer(ctx, &person)).await {
         Ok(answer) => page.add(answer).reply(),
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
-async fn answer(visit: &Visit, person: &Person) -> Result<Markup, ConsoleError> {
-    let moment = |name: &str| period::moment(visit.query.get(name), visit.now_ms);
+async fn answer(ctx: &Context, person: &Person) -> Result<Markup, ConsoleError> {
+    let moment = |name: &str| period::moment(ctx.query.get(name), ctx.now_ms);
     let until_ms = if person.id.is_empty() { moment("until")? } else { 0 };
-    let inquiry = Inquiry { person, tool: visit.query.get("tool"), as_of_ms: moment("as_of")?, until_ms };
+    let inquiry = Inquiry { person, tool: ctx.query.get("tool"), as_of_ms: moment("as_of")?, until_ms };
     let invalid = |text: &str| Err(ConsoleError::Invalid(text.to_owned()));
-    if inquiry.as_of_ms > visit.now_ms + 1_000 {
+    if inquiry.as_of_ms > ctx.now_ms + 1_000 {
         return invalid("That time is in the future. Leave the field empty to ask about now.");
     }
     if until_ms != 0 && !(1..until_ms).contains(&inquiry.as_of_ms) {
         return invalid("To ask about a period, enter its start in “As of” and a later time as its end.");
     }
     let answer = match (person.id.is_empty(), inquiry.tool.is_empty()) {
-        (true, _) => Box::pin(abilities::who_can(visit, &inquiry)).await,
-        (false, true) => Box::pin(abilities::what_can(visit, &inquiry)).await,
-        (false, false) => Box::pin(explanation::explain(visit, &inquiry)).await,
+        (true, _) => Box::pin(abilities::who_can(ctx, &inquiry)).await,
+        (false, true) => Box::pin(abilities::what_can(ctx, &inquiry)).await,
+        (false, false) => Box::pin(explanation::explain(ctx, &inquiry)).await,
     };
     match answer {
         Err(error) if error.code() == "PAST_NOT_KEPT" => Ok(callout(Tone::Warning, error.sentence())),
@@ -123,15 +123,15 @@ async fn answer(visit: &Visit, person: &Person) -> Result<Markup, ConsoleError> 
 }
 
 /// The page without a question, with tools and people from recent calls to start from.
-async fn start(visit: &Visit) -> Markup {
-    let (tools, people) = recent(visit).await.unwrap_or_default();
-    let names = Names::load(visit, people.iter().cloned().collect()).await;
+async fn start(ctx: &Context) -> Markup {
+    let (tools, people) = recent(ctx).await.unwrap_or_default();
+    let names = Names::load(ctx, people.iter().cloned().collect()).await;
     let text = "Enter a tool to see who can call it, a person to see what they can call, or both to see why. Add a time to ask about the past.";
     let who = html! { div.actions { @for tool in &tools {
-        a.button.small href=(visit.here_with(&[("tool", tool)])) { code { (visible(tool)) } }
+        a.button.small href=(ctx.here_with(&[("tool", tool)])) { code { (visible(tool)) } }
     } } };
     let what = html! { div.actions { @for id in &people {
-        a.button.small href=(visit.here_with(&[("principal", id)])) { bdi { (visible(names.text(id))) } }
+        a.button.small href=(ctx.here_with(&[("principal", id)])) { bdi { (visible(names.text(id))) } }
     } } };
     html! {
         (panel(Empty::new(icons::LuScanSearch, "Ask about a tool or a person", text)))
@@ -145,21 +145,20 @@ async fn start(visit: &Visit) -> Markup {
 }
 
 /// Returns the most frequent tools and callers of the latest calls.
-async fn recent(visit: &Visit) -> Option<(Vec<String>, Vec<String>)> {
-    if !visit.may(&pb::audit_methods::QUERY_AUDIT) {
+async fn recent(ctx: &Context) -> Option<(Vec<String>, Vec<String>)> {
+    if !ctx.may(&pb::audit_methods::QUERY_AUDIT) {
         return None;
     }
-    let fields = [("action", "tools/call"), ("outcome", "success"), ("actor_tenant", visit.tenant.as_str())];
+    let fields = [("action", "tools/call"), ("outcome", "success"), ("actor_tenant", ctx.tenant.as_str())];
     let fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let request = pb::QueryAuditRequest {
-        filter: Some(pb::AuditFilter { tenant: visit.tenant.clone(), fields, ..Default::default() }),
+        filter: Some(pb::AuditFilter { tenant: ctx.tenant.clone(), fields, ..Default::default() }),
         page_size: RECENT_CALLS,
         search_ms: search::SEARCH_MS / 2,
         ..Default::default()
     };
     let calls = rows::decode(
-        visit
-            .admin
+        ctx.admin
             .audit()
             .query_audit(crate::progress::without_waiting(request))
             .await

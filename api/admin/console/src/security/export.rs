@@ -15,8 +15,8 @@ use serde_json::json;
 
 use super::sentence::Narrator;
 use super::{event, filter, period, rows};
+use crate::context::Context;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const PAGE_EVENTS: u32 = 1_000;
@@ -24,18 +24,18 @@ const PAGE_SEARCH_MS: u32 = 2_000;
 const CSV_HEAD: &str = "index,time,kind,severity,actor_tenant,actor,actor_name,via,impersonator,ip_address,action,\
     resource_kind,item,outcome,reason,call,caller,called_item,hash,geo_location,diff,agent\r\n";
 
-pub(super) fn button(visit: &Visit, principal: &str) -> Markup {
+pub(super) fn button(ctx: &Context, principal: &str) -> Markup {
     let url = |format: &'static str| {
-        let mut query = filter::parameters(&visit.query, principal, true);
+        let mut query = filter::parameters(&ctx.query, principal, true);
         query.push(("format", format));
-        visit.link("audit/export", &query)
+        ctx.link("audit/export", &query)
     };
     let (Some(csv), Some(lines)) = (url("csv"), url("jsonl")) else { return Markup::default() };
     let content = html! {
         div.stack {
             p { "The file holds every event that matches the current filter, newest first. The export is itself recorded." }
             p.muted { "A filtered file cannot show that nothing is missing. For that, export the whole chain with ctl." }
-            (ctl_command(&["audit", "export", "--tenant", &visit.tenant, "--file", "audit.jsonl"]))
+            (ctl_command(&["audit", "export", "--tenant", &ctx.tenant, "--file", "audit.jsonl"]))
             div.actions { a.button href=(lines) download { "Download JSON Lines" } a.button.primary href=(csv) download { "Download CSV" } }
         }
     };
@@ -53,10 +53,9 @@ struct Export {
     is_csv: bool,
 }
 
-pub(super) async fn download(visit: &Visit) -> Outcome {
-    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, period::ALL, visit.now_ms)?;
-    let filter =
-        pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, visit.query.get("principal")).await? };
+pub(super) async fn download(ctx: &Context) -> Outcome {
+    let (from_ms, to_ms) = period::parse(&ctx.calendar, &ctx.query, period::ALL, ctx.now_ms)?;
+    let filter = pb::AuditFilter { from_ms, to_ms, ..filter::parse(ctx, ctx.query.get("principal")).await? };
     let request = pb::QueryAuditRequest {
         filter: Some(filter),
         page_size: PAGE_EVENTS,
@@ -64,9 +63,8 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
         export: true,
         ..Default::default()
     };
-    let is_csv = visit.query.get("format") != "jsonl";
-    let export =
-        Box::new(Export { admin: visit.admin.clone(), tenant: visit.tenant.clone(), request, is_csv });
+    let is_csv = ctx.query.get("format") != "jsonl";
+    let export = Box::new(Export { admin: ctx.admin.clone(), tenant: ctx.tenant.clone(), request, is_csv });
     // An error of the first page can still be shown. A later one aborts the download, so that it never looks complete.
     let (lines, rest) = Box::pin(next_page(export)).await?;
     let first = if is_csv { format!("\u{feff}{CSV_HEAD}{lines}") } else { lines };
@@ -79,11 +77,7 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
     let (extension, content_type) =
         if is_csv { ("csv", "text/csv; charset=utf-8") } else { ("jsonl", "application/jsonl") };
     Ok(Reply::Download {
-        file_name: format!(
-            "audit-{}-{}.{extension}",
-            visit.tenant,
-            format::text(visit.now_ms, "%Y%m%d-%H%M%S")
-        ),
+        file_name: format!("audit-{}-{}.{extension}", ctx.tenant, format::text(ctx.now_ms, "%Y%m%d-%H%M%S")),
         content_type,
         body: Body::from_stream(stream::iter([Ok::<_, AuditError>(first)]).chain(rest)),
     })

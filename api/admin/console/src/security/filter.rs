@@ -8,10 +8,10 @@ use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
 
 use super::{keys, period, person};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::Params;
-use crate::visit::Visit;
 
 /// The parameters that select events by their content, apart from `principal`.
 const CONTENT: [&str; 10] =
@@ -66,19 +66,19 @@ const CATEGORIES: [(&str, &str, Conditions); 8] = [
 ];
 
 /// Returns the filter of the URL, without a period. `principal` is an id.
-pub(super) async fn parse(visit: &Visit, principal: &str) -> Result<pb::AuditFilter, ConsoleError> {
-    let mut filter = of_query(&visit.query)?;
-    let (key, mut principal) = (without_secret(visit.query.get("key")), principal.to_owned());
+pub(super) async fn parse(ctx: &Context, principal: &str) -> Result<pb::AuditFilter, ConsoleError> {
+    let mut filter = of_query(&ctx.query)?;
+    let (key, mut principal) = (without_secret(ctx.query.get("key")), principal.to_owned());
     if !key.is_empty() {
         filter.fields.insert("via".to_owned(), format!("key:{key}"));
         // The trail has an index of actors, but none of keys.
         if principal.is_empty()
-            && let Some(owner) = keys::get(visit, key).await.and_then(|record| record.key)
+            && let Some(owner) = keys::get(ctx, key).await.and_then(|record| record.key)
         {
             principal = owner.principal;
         }
     }
-    Ok(pb::AuditFilter { tenant: visit.tenant.clone(), principal, ..filter })
+    Ok(pb::AuditFilter { tenant: ctx.tenant.clone(), principal, ..filter })
 }
 
 fn of_query(query: &Params) -> Result<pb::AuditFilter, ConsoleError> {
@@ -138,8 +138,8 @@ pub(super) fn parameters<'a>(
 }
 
 /// The head that the views of the audit log share.
-pub(super) fn page(visit: &Visit) -> Page {
-    let query = parameters(&visit.query, visit.query.get("principal"), false);
+pub(super) fn page(ctx: &Context) -> Page {
+    let query = parameters(&ctx.query, ctx.query.get("principal"), false);
     let views = [
         ("Search", "audit", query.as_slice()),
         ("Live tail", "audit/live", query.as_slice()),
@@ -147,7 +147,7 @@ pub(super) fn page(visit: &Visit) -> Page {
     ];
     let views = views
         .into_iter()
-        .filter_map(|(text, path, query)| Some((text, visit.link(path, query)?, visit.path == path)));
+        .filter_map(|(text, path, query)| Some((text, ctx.link(path, query)?, ctx.path == path)));
     Page::new("Audit log")
         .description(
             "Every call, refusal, login and change, in a signed hash chain that anyone can verify offline.",
@@ -155,8 +155,8 @@ pub(super) fn page(visit: &Visit) -> Page {
         .add(tabs("Views of the audit log", views))
 }
 
-pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
-    let query = &visit.query;
+pub(super) fn form(ctx: &Context, with_period: bool) -> Markup {
+    let query = &ctx.query;
     let text = |name: &str, label: &str| Field::text(name, label).value(query.get(name));
     let select = |name: &str, label: &str, options: Vec<(&str, &str)>| {
         Field::select(name, label, options).value(query.get(name))
@@ -165,19 +165,19 @@ pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
         [("", "Any")].into_iter().chain(names.into_iter().map(|name| (name, name))).collect()
     };
     let is_advanced = ADVANCED.iter().any(|name| !query.get(name).is_empty());
-    visit.filters(html! {
-        @if with_period { (period::presets(visit, period::ALL)) }
+    ctx.filters(html! {
+        @if with_period { (period::presets(ctx, period::ALL)) }
         (select("show", "Show", CATEGORIES.iter().map(|(value, text, _)| (*value, *text)).collect()))
         (select("outcome", "Outcome", OUTCOMES.iter().map(|(value, text, _)| (*value, *text)).collect()))
-        (person::field(visit))
+        (person::field(ctx))
         (text("item", "Tool or record").placeholder("github__*"))
         (text("q", "Contains").placeholder("Words in the event"))
         details.more-filters open[is_advanced] {
             summary { "More filters" }
             div.filters {
                 @if with_period {
-                    (period::time_field(query, "from", "From", visit.now_ms))
-                    (period::time_field(query, "to", "To", visit.now_ms))
+                    (period::time_field(query, "from", "From", ctx.now_ms))
+                    (period::time_field(query, "to", "To", ctx.now_ms))
                 }
                 (Field::text("key", "API key ID").value(without_secret(query.get("key"))))
                 (text("agent", "Agent"))

@@ -9,12 +9,12 @@ use only1mcp_domain::model::{InspectionAction, InspectionRule};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 pub(super) const KIND: &str = "inspection_rule";
@@ -26,12 +26,12 @@ const RELATED: [(&str, &str); 4] = [
     ("network_rule", "Network rules"),
 ];
 
-pub(super) fn may_read(visit: &Visit) -> bool {
-    visit.kinds.iter().any(|kind| kind.name == KIND && kind.may_read)
+pub(super) fn may_read(ctx: &Context) -> bool {
+    ctx.kinds.iter().any(|kind| kind.name == KIND && kind.may_read)
 }
 
 /// The head that the pages on protection share.
-pub(super) fn page(visit: &Visit) -> Page {
+pub(super) fn page(ctx: &Context) -> Page {
     let views = [
         ("Rules", "protection"),
         ("Findings", "protection/findings"),
@@ -39,7 +39,7 @@ pub(super) fn page(visit: &Visit) -> Page {
         ("Try a rule", "protection/try"),
     ];
     let views =
-        views.into_iter().filter_map(|(text, path)| Some((text, visit.link(path, &[])?, visit.path == path)));
+        views.into_iter().filter_map(|(text, path)| Some((text, ctx.link(path, &[])?, ctx.path == path)));
     Page::new("Protection")
         .description(
             "Inspection rules look for patterns, secrets, personal data and invalid arguments in calls.",
@@ -56,9 +56,9 @@ pub(super) fn action_badge(action: InspectionAction) -> Markup {
     }
 }
 
-pub(super) fn rule_link(visit: &Visit, id: &str) -> Markup {
+pub(super) fn rule_link(ctx: &Context, id: &str) -> Markup {
     let (kind, name) = id.strip_prefix("mask:").map_or((KIND, id), |mask| ("mask", mask));
-    visit.anchor(&format!("records/{kind}/{}", segment(name)), html! { code { (id) } })
+    ctx.anchor(&format!("records/{kind}/{}", segment(name)), html! { code { (id) } })
 }
 
 pub(super) fn pointer(pointer: &str) -> Markup {
@@ -70,10 +70,10 @@ pub(super) fn is_built_in(finding: &Finding) -> bool {
     finding.rule.as_str() == PLACEHOLDER_RULE && finding.kind == "placeholder"
 }
 
-pub(super) async fn fetch_all(visit: &Visit, kind: &str) -> Result<Vec<pb::Record>, ConsoleError> {
-    let (mut records, mut next) = fetch_records(visit, kind, PAGE_SIZE, "").await?;
+pub(super) async fn fetch_all(ctx: &Context, kind: &str) -> Result<Vec<pb::Record>, ConsoleError> {
+    let (mut records, mut next) = fetch_records(ctx, kind, PAGE_SIZE, "").await?;
     while !next.is_empty() {
-        let (more, token) = fetch_records(visit, kind, PAGE_SIZE, &next).await?;
+        let (more, token) = fetch_records(ctx, kind, PAGE_SIZE, &next).await?;
         records.extend(more);
         next = token;
     }
@@ -86,27 +86,26 @@ pub(super) fn decode(records: Vec<pb::Record>) -> Result<Vec<InspectionRule>, Co
 
 /// Returns one page of records, and the token of the next.
 pub(super) async fn fetch_records(
-    visit: &Visit,
+    ctx: &Context,
     kind: &str,
     page_size: u32,
     page_token: &str,
 ) -> Result<(Vec<pb::Record>, String), ConsoleError> {
     let request = pb::ListRecordsRequest {
-        consistency: visit.admin.consistency(),
+        consistency: ctx.admin.consistency(),
         kind: kind.to_owned(),
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         page_size,
         page_token: page_token.to_owned(),
         search: String::new(),
     };
-    let page = visit.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.records().list_records(request).await?.into_inner();
     Ok((page.records.into_iter().filter_map(|known| known.record).collect(), page.next_page_token))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (records, next) = fetch_records(visit, KIND, WINDOW_ROWS, visit.query.get(PAGE_PARAM)).await?;
-    let new =
-        visit.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (records, next) = fetch_records(ctx, KIND, WINDOW_ROWS, ctx.query.get(PAGE_PARAM)).await?;
+    let new = ctx.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
     let text = "No call is inspected. Apply the recommended rules under “Rule sets”, or create a rule.";
     let mut table = Table::new("Inspection rules")
         .column("Rule")
@@ -117,30 +116,30 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .column("Callers")
         .actions()
         .empty(Empty::new(icons::LuShieldCheck, "No inspection rules", text));
-    decode(records)?.iter().for_each(|rule| table.push(cells(visit, rule)));
+    decode(records)?.iter().for_each(|rule| table.push(cells(ctx, rule)));
     let related = html! { div.actions { @for (kind, label) in RELATED {
-        @if kind != "network_rule" || visit.tenant == "system" { (visit.link_button(&format!("records/{kind}"), "small", label)) }
+        @if kind != "network_rule" || ctx.tenant == "system" { (ctx.link_button(&format!("records/{kind}"), "small", label)) }
     } } };
-    page(visit)
-        .action(visit.link_button(super::rule_sets::PATH, "", "Rule sets"))
+    page(ctx)
+        .action(ctx.link_button(super::rule_sets::PATH, "", "Rule sets"))
         .action(new)
-        .add(panel(visit.list(table).nouns("rule", "rules").next(&next)))
+        .add(panel(ctx.list(table).nouns("rule", "rules").next(&next)))
         .add(related)
-        .add(ctl_command(&["inspection", "list", "--tenant", &visit.tenant]))
+        .add(ctl_command(&["inspection", "list", "--tenant", &ctx.tenant]))
         .reply()
 }
 
-fn cells(visit: &Visit, rule: &InspectionRule) -> [Markup; 7] {
+fn cells(ctx: &Context, rule: &InspectionRule) -> [Markup; 7] {
     let id = rule.id.as_str();
     let [roles, exempt] = [&rule.roles, &rule.except_roles]
         .map(|roles| roles.iter().map(|role| role.as_str()).collect::<Vec<_>>().join(", "));
     let button = |path: &str, text: &str| {
-        html! { @if let Some(url) = visit.link(path, &[("rule", id)]) {
+        html! { @if let Some(url) = ctx.link(path, &[("rule", id)]) {
             a.button.small href=(url) aria-label={ (text) ": " (id) } { (text) }
         } }
     };
     [
-        html! { (rule_link(visit, id)) @if !rule.description.is_empty() { span.subtext { (visible(&rule.description)) } } },
+        html! { (rule_link(ctx, id)) @if !rule.description.is_empty() { span.subtext { (visible(&rule.description)) } } },
         action_badge(rule.action),
         html! { (checks_of(rule).join(", ")) },
         html! { (places_of(rule).join(", ")) },

@@ -9,9 +9,9 @@ use tokio::sync::Semaphore;
 
 use super::findings;
 use super::inspection_rules::{KIND, decode, fetch_all, page};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// Of the sample and the schema together.
@@ -20,40 +20,39 @@ const INPUT_BYTES_MAX: usize = 1 << 20;
 /// Whoever may read rules can start a trial, and it shares the node's CPUs with calls.
 static TRIALS: Semaphore = Semaphore::const_new(2);
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let mut rules = decode(fetch_all(visit, KIND).await?)?;
-    let is_posted = visit.form.iter().next().is_some();
-    let given = if is_posted { &visit.form } else { &visit.query };
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let mut rules = decode(fetch_all(ctx, KIND).await?)?;
+    let is_posted = ctx.form.iter().next().is_some();
+    let given = if is_posted { &ctx.form } else { &ctx.query };
     let (rule, place) = (given.get("rule"), Place::parse(given.get("place")).unwrap_or(Place::Arguments));
-    let page = page(visit).add(form(visit, &rules, rule, place));
+    let page = page(ctx).add(form(ctx, &rules, rule, place));
     if !is_posted {
         return page.reply();
     }
     rules.retain(|one| (rule.is_empty() && one.covers(InspectedCalls::Mcp)) || one.id.as_str() == rule);
-    let all: Vec<_> = fetch_all(visit, EXEMPTION_KIND).await?.into_iter().filter_map(exemption_of).collect();
-    let (tool, now_ms) =
-        (Some(visit.form.get("tool").to_owned()).filter(|tool| !tool.is_empty()), visit.now_ms);
+    let all: Vec<_> = fetch_all(ctx, EXEMPTION_KIND).await?.into_iter().filter_map(exemption_of).collect();
+    let (tool, now_ms) = (Some(ctx.form.get("tool").to_owned()).filter(|tool| !tool.is_empty()), ctx.now_ms);
     let exempt = move |trial: Trial| trial.exempting(&all, tool.as_deref(), now_ms);
-    match run(rules, exempt, place, visit.form.raw("sample"), visit.form.get("schema")).await {
+    match run(rules, exempt, place, ctx.form.raw("sample"), ctx.form.get("schema")).await {
         Ok((result, omissions)) => {
-            page.add(verdict(&result, place, &omissions)).add(findings::card(visit, &result.findings)).reply()
+            page.add(verdict(&result, place, &omissions)).add(findings::card(ctx, &result.findings)).reply()
         }
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
-fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Card {
+fn form(ctx: &Context, rules: &[InspectionRule], rule: &str, place: Place) -> Card {
     let ids = rules.iter().map(|rule| (rule.id.as_str(), rule.id.as_str()));
     let places = Place::ALL.iter().map(|place| (place.name(), place.name()));
-    let schema = visit.form.raw("schema");
-    let mut command = vec!["inspection", "try", "--tenant", visit.tenant.as_str(), "--place", place.name()];
+    let schema = ctx.form.raw("schema");
+    let mut command = vec!["inspection", "try", "--tenant", ctx.tenant.as_str(), "--place", place.name()];
     command.extend(["--rule", rule].into_iter().filter(|_| !rule.is_empty()));
     let fields = html! {
         (Field::select("rule", "Rule", [("", "All rules for MCP calls")].into_iter().chain(ids)).value(rule)
             .hint("The tools and roles of a rule are ignored."))
         (Field::select("place", "Part of the call", places).value(place.name()))
-        (Field::text("tool", "Tool").value(visit.form.get("tool")).hint("Also applies the exemptions that are limited to this tool."))
-        (Field::text_area("sample", "Sample", 6).code().sensitive().required().value(visit.form.raw("sample"))
+        (Field::text("tool", "Tool").value(ctx.form.get("tool")).hint("Also applies the exemptions that are limited to this tool."))
+        (Field::text_area("sample", "Sample", 6).code().sensitive().required().value(ctx.form.raw("sample"))
             .hint("A text, or a JSON object. It is not stored, and reaches no upstream or checker."))
         details open[!schema.is_empty()] {
             summary { "Input schema" }
@@ -61,7 +60,7 @@ fn form(visit: &Visit, rules: &[InspectionRule], rule: &str, place: Place) -> Ca
         }
         div.actions { button.button.primary { "Try" } }
     };
-    Card::new("").body(html! { (visit.post_form("protection/try", fields)) (ctl_command(&command)) })
+    Card::new("").body(html! { (ctx.post_form("protection/try", fields)) (ctl_command(&command)) })
 }
 
 /// Compiling rules can take milliseconds, so it runs on another thread.

@@ -9,6 +9,7 @@ use only1mcp_text::visible;
 
 use super::person::{self, Person};
 use super::{disable_person_button, revoke_key_button};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::ServerOrder;
 use crate::names::Names;
@@ -16,7 +17,6 @@ use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::time::relative_or_never;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 /// The statuses of keys that can still be used.
@@ -37,13 +37,13 @@ const ORDER: ServerOrder = ServerOrder {
 };
 
 /// Returns a key of this tenant, if it still exists and the caller may read it.
-pub(super) async fn get(visit: &Visit, id: &str) -> Option<pb::KeyRecord> {
-    if id.is_empty() || !visit.may(&pb::principals_methods::LIST_KEYS) {
+pub(super) async fn get(ctx: &Context, id: &str) -> Option<pb::KeyRecord> {
+    if id.is_empty() || !ctx.may(&pb::principals_methods::LIST_KEYS) {
         return None;
     }
     let request =
-        pb::ListKeysRequest { tenant: visit.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
-    visit.admin.principals().list_keys(request).await.ok()?.into_inner().records.pop()
+        pb::ListKeysRequest { tenant: ctx.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
+    ctx.admin.principals().list_keys(request).await.ok()?.into_inner().records.pop()
 }
 
 pub(super) fn label(record: &pb::KeyRecord) -> String {
@@ -69,93 +69,93 @@ pub(super) fn status(record: &pb::KeyRecord) -> Markup {
 }
 
 /// Empty if the key is no longer valid.
-pub(super) fn revoke_button(visit: &Visit, record: &pb::KeyRecord) -> Markup {
+pub(super) fn revoke_button(ctx: &Context, record: &pb::KeyRecord) -> Markup {
     let key = record.key.as_ref().filter(|_| VALID.contains(&record.status.as_str()));
-    key.map(|key| revoke_key_button(visit, &key.id, &label(record))).unwrap_or_default()
+    key.map(|key| revoke_key_button(ctx, &key.id, &label(record))).unwrap_or_default()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let filters = visit.filters(html! {
-        (Field::input("search", "key", "Name or key ID").value(without_secret(visit.query.get("key"))))
-        (person::field(visit))
-        (Field::select("type", "Type", TYPES).value(visit.query.get("type")))
-        (Field::select("status", "Status", STATUSES).value(visit.query.get("status")))
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let filters = ctx.filters(html! {
+        (Field::input("search", "key", "Name or key ID").value(without_secret(ctx.query.get("key"))))
+        (person::field(ctx))
+        (Field::select("type", "Type", TYPES).value(ctx.query.get("type")))
+        (Field::select("status", "Status", STATUSES).value(ctx.query.get("status")))
     });
     let page = Page::new("API keys")
         .description("Every key and login of this tenant. A revocation is enforced on all nodes before it is confirmed.")
         .action(html! {
-            @if let Some(url) = visit.link("keys/new", &[("principal", visit.query.get("principal"))]) {
+            @if let Some(url) = ctx.link("keys/new", &[("principal", ctx.query.get("principal"))]) {
                 a.button.primary href=(url) { (icon(icons::LuPlus)) "Create key" }
             }
         })
         .add(filters);
-    let person = match Person::of_query(visit).await {
+    let person = match Person::of_query(ctx).await {
         Ok(person) => person,
         Err(choices) => return page.add(choices).reply(),
     };
-    let (bar, list) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(list(visit, &person.id)));
+    let (bar, list) = tokio::join!(Box::pin(person.bar(ctx)), Box::pin(list(ctx, &person.id)));
     match list {
         Ok(list) => {
-            page.add(bar).add(list).add(ctl_command(&["key", "list", "--tenant", &visit.tenant])).reply()
+            page.add(bar).add(list).add(ctl_command(&["key", "list", "--tenant", &ctx.tenant])).reply()
         }
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
 /// Asks whom a new key is for, and leads to that account's form.
-pub(super) async fn choose_owner(visit: &Visit) -> Outcome {
+pub(super) async fn choose_owner(ctx: &Context) -> Outcome {
     let form_path = |id: &str| format!("people/{}/new-key", segment(id));
-    let (error, choices) = match Person::of_query(visit).await {
-        Ok(person) if person.exists => return Reply::redirect(visit.url(&form_path(&person.id)), ""),
+    let (error, choices) = match Person::of_query(ctx).await {
+        Ok(person) if person.exists => return Reply::redirect(ctx.url(&form_path(&person.id)), ""),
         Ok(person) if person.id.is_empty() => ("", Markup::default()),
         Ok(_) => ("No account matches. Check the spelling, or add the account first.", Markup::default()),
         Err(choices) => ("", choices),
     };
     let form = html! {
-        form.stack method="get" action=(visit.url(&visit.path)) {
-            (Field::text("principal", "Owner").value(visit.query.get("principal")).required().focus(true).error(error)
+        form.stack method="get" action=(ctx.url(&ctx.path)) {
+            (Field::text("principal", "Owner").value(ctx.query.get("principal")).required().focus(true).error(error)
                 .hint("The name, email address or ID of a person or service account."))
             div.actions {
                 button.button.primary { "Continue" }
-                @if visit.caller.tenant == visit.tenant { (visit.link_button(&form_path(&visit.caller.principal), "", "For myself")) }
-                (visit.link_button("people/-/new", "", "New service account"))
+                @if ctx.caller.tenant == ctx.tenant { (ctx.link_button(&form_path(&ctx.caller.principal), "", "For myself")) }
+                (ctx.link_button("people/-/new", "", "New service account"))
             }
         }
     };
     Page::new("Create an API key")
-        .parent("API keys", visit.url("keys"))
+        .parent("API keys", ctx.url("keys"))
         .description("A key acts as its owner, with the owner's roles.")
         .add(html! { div.narrow.stack { (Card::new("").body(form)) (choices) } })
         .reply()
 }
 
-async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
-    let search = without_secret(visit.query.get("key"));
-    let key_id = if get(visit, search).await.is_some() { search } else { "" };
-    let statuses = match visit.query.get("status") {
+async fn list(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError> {
+    let search = without_secret(ctx.query.get("key"));
+    let key_id = if get(ctx, search).await.is_some() { search } else { "" };
+    let statuses = match ctx.query.get("status") {
         // A search for one key should find it.
         "" if key_id.is_empty() => VALID.map(str::to_owned).to_vec(),
         "" | "all" => Vec::new(),
         status => vec![status.to_owned()],
     };
     let request = pb::ListKeysRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
         principal: principal.to_owned(),
-        page_size: visit.page_rows(),
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_size: ctx.page_rows(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         statuses,
-        logins: Some(visit.query.get("type")).filter(|kind| !kind.is_empty()).map(|kind| kind == "logins"),
+        logins: Some(ctx.query.get("type")).filter(|kind| !kind.is_empty()).map(|kind| kind == "logins"),
         key_id: key_id.to_owned(),
         search: search.to_owned(),
-        order_by: ORDER.order_by(visit),
+        order_by: ORDER.order_by(ctx),
         ..Default::default()
     };
-    let page = visit.admin.principals().list_keys(request).await?.into_inner();
+    let page = ctx.admin.principals().list_keys(request).await?.into_inner();
     let owners =
         page.records.iter().filter_map(|record| Some(record.key.as_ref()?.principal.clone())).collect();
-    let names = Names::load(visit, owners).await;
-    let empty = match visit.query.iter().next() {
+    let names = Names::load(ctx, owners).await;
+    let empty = match ctx.query.iter().next() {
         Some(_) => {
             Empty::new(icons::LuSearchX, "No keys match", "Choose another status, or remove a filter.")
         }
@@ -170,7 +170,7 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
         columns.into_iter().fold(Table::new("API keys and logins"), Table::column).actions().empty(empty);
     for record in &page.records {
         let Some(key) = &record.key else { continue };
-        let cells = cells(visit, &names, record, key);
+        let cells = cells(ctx, &names, record, key);
         if VALID.contains(&record.status.as_str()) {
             table.push_selectable(
                 Selection { value: &key.id, label: &label(record), is_checked: false },
@@ -180,7 +180,7 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
             table.push(cells);
         }
     }
-    let list = visit
+    let list = ctx
         .list(table)
         .nouns("key or login", "keys and logins")
         .sorted_by_server(Some(&ORDER))
@@ -190,26 +190,26 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
     Ok(html! { div.quiet-actions { (panel(list)) } })
 }
 
-fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {
-    let time = |ms| relative_or_never(ms, visit.now_ms);
+fn cells(ctx: &Context, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {
+    let time = |ms| relative_or_never(ms, ctx.now_ms);
     let name = html! { bdi { (visible(&label(record))) } };
     let ends_at_ms = [key.expires_at_ms, key.revoked_at_ms].into_iter().flatten().min();
     [
         html! {
-            @if let Some(url) = visit.link("audit", &[("key", &key.id)]) { a href=(url) title="Events of this key" { (name) } } @else { (name) }
+            @if let Some(url) = ctx.link("audit", &[("key", &key.id)]) { a href=(url) title="Events of this key" { (name) } } @else { (name) }
             span.subtext.mono { (key.id) }
         },
-        names.link(visit, &key.principal),
+        names.link(ctx, &key.principal),
         status(record),
         scope(key),
         time(key.last_used_at_ms),
-        format::relative(key.created_at_ms, visit.now_ms),
+        format::relative(key.created_at_ms, ctx.now_ms),
         time(ends_at_ms),
         html! {
-            (revoke_button(visit, record))
+            (revoke_button(ctx, record))
             // The bar above the table has this button if the list is of one person.
-            @if visit.query.get("principal").is_empty() {
-                (disable_person_button(visit, &key.principal, names.text(&key.principal), !record.principal_disabled))
+            @if ctx.query.get("principal").is_empty() {
+                (disable_person_button(ctx, &key.principal, names.text(&key.principal), !record.principal_disabled))
             }
         },
     ]

@@ -14,43 +14,43 @@ use tonic::Status;
 use super::person::Person;
 use super::sentence::Narrator;
 use super::{filter, rows, search};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
 /// The past events that the page starts with.
 const RECENT_ROWS: u32 = 20;
 /// Events that are waiting are sent together, with one lookup of their names.
 const BATCH_EVENTS_MAX: usize = 200;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let page = filter::page(visit).add(filter::form(visit, false));
-    let person = match Person::of_query(visit).await {
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let page = filter::page(ctx).add(filter::form(ctx, false));
+    let person = match Person::of_query(ctx).await {
         Ok(person) => person,
         Err(choices) => return page.add(choices).reply(),
     };
-    let (bar, tail) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(tail(visit, &person.id)));
+    let (bar, tail) = tokio::join!(Box::pin(person.bar(ctx)), Box::pin(tail(ctx, &person.id)));
     match tail {
-        Ok(tail) => page.add(bar).add(tail).add(search::hidden_note(visit)).reply(),
+        Ok(tail) => page.add(bar).add(tail).add(search::hidden_note(ctx)).reply(),
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
-async fn tail(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
-    let request = pb::GetAuditHeadRequest { consistency: visit.admin.consistency() };
-    let head = visit.admin.audit().get_audit_head(request).await?.into_inner().index;
+async fn tail(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError> {
+    let request = pb::GetAuditHeadRequest { consistency: ctx.admin.consistency() };
+    let head = ctx.admin.audit().get_audit_head(request).await?.into_inner().index;
     let request = pb::QueryAuditRequest {
-        filter: Some(pb::AuditFilter { to_index: head, ..filter::parse(visit, principal).await? }),
+        filter: Some(pb::AuditFilter { to_index: head, ..filter::parse(ctx, principal).await? }),
         page_size: RECENT_ROWS,
         search_ms: search::SEARCH_MS,
         ..Default::default()
     };
-    let events = rows::decode(visit.admin.audit().query_audit(request).await?.into_inner().records)?;
-    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
-    let (after, events_url) = (head.to_string(), visit.url("audit/events/"));
-    let mut query = filter::parameters(&visit.query, principal, false);
+    let events = rows::decode(ctx.admin.audit().query_audit(request).await?.into_inner().records)?;
+    let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
+    let (after, events_url) = (head.to_string(), ctx.url("audit/events/"));
+    let mut query = filter::parameters(&ctx.query, principal, false);
     query.push(("after", &after));
-    let mut table = rows::table().live(visit.url_with("audit/live/rows", &query));
+    let mut table = rows::table().live(ctx.url_with("audit/live/rows", &query));
     for event in &events {
         table.push(rows::cells(&narrator, &events_url, event));
     }
@@ -67,18 +67,18 @@ async fn tail(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
     Ok(html! { div.events.live-tail { (card) } })
 }
 
-pub(super) async fn rows(visit: &Visit) -> Outcome {
-    let last = visit.headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    let after = last.unwrap_or(visit.query.get("after")).parse::<u64>();
-    let filter = filter::parse(visit, visit.query.get("principal")).await?;
+pub(super) async fn rows(ctx: &Context) -> Outcome {
+    let last = ctx.headers.get("last-event-id").and_then(|id| id.to_str().ok());
+    let after = last.unwrap_or(ctx.query.get("after")).parse::<u64>();
+    let filter = filter::parse(ctx, ctx.query.get("principal")).await?;
     let request = pb::WatchAuditRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         from_index: after.map_or(0, |index| index.saturating_add(1)),
         filter: Some(pb::AuditFilter { tenant: String::new(), ..filter }),
     };
-    let watch = || async { visit.admin.audit().watch_audit(request.clone()).await };
-    let messages = Box::pin(visit.admin.repeat(watch)).await?;
-    let (admin, tenant, events_url) = (visit.admin.clone(), visit.tenant.clone(), visit.url("audit/events/"));
+    let watch = || async { ctx.admin.audit().watch_audit(request.clone()).await };
+    let messages = Box::pin(ctx.admin.repeat(watch)).await?;
+    let (admin, tenant, events_url) = (ctx.admin.clone(), ctx.tenant.clone(), ctx.url("audit/events/"));
     // After an error the stream ends, and the browser reconnects from the last event that it has.
     let events = messages.scan((), |_, message| std::future::ready(event_of(message)));
     let batches = events

@@ -47,64 +47,62 @@ use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::get("audit", |visit| Box::pin(search::show(visit))).needs(&QUERY_AUDIT),
-        Route::get("audit/export", |visit| Box::pin(export::download(visit)))
+        Route::get("audit", |ctx| Box::pin(search::show(ctx))).needs(&QUERY_AUDIT),
+        Route::get("audit/export", |ctx| Box::pin(export::download(ctx)))
             .shows_progress(false)
             .needs(&QUERY_AUDIT)
             .needs(&EXPORT_AUDIT),
-        Route::get("audit/live", |visit| Box::pin(live::show(visit))).needs(&WATCH_AUDIT),
-        Route::get("audit/live/rows", |visit| Box::pin(live::rows(visit))).needs(&WATCH_AUDIT),
-        Route::get("audit/events/{index}", |visit| Box::pin(event::show(visit))).needs(&QUERY_AUDIT),
-        Route::get("audit/events/{index}/proof", |visit| Box::pin(chain::proof(visit)))
+        Route::get("audit/live", |ctx| Box::pin(live::show(ctx))).needs(&WATCH_AUDIT),
+        Route::get("audit/live/rows", |ctx| Box::pin(live::rows(ctx))).needs(&WATCH_AUDIT),
+        Route::get("audit/events/{index}", |ctx| Box::pin(event::show(ctx))).needs(&QUERY_AUDIT),
+        Route::get("audit/events/{index}/proof", |ctx| Box::pin(chain::proof(ctx)))
             .shows_progress(false)
             .needs(&PROVE_AUDIT),
-        Route::get("audit/events/{index}/story", |visit| Box::pin(story::of_event(visit)))
-            .needs(&QUERY_AUDIT),
-        Route::get("audit/calls/{id}", |visit| Box::pin(story::of_call(visit))).needs(&QUERY_AUDIT),
-        Route::get("audit/calls/{id}/recording", |visit| Box::pin(recording::show(visit)))
-            .needs(&READ_RECORDING),
-        Route::get("audit/people/{id}", |visit| Box::pin(story::of_person(visit))).needs(&QUERY_AUDIT),
-        Route::get("audit/chain", |visit| Box::pin(chain::show(visit))).needs(&GET_CHECKPOINT),
-        Route::get("audit/chain/checkpoint", |visit| Box::pin(chain::checkpoint(visit)))
+        Route::get("audit/events/{index}/story", |ctx| Box::pin(story::of_event(ctx))).needs(&QUERY_AUDIT),
+        Route::get("audit/calls/{id}", |ctx| Box::pin(story::of_call(ctx))).needs(&QUERY_AUDIT),
+        Route::get("audit/calls/{id}/recording", |ctx| Box::pin(recording::show(ctx))).needs(&READ_RECORDING),
+        Route::get("audit/people/{id}", |ctx| Box::pin(story::of_person(ctx))).needs(&QUERY_AUDIT),
+        Route::get("audit/chain", |ctx| Box::pin(chain::show(ctx))).needs(&GET_CHECKPOINT),
+        Route::get("audit/chain/checkpoint", |ctx| Box::pin(chain::checkpoint(ctx)))
             .shows_progress(false)
             .needs(&GET_CHECKPOINT),
-        Route::get("audit/chain/keys", |visit| Box::pin(chain::keys(visit))).needs(&GET_SIGNERS),
+        Route::get("audit/chain/keys", |ctx| Box::pin(chain::keys(ctx))).needs(&GET_SIGNERS),
         // Alerts are read with the permission of sinks, and their instances with that of a replay.
-        Route::get("alerts", |visit| Box::pin(alerts::show(visit))).needs(&LIST_SINKS).needs(&REPLAY_ALERT),
-        Route::get("alerts/replay", |visit| Box::pin(alert_replay::show(visit))).needs(&REPLAY_ALERT),
-        Route::get("access", |visit| Box::pin(explorer::show(visit))).needs(&WHO_CAN),
-        Route::get("protection", |visit| Box::pin(inspection_rules::show(visit)))
-            .guard(|visit, _| inspection_rules::may_read(visit)),
-        Route::get("protection/findings", |visit| Box::pin(findings::show(visit))).needs(&QUERY_AUDIT),
-        Route::get(exemptions::PATH, |visit| Box::pin(exemptions::show(visit)))
-            .guard(|visit, _| inspection_rules::may_read(visit)),
-        Route::post("protection/exemptions/{id}/remove", |visit| Box::pin(exemptions::remove(visit)))
-            .guard(|visit, _| exemptions::may_write(visit)),
-        Route::get(exempt::PATH, |visit| Box::pin(exempt::show(visit)))
-            .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
-        Route::post(exempt::PATH, |visit| Box::pin(exempt::submit(visit)))
-            .guard(|visit, _| exemptions::may_write(visit) && inspection_rules::may_read(visit)),
-        Route::get(rule_sets::PATH, |visit| Box::pin(rule_sets::show(visit)))
-            .guard(|visit, _| rule_sets::may_apply(visit)),
-        Route::post(rule_sets::PATH, |visit| Box::pin(rule_sets::submit(visit)))
-            .guard(|visit, _| rule_sets::may_apply(visit)),
-        Route::get("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
-            .guard(|visit, _| inspection_rules::may_read(visit)),
-        Route::post("protection/try", |visit| Box::pin(inspection_trial::show(visit)))
-            .guard(|visit, _| inspection_rules::may_read(visit)),
-        Route::get("keys", |visit| Box::pin(keys::show(visit))).needs(&LIST_KEYS),
-        Route::get("keys/new", |visit| Box::pin(keys::choose_owner(visit))).needs(&CREATE_KEY),
-        Route::post("keys/revoke", |visit| Box::pin(revoke_selected::keys(visit)))
+        Route::get("alerts", |ctx| Box::pin(alerts::show(ctx))).needs(&LIST_SINKS).needs(&REPLAY_ALERT),
+        Route::get("alerts/replay", |ctx| Box::pin(alert_replay::show(ctx))).needs(&REPLAY_ALERT),
+        Route::get("access", |ctx| Box::pin(explorer::show(ctx))).needs(&WHO_CAN),
+        Route::get("protection", |ctx| Box::pin(inspection_rules::show(ctx)))
+            .guard(|ctx, _| inspection_rules::may_read(ctx)),
+        Route::get("protection/findings", |ctx| Box::pin(findings::show(ctx))).needs(&QUERY_AUDIT),
+        Route::get(exemptions::PATH, |ctx| Box::pin(exemptions::show(ctx)))
+            .guard(|ctx, _| inspection_rules::may_read(ctx)),
+        Route::post("protection/exemptions/{id}/remove", |ctx| Box::pin(exemptions::remove(ctx)))
+            .guard(|ctx, _| exemptions::may_write(ctx)),
+        Route::get(exempt::PATH, |ctx| Box::pin(exempt::show(ctx)))
+            .guard(|ctx, _| exemptions::may_write(ctx) && inspection_rules::may_read(ctx)),
+        Route::post(exempt::PATH, |ctx| Box::pin(exempt::submit(ctx)))
+            .guard(|ctx, _| exemptions::may_write(ctx) && inspection_rules::may_read(ctx)),
+        Route::get(rule_sets::PATH, |ctx| Box::pin(rule_sets::show(ctx)))
+            .guard(|ctx, _| rule_sets::may_apply(ctx)),
+        Route::post(rule_sets::PATH, |ctx| Box::pin(rule_sets::submit(ctx)))
+            .guard(|ctx, _| rule_sets::may_apply(ctx)),
+        Route::get("protection/try", |ctx| Box::pin(inspection_trial::show(ctx)))
+            .guard(|ctx, _| inspection_rules::may_read(ctx)),
+        Route::post("protection/try", |ctx| Box::pin(inspection_trial::show(ctx)))
+            .guard(|ctx, _| inspection_rules::may_read(ctx)),
+        Route::get("keys", |ctx| Box::pin(keys::show(ctx))).needs(&LIST_KEYS),
+        Route::get("keys/new", |ctx| Box::pin(keys::choose_owner(ctx))).needs(&CREATE_KEY),
+        Route::post("keys/revoke", |ctx| Box::pin(revoke_selected::keys(ctx)))
             .needs(&LIST_KEYS)
             .needs(&REVOKE_KEY),
-        Route::post("people/-/status", |visit| Box::pin(revoke_selected::accounts(visit)))
+        Route::post("people/-/status", |ctx| Box::pin(revoke_selected::accounts(ctx)))
             .needs(&GET_PRINCIPAL)
             .needs(&UPDATE_PRINCIPAL),
-        Route::post("keys/{id}/revoke", |visit| Box::pin(revoke::key(visit))).needs(&REVOKE_KEY),
-        Route::post("people/{id}/disable", |visit| Box::pin(revoke::set_enabled(visit, false)))
+        Route::post("keys/{id}/revoke", |ctx| Box::pin(revoke::key(ctx))).needs(&REVOKE_KEY),
+        Route::post("people/{id}/disable", |ctx| Box::pin(revoke::set_enabled(ctx, false)))
             .needs(&GET_PRINCIPAL)
             .needs(&UPDATE_PRINCIPAL),
-        Route::post("people/{id}/enable", |visit| Box::pin(revoke::set_enabled(visit, true)))
+        Route::post("people/{id}/enable", |ctx| Box::pin(revoke::set_enabled(ctx, true)))
             .needs(&GET_PRINCIPAL)
             .needs(&UPDATE_PRINCIPAL),
     ]

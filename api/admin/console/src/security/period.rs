@@ -4,10 +4,10 @@ use only1mcp_design::Field;
 use only1mcp_files::values::{duration, time_ms};
 use only1mcp_text::period::ReportingCalendar;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::Params;
 use crate::time::{covered_days, fiscal_periods};
-use crate::visit::Visit;
 use crate::zone::time_input;
 
 const PRESETS: [(&str, &str); 7] = [
@@ -68,11 +68,11 @@ pub(crate) fn moment(text: &str, now_ms: u64) -> Result<u64, ConsoleError> {
 }
 
 /// The choice of `since`.
-pub(super) fn presets(visit: &Visit, default: &str) -> Field {
-    let chosen = since(&visit.query, default);
-    let is_period = moment(chosen, visit.now_ms).is_err();
-    let days = if is_period { covered_days(visit, chosen) } else { String::new() };
-    select(&visit.query, default, &[CALENDAR_PRESETS.as_slice(), fiscal_periods(visit)].concat(), &days)
+pub(super) fn presets(ctx: &Context, default: &str) -> Field {
+    let chosen = since(&ctx.query, default);
+    let is_period = moment(chosen, ctx.now_ms).is_err();
+    let days = if is_period { covered_days(ctx, chosen) } else { String::new() };
+    select(&ctx.query, default, &[CALENDAR_PRESETS.as_slice(), fiscal_periods(ctx)].concat(), &days)
 }
 
 /// The choice of `since`, for a search that always ends now.

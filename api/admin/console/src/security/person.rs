@@ -7,8 +7,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::disable_person_button;
+use crate::context::Context;
 use crate::params::segment;
-use crate::visit::Visit;
 
 const CHOICES_MAX: u32 = 20;
 
@@ -34,9 +34,9 @@ impl Person {
     }
 
     /// Looks up an id or an email address.
-    pub(super) async fn get(visit: &Visit, text: &str) -> Self {
-        let request = pb::GetNamesRequest { tenant: visit.tenant.clone(), principals: vec![text.to_owned()] };
-        let response = visit.admin.principals().get_names(request).await;
+    pub(super) async fn get(ctx: &Context, text: &str) -> Self {
+        let request = pb::GetNamesRequest { tenant: ctx.tenant.clone(), principals: vec![text.to_owned()] };
+        let response = ctx.admin.principals().get_names(request).await;
         match response.ok().and_then(|response| response.into_inner().names.pop()) {
             Some(found) => Self::known(&found.id, &found.display_name),
             None => Self { exists: false, ..Self::known(text, "") },
@@ -45,25 +45,25 @@ impl Person {
 
     /// Resolves the parameter `principal`. With `exact`, it is never taken for a name.
     /// Errors: a list to choose from, if several people match.
-    pub(super) async fn of_query(visit: &Visit) -> Result<Self, Markup> {
-        let text = visit.query.get("principal");
+    pub(super) async fn of_query(ctx: &Context) -> Result<Self, Markup> {
+        let text = ctx.query.get("principal");
         if text.is_empty() {
             return Ok(Self::default());
         }
-        let exact = Self::get(visit, text).await;
+        let exact = Self::get(ctx, text).await;
         if exact.exists
-            || !visit.query.get("exact").is_empty()
-            || !visit.may(&pb::principals_methods::LIST_PRINCIPALS)
+            || !ctx.query.get("exact").is_empty()
+            || !ctx.may(&pb::principals_methods::LIST_PRINCIPALS)
         {
             return Ok(exact);
         }
         let request = pb::ListPrincipalsRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             search: text.to_owned(),
             page_size: CHOICES_MAX,
             ..Default::default()
         };
-        let Ok(response) = visit.admin.principals().list_principals(request).await else { return Ok(exact) };
+        let Ok(response) = ctx.admin.principals().list_principals(request).await else { return Ok(exact) };
         let page = response.into_inner();
         let found: Vec<_> = page.records.into_iter().filter_map(|record| record.principal).collect();
         match found.as_slice() {
@@ -74,7 +74,7 @@ impl Person {
                 for one in several {
                     let name = Self::known(&one.id, &one.display_name).name;
                     table.push([
-                        html! { a href=(visit.here_with(&[("principal", &one.id)])) { bdi { (name) } } },
+                        html! { a href=(ctx.here_with(&[("principal", &one.id)])) { bdi { (name) } } },
                         html! { (visible(&one.email)) },
                         html! { code { (one.id) } },
                     ]);
@@ -85,7 +85,7 @@ impl Person {
                 };
                 Err(Card::new("Several people match")
                     .note(note)
-                    .action(exact_link(visit))
+                    .action(exact_link(ctx))
                     .flush(table)
                     .render())
             }
@@ -93,7 +93,7 @@ impl Person {
     }
 
     /// A line that says who was found, with the other pages about them and the button that disables them.
-    pub(super) async fn bar(&self, visit: &Visit) -> Markup {
+    pub(super) async fn bar(&self, ctx: &Context) -> Markup {
         if self.id.is_empty() {
             return Markup::default();
         }
@@ -106,7 +106,7 @@ impl Person {
             pages.push(("Keys", "keys", query.as_slice()));
             pages.push(("Profile", profile.as_str(), &[][..]));
         }
-        let is_enabled = self.is_enabled(visit).await;
+        let is_enabled = self.is_enabled(ctx).await;
         html! {
             div.card.person-bar {
                 div.actions {
@@ -114,43 +114,43 @@ impl Person {
                     @if self.name != self.id { code.muted { (self.id) } }
                     @if !self.exists { (badge(Tone::Neutral, "No such account now")) }
                     @if is_enabled == Some(false) { (badge(Tone::Danger, "Disabled")) }
-                    @if self.is_guess { (exact_link(visit)) }
+                    @if self.is_guess { (exact_link(ctx)) }
                 }
                 div.actions {
                     @for (text, path, query) in pages {
-                        @if let Some(url) = visit.link(path, query).filter(|_| path != visit.path) {
+                        @if let Some(url) = ctx.link(path, query).filter(|_| path != ctx.path) {
                             a.button.small href=(url) { (text) }
                         }
                     }
-                    @if let Some(is_enabled) = is_enabled { (disable_person_button(visit, &self.id, &self.name, is_enabled)) }
+                    @if let Some(is_enabled) = is_enabled { (disable_person_button(ctx, &self.id, &self.name, is_enabled)) }
                 }
             }
         }
     }
 
     /// `None` if the account does not exist, or the caller may not read it.
-    pub(super) async fn is_enabled(&self, visit: &Visit) -> Option<bool> {
-        if !self.exists || !visit.may(&pb::principals_methods::GET_PRINCIPAL) {
+    pub(super) async fn is_enabled(&self, ctx: &Context) -> Option<bool> {
+        if !self.exists || !ctx.may(&pb::principals_methods::GET_PRINCIPAL) {
             return None;
         }
         let request = pb::GetPrincipalRequest {
-            consistency: visit.admin.consistency(),
-            tenant: visit.tenant.clone(),
+            consistency: ctx.admin.consistency(),
+            tenant: ctx.tenant.clone(),
             principal: self.id.clone(),
         };
-        let response = visit.admin.principals().get_principal(request).await.ok()?;
+        let response = ctx.admin.principals().get_principal(request).await.ok()?;
         Some(response.into_inner().record?.principal?.enabled)
     }
 }
 
 /// The text may be the id of a deleted account.
-fn exact_link(visit: &Visit) -> Markup {
-    let text = visit.query.get("principal");
+fn exact_link(ctx: &Context) -> Markup {
+    let text = ctx.query.get("principal");
     html! {
-        @if PrincipalId::new(text).is_ok() { a href=(visit.here_with(&[("exact", "true")])) { "Use “" (text) "” as an exact ID" } }
+        @if PrincipalId::new(text).is_ok() { a href=(ctx.here_with(&[("exact", "true")])) { "Use “" (text) "” as an exact ID" } }
     }
 }
 
-pub(super) fn field(visit: &Visit) -> Field {
-    Field::text("principal", "Person").placeholder("Name, email or ID").value(visit.query.get("principal"))
+pub(super) fn field(ctx: &Context) -> Field {
+    Field::text("principal", "Person").placeholder("Name, email or ID").value(ctx.query.get("principal"))
 }

@@ -7,19 +7,19 @@ use only1mcp_domain::ids::CallId;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// Offers the recording in the story of a call. Empty unless `admission` says that the call was recorded.
-pub(super) fn card(visit: &Visit, admission: &Event) -> Markup {
+pub(super) fn card(ctx: &Context, admission: &Event) -> Markup {
     let Some(until_ms) = admission.recorded_until_ms() else { return Markup::default() };
     let (path, index) = (format!("audit/calls/{}/recording", admission.call()), admission.index.to_string());
     let body = html! {
         (facts([("Retention ends", format::time(until_ms))]))
-        @if let Some(url) = visit.link(&path, &[("index", index.as_str())]) {
+        @if let Some(url) = ctx.link(&path, &[("index", index.as_str())]) {
             div.actions { a.button href=(url) data-panel { "Show the content" } }
             span.subtext { "The audit log records that you read it." }
         } @else {
@@ -29,25 +29,25 @@ pub(super) fn card(visit: &Visit, admission: &Event) -> Markup {
     Card::new("Recorded content").body(body).render()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let call = CallId::parse_hex(visit.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let call = CallId::parse_hex(ctx.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
     let request = pb::ReadRecordingRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         call: call.clone(),
-        admission_index: visit.query.get("index").parse().unwrap_or(0),
+        admission_index: ctx.query.get("index").parse().unwrap_or(0),
         ..Default::default()
     };
-    let found = visit.admin.recordings().read_recording(request).await?.into_inner();
+    let found = ctx.admin.recordings().read_recording(request).await?.into_inner();
     let description = html! {
         "The call to " code { (visible(&found.item)) } " at " (format::time(found.admitted_at_ms)) "."
     };
     Page::new("Recorded content")
-        .parent("Audit log", visit.url("audit"))
-        .parent("Story of the call", visit.url(&format!("audit/calls/{call}")))
+        .parent("Audit log", ctx.url("audit"))
+        .parent("Story of the call", ctx.url(&format!("audit/calls/{call}")))
         .description(description)
         .add(part("Arguments", &found.arguments.unwrap_or_default()))
         .add(part("Result", &found.result.unwrap_or_default()))
-        .add(ctl_command(&["recording", "show", &call, "--tenant", &visit.tenant]))
+        .add(ctl_command(&["recording", "show", &call, "--tenant", &ctx.tenant]))
         .reply()
 }
 

@@ -8,27 +8,27 @@ use only1mcp_text::visible;
 use pb::write_result::Wait;
 
 use crate::bulk::{return_field, return_url};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// A button that revokes a key or login after a confirmation, and returns to this page. Empty if the caller may not.
-pub(crate) fn revoke_key_button(visit: &Visit, key_id: &str, label: &str) -> Markup {
+pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Markup {
     let content = html! {
         p {
             @if !label.is_empty() { strong { bdi { (visible(label)) } } " " }
             code { (key_id) } " stops working on every node, and its open sessions are closed. This cannot be undone."
         }
-        @if visit.caller.tenant == visit.tenant && visit.caller.key_id == key_id {
+        @if ctx.caller.tenant == ctx.tenant && ctx.caller.key_id == key_id {
             (callout(Tone::Warning, "You are logged in with it, so you will be logged out."))
         }
-        (return_field(visit))
-        (ctl_command(&["key", "revoke", key_id, "--tenant", &visit.tenant, "--wait"]))
+        (return_field(ctx))
+        (ctl_command(&["key", "revoke", key_id, "--tenant", &ctx.tenant, "--wait"]))
     };
-    visit.confirm(
+    ctx.confirm(
         &format!("keys/{}/revoke", segment(key_id)),
         "small danger",
         "Revoke",
@@ -40,7 +40,7 @@ pub(crate) fn revoke_key_button(visit: &Visit, key_id: &str, label: &str) -> Mar
 /// A button that disables a principal, or enables a disabled one, after a confirmation, and returns to this page. Empty
 /// if the caller may not.
 pub(crate) fn disable_person_button(
-    visit: &Visit,
+    ctx: &Context,
     principal_id: &str,
     name: &str,
     is_enabled: bool,
@@ -62,60 +62,60 @@ pub(crate) fn disable_person_button(
     let name = visible(if name.is_empty() { principal_id } else { name });
     let content = html! {
         p { strong { bdi { (name) } } " " @if name != principal_id { code { (principal_id) } " " } (effect) }
-        @if is_enabled && visit.caller.tenant == visit.tenant && visit.caller.principal == principal_id {
+        @if is_enabled && ctx.caller.tenant == ctx.tenant && ctx.caller.principal == principal_id {
             (callout(Tone::Warning, "This is your own account. Another administrator would have to enable it."))
         }
-        (return_field(visit))
-        (ctl_command(&["principal", verb, principal_id, "--tenant", &visit.tenant, "--wait"]))
+        (return_field(ctx))
+        (ctl_command(&["principal", verb, principal_id, "--tenant", &ctx.tenant, "--wait"]))
     };
     let question = if is_enabled { format!("Disable {name}?") } else { format!("Enable {name}?") };
-    visit.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, label, &question, content)
+    ctx.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, label, &question, content)
 }
 
-fn waiting(visit: &Visit, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
-    Some(pb::WriteOptions { wait: true, if_revision, ..visit.write_options() })
+fn waiting(ctx: &Context, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
+    Some(pb::WriteOptions { wait: true, if_revision, ..ctx.write_options() })
 }
 
-pub(super) async fn key(visit: &Visit) -> Outcome {
-    let key_id = without_secret(visit.params.get("id"));
+pub(super) async fn key(ctx: &Context) -> Outcome {
+    let key_id = without_secret(ctx.params.get("id"));
     let request = pb::RevokeKeyRequest {
-        options: waiting(visit, None),
-        tenant: visit.tenant.clone(),
+        options: waiting(ctx, None),
+        tenant: ctx.tenant.clone(),
         key_id: key_id.to_owned(),
     };
-    let send = || async { visit.admin.principals().revoke_key(request.clone()).await };
-    let result = visit.admin.repeat(send).await?.result;
-    report(visit, result.unwrap_or_default().wait(), &format!("Key {key_id} is revoked"))
+    let send = || async { ctx.admin.principals().revoke_key(request.clone()).await };
+    let result = ctx.admin.repeat(send).await?.result;
+    report(ctx, result.unwrap_or_default().wait(), &format!("Key {key_id} is revoked"))
 }
 
-pub(super) async fn set_enabled(visit: &Visit, is_enabled: bool) -> Outcome {
+pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {
     let request = pb::GetPrincipalRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
-        principal: visit.params.get("id").to_owned(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
+        principal: ctx.params.get("id").to_owned(),
     };
-    let record = visit.admin.principals().get_principal(request).await?.into_inner().record;
+    let record = ctx.admin.principals().get_principal(request).await?.into_inner().record;
     let record = record.ok_or(ConsoleError::NotFound)?;
     let mut principal = record.principal.ok_or(ConsoleError::NotFound)?;
     let name =
         visible(if principal.display_name.is_empty() { &principal.id } else { &principal.display_name });
     let state = if is_enabled { "enabled" } else { "disabled" };
     if principal.enabled == is_enabled {
-        return Reply::redirect(return_url(visit), format!("{name} is already {state}."));
+        return Reply::redirect(return_url(ctx), format!("{name} is already {state}."));
     }
     principal.enabled = is_enabled;
-    let options = waiting(visit, Some(record.revision));
+    let options = waiting(ctx, Some(record.revision));
     let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
-    let send = || async { visit.admin.principals().update_principal(request.clone()).await };
-    let result = visit.admin.repeat(send).await?.result;
-    report(visit, result.unwrap_or_default().wait(), &format!("{name} is {state}"))
+    let send = || async { ctx.admin.principals().update_principal(request.clone()).await };
+    let result = ctx.admin.repeat(send).await?.result;
+    report(ctx, result.unwrap_or_default().wait(), &format!("{name} is {state}"))
 }
 
 /// INVARIANT: P4
-fn report(visit: &Visit, wait: Wait, change: &str) -> Outcome {
+fn report(ctx: &Context, wait: Wait, change: &str) -> Outcome {
     if wait == Wait::Everywhere {
         let notice = format!("{change}. Every node has applied the change or has stopped admitting calls.");
-        return Reply::redirect(return_url(visit), notice);
+        return Reply::redirect(return_url(ctx), notice);
     }
     let warning = html! {
         (change) ", but not every node confirmed it in time. The change is stored and cannot be lost. A node that \
@@ -125,8 +125,8 @@ fn report(visit: &Visit, wait: Wait, change: &str) -> Outcome {
         .add(callout(Tone::Warning, warning))
         .add(html! {
             div.actions {
-                a.button.primary href=(return_url(visit)) { "Continue" }
-                (visit.link_button("cluster", "", "Check the nodes"))
+                a.button.primary href=(return_url(ctx)) { "Continue" }
+                (ctx.link_button("cluster", "", "Check the nodes"))
             }
         })
         .reply()

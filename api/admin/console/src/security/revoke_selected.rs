@@ -8,11 +8,11 @@ use tonic::Code;
 
 use super::keys::{VALID, label};
 use crate::bulk::{self, BATCH, BulkAction, Item, Progress};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::people;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 const REVOKE: BulkAction<'static> = BulkAction {
     verb: "Revoke",
@@ -67,30 +67,30 @@ async fn send_all(items: &mut [Item<'_>], mut writes: Vec<PendingWrite<'_>>) {
     }
 }
 
-fn is_caller(visit: &Visit, principal: &str) -> bool {
-    visit.caller.tenant == visit.tenant && visit.caller.principal == principal
+fn is_caller(ctx: &Context, principal: &str) -> bool {
+    ctx.caller.tenant == ctx.tenant && ctx.caller.principal == principal
 }
 
-pub(super) async fn keys(visit: &Visit) -> Outcome {
+pub(super) async fn keys(ctx: &Context) -> Outcome {
     let mut ids: Vec<&str> =
-        bulk::selected(visit)?.into_iter().map(without_secret).filter(|id| !id.is_empty()).collect();
-    ids.sort_by_key(|id| *id == visit.caller.key_id);
+        bulk::selected(ctx)?.into_iter().map(without_secret).filter(|id| !id.is_empty()).collect();
+    ids.sort_by_key(|id| *id == ctx.caller.key_id);
     let mut found = Vec::new();
     for id in &ids {
         let request = pb::ListKeysRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             key_id: (*id).to_owned(),
             ..Default::default()
         };
-        found.push(visit.admin.principals().list_keys(request).await?.into_inner().records.pop());
+        found.push(ctx.admin.principals().list_keys(request).await?.into_inner().records.pop());
     }
     let owners =
         found.iter().filter_map(|record| Some(record.as_ref()?.key.as_ref()?.principal.clone())).collect();
-    let names = Names::load(visit, owners).await;
+    let names = Names::load(ctx, owners).await;
     let (mut items, mut writes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
     for (id, record) in ids.into_iter().zip(found) {
         // Skipped keys take a command id too, so that a resubmitted form gives each key the same one.
-        let options = Some(pb::WriteOptions { wait: true, ..visit.write_options() });
+        let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
         let Some(record) = record else {
             items.push(Item::missing(id));
             continue;
@@ -105,26 +105,26 @@ pub(super) async fn keys(visit: &Visit) -> Outcome {
             });
             continue;
         }
-        if id == visit.caller.key_id {
+        if id == ctx.caller.key_id {
             warnings.push("You are logged in with one of these keys, so you will be logged out.".to_owned());
         }
-        let request = pb::RevokeKeyRequest { options, tenant: visit.tenant.clone(), key_id: id.to_owned() };
+        let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: id.to_owned() };
         let send = Box::pin(async move {
-            let send = || async { visit.admin.principals().revoke_key(request.clone()).await };
-            Progress::after_write(visit.admin.repeat(send).await.map(|response| response.result))
+            let send = || async { ctx.admin.principals().revoke_key(request.clone()).await };
+            Progress::after_write(ctx.admin.repeat(send).await.map(|response| response.result))
         });
-        writes.push(PendingWrite { position: items.len(), is_own: is_caller(visit, owner), send });
+        writes.push(PendingWrite { position: items.len(), is_own: is_caller(ctx, owner), send });
         items.push(Item { id, name, progress: Progress::Ready });
     }
-    if !bulk::is_confirmed(visit) {
-        return REVOKE.confirmation(visit, &items, &warnings, &Markup::default());
+    if !bulk::is_confirmed(ctx) {
+        return REVOKE.confirmation(ctx, &items, &warnings, &Markup::default());
     }
     send_all(&mut items, writes).await;
-    REVOKE.report(visit, &items)
+    REVOKE.report(ctx, &items)
 }
 
-pub(super) async fn accounts(visit: &Visit) -> Outcome {
-    let (action, is_enabled) = match visit.form.get("action") {
+pub(super) async fn accounts(ctx: &Context) -> Outcome {
+    let (action, is_enabled) = match ctx.form.get("action") {
         "enable" => (ENABLE, true),
         "disable" => (DISABLE, false),
         _ => {
@@ -134,14 +134,14 @@ pub(super) async fn accounts(visit: &Visit) -> Outcome {
         }
     };
     let (mut items, mut writes, mut records) = (Vec::new(), Vec::new(), Vec::new());
-    for id in bulk::selected(visit)? {
-        let options = visit.write_options();
+    for id in bulk::selected(ctx)? {
+        let options = ctx.write_options();
         let request = pb::GetPrincipalRequest {
             consistency: None,
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             principal: id.to_owned(),
         };
-        let record = match visit.admin.principals().get_principal(request).await {
+        let record = match ctx.admin.principals().get_principal(request).await {
             Err(status) if status.code() == Code::NotFound => None,
             response => response?.into_inner().record,
         };
@@ -164,18 +164,18 @@ pub(super) async fn accounts(visit: &Visit) -> Outcome {
         let options = Some(pb::WriteOptions { wait: true, if_revision: Some(revision), ..options });
         let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
         let send = Box::pin(async move {
-            let send = || async { visit.admin.principals().update_principal(request.clone()).await };
-            Progress::after_write(visit.admin.repeat(send).await.map(|response| response.result))
+            let send = || async { ctx.admin.principals().update_principal(request.clone()).await };
+            Progress::after_write(ctx.admin.repeat(send).await.map(|response| response.result))
         });
-        writes.push(PendingWrite { position: items.len(), is_own: is_caller(visit, id), send });
+        writes.push(PendingWrite { position: items.len(), is_own: is_caller(ctx, id), send });
         items.push(Item { id, name, progress: Progress::Ready });
     }
-    if bulk::is_confirmed(visit) {
+    if bulk::is_confirmed(ctx) {
         send_all(&mut items, writes).await;
-        return action.report(visit, &items);
+        return action.report(ctx, &items);
     }
     let dry_run = pb::ApplyRequest { records, dry_run: true, ..Default::default() };
-    let mut warnings = match visit.admin.records().apply(dry_run).await {
+    let mut warnings = match ctx.admin.records().apply(dry_run).await {
         Ok(response) => response.into_inner().warnings,
         Err(status) => {
             vec![format!("Some of these changes may be refused. {}", ConsoleError::from(status).sentence())]
@@ -187,9 +187,9 @@ pub(super) async fn accounts(visit: &Visit) -> Outcome {
         );
     }
     action.confirmation(
-        visit,
+        ctx,
         &items,
         &warnings,
-        &html! { input type="hidden" name="action" value=(visit.form.get("action")); },
+        &html! { input type="hidden" name="action" value=(ctx.form.get("action")); },
     )
 }

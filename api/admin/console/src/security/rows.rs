@@ -9,8 +9,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::sentence::Narrator;
+use crate::context::Context;
 use crate::reasons;
-use crate::visit::Visit;
 
 pub(super) fn decode(records: Vec<pb::AuditRecord>) -> Result<Vec<Event>, AuditError> {
     records.into_iter().map(Event::decode).collect()
@@ -25,10 +25,10 @@ pub(super) fn table() -> Table {
         .number("Index")
 }
 
-pub(crate) async fn event_table(visit: &Visit, records: Vec<pb::AuditRecord>) -> Result<Table, AuditError> {
+pub(crate) async fn event_table(ctx: &Context, records: Vec<pb::AuditRecord>) -> Result<Table, AuditError> {
     let events = decode(records)?;
-    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
-    let (mut table, events_url) = (table(), visit.url("audit/events/"));
+    let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
+    let (mut table, events_url) = (table(), ctx.url("audit/events/"));
     for event in &events {
         table.push(cells(&narrator, &events_url, event));
     }

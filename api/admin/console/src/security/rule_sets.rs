@@ -6,39 +6,39 @@ use only1mcp_design::Card;
 use only1mcp_proto::{admin as pb, model as m};
 
 use super::inspection_rules::KIND;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{self, Step, Task};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 pub(super) const PATH: &str = "protection/sets";
 const ALERT_KIND: &str = "alert";
 
-pub(super) fn may_apply(visit: &Visit) -> bool {
-    may_create(visit, KIND)
+pub(super) fn may_apply(ctx: &Context) -> bool {
+    may_create(ctx, KIND)
 }
 
-fn may_create(visit: &Visit, name: &str) -> bool {
-    visit.kinds.iter().any(|kind| kind.name == name && kind.may_create)
+fn may_create(ctx: &Context, name: &str) -> bool {
+    ctx.kinds.iter().any(|kind| kind.name == name && kind.may_create)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    page(visit, &Rejection::default())
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, &Rejection::default())
 }
 
-fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
+fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let page = Page::new("Rule sets")
-        .parent("Protection", visit.url("protection"))
+        .parent("Protection", ctx.url("protection"))
         .description("A set replaces the rules that have the same IDs, so you can switch between the two.")
         .status(rejection.status)
         .add(&rejection.callout);
-    RuleSet::ALL.into_iter().fold(page, |page, set| page.add(card(visit, set))).reply()
+    RuleSet::ALL.into_iter().fold(page, |page, set| page.add(card(ctx, set))).reply()
 }
 
-fn card(visit: &Visit, set: RuleSet) -> Card {
+fn card(ctx: &Context, set: RuleSet) -> Card {
     let (title, text) = match set {
         RuleSet::Recommended => (
             "Recommended",
@@ -59,30 +59,30 @@ fn card(visit: &Visit, set: RuleSet) -> Card {
         }
     };
     let command = ctl_command(&["inspection", "recommended", "--set", set.name()]);
-    Card::new(title).body(html! { (visit.post_form(PATH, form)) (command) })
+    Card::new(title).body(html! { (ctx.post_form(PATH, form)) (command) })
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let set = RuleSet::parse(visit.form.get("set"))
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let set = RuleSet::parse(ctx.form.get("set"))
         .ok_or_else(|| ConsoleError::Invalid("Choose a set of rules.".to_owned()))?;
-    let mut task = Task::new(visit, &format!("Apply the {} rules?", set.name()));
+    let mut task = Task::new(ctx, &format!("Apply the {} rules?", set.name()));
     let mut replaced = Vec::new();
-    for record in set.records(&visit.tenant).map_err(ConsoleError::Invalid)? {
+    for record in set.records(&ctx.tenant).map_err(ConsoleError::Invalid)? {
         let Some(pb::record::Kind::Plain(m::PlainRecord { kind: Some(record) })) = record.kind else {
             continue;
         };
         match &record {
             m::plain_record::Kind::InspectionRule(rule) => {
-                let known = task::get(visit, KIND, &rule.id).await?;
+                let known = task::get(ctx, KIND, &rule.id).await?;
                 replaced.extend(known.is_some().then(|| rule.id.clone()));
                 task.put(task::plain(record), known.map_or(0, |known| known.revision));
             }
-            m::plain_record::Kind::Alert(alert) if !may_create(visit, ALERT_KIND) => task.warn(format!(
+            m::plain_record::Kind::Alert(alert) if !may_create(ctx, ALERT_KIND) => task.warn(format!(
                 "Your roles do not allow you to create the alert {}. Unless it exists, secrets in prompts only leave findings.",
                 alert.id
             )),
             // An existing alert keeps its sinks.
-            m::plain_record::Kind::Alert(alert) if task::get(visit, ALERT_KIND, &alert.id).await?.is_none() => {
+            m::plain_record::Kind::Alert(alert) if task::get(ctx, ALERT_KIND, &alert.id).await?.is_none() => {
                 task.create(task::plain(record));
             }
             _ => {}
@@ -96,9 +96,9 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
     }
     match task.save(&[]).await? {
         Step::Saved(saved) => {
-            saved.redirect(visit.url("protection"), format!("The {} rules are applied.", set.name()))
+            saved.redirect(ctx.url("protection"), format!("The {} rules are applied.", set.name()))
         }
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => page(visit, &rejection),
+        Step::Rejected(rejection) => page(ctx, &rejection),
     }
 }

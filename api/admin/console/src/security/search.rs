@@ -7,9 +7,9 @@ use only1mcp_proto::admin as pb;
 use super::person::Person;
 use super::sentence::Narrator;
 use super::{export, filter, period, rows};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
 /// How long a page searches before it shows what it has.
@@ -18,46 +18,46 @@ pub(super) const SEARCH_MS: u32 = 120;
 pub(super) const DEFERRED_SEARCH_MS: u32 = 3_000;
 pub(super) const NARROW_ADVICE: &str = "An exact person or tool is faster.";
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let page = filter::page(visit).add(filter::form(visit, true));
-    let person = match Person::of_query(visit).await {
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let page = filter::page(ctx).add(filter::form(ctx, true));
+    let person = match Person::of_query(ctx).await {
         Ok(person) => person,
         Err(choices) => return page.add(choices).reply(),
     };
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(results(visit, &person.id)).await?));
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(results(ctx, &person.id)).await?));
     }
-    let (bar, results) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(results(visit, &person.id)));
+    let (bar, results) = tokio::join!(Box::pin(person.bar(ctx)), Box::pin(results(ctx, &person.id)));
     match results {
-        Ok(results) => page.action(export::button(visit, &person.id)).add(bar).add(results).reply(),
+        Ok(results) => page.action(export::button(ctx, &person.id)).add(bar).add(results).reply(),
         Err(error) => page.status(error.status()).add(error.callout()).reply(),
     }
 }
 
-async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
+async fn results(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError> {
     // A page token is valid for one filter only, so all pages count their period from the time of the first.
-    let (started, page_token) = visit.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
-    let started_ms = started.parse().unwrap_or(visit.now_ms);
-    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, period::ALL, started_ms)?;
+    let (started, page_token) = ctx.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
+    let started_ms = started.parse().unwrap_or(ctx.now_ms);
+    let (from_ms, to_ms) = period::parse(&ctx.calendar, &ctx.query, period::ALL, started_ms)?;
     let request = pb::QueryAuditRequest {
-        consistency: visit.admin.consistency(),
-        filter: Some(pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, principal).await? }),
+        consistency: ctx.admin.consistency(),
+        filter: Some(pb::AuditFilter { from_ms, to_ms, ..filter::parse(ctx, principal).await? }),
         page_size: PAGE_ROWS,
         page_token: page_token.to_owned(),
-        search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
+        search_ms: if ctx.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
         ..Default::default()
     };
     let response =
-        visit.admin.repeat(|| async { visit.admin.audit().query_audit(request.clone()).await }).await?;
+        ctx.admin.repeat(|| async { ctx.admin.audit().query_audit(request.clone()).await }).await?;
     let events = rows::decode(response.records)?;
-    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
     let next = match response.next_page_token.as_str() {
         "" => String::new(),
         token => format!("{started_ms}.{token}"),
     };
     let is_unfinished = !next.is_empty() && events.len() < PAGE_ROWS as usize;
-    let mut table = rows::table().empty(empty(visit, is_unfinished, !page_token.is_empty()));
-    let events_url = visit.url("audit/events/");
+    let mut table = rows::table().empty(empty(ctx, is_unfinished, !page_token.is_empty()));
+    let events_url = ctx.url("audit/events/");
     for event in &events {
         table.push(rows::cells(&narrator, &events_url, event));
     }
@@ -67,27 +67,26 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         (false, true) => format!("{count}. There are no older matches."),
         (false, false) => format!("{count} on this page, newest first"),
     };
-    let longer =
-        (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
+    let longer = (is_unfinished && !ctx.is_fragment()).then(|| ctx.here_with(&[(FRAGMENT_PARAM, "results")]));
     Ok(html! {
         div.stack.events data-load=[&longer] {
-            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some(), NARROW_ADVICE)) }
-            (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next })))
-            (hidden_note(visit))
+            @if is_unfinished { (unfinished(ctx, response.reached_ms, &next, longer.is_some(), NARROW_ADVICE)) }
+            (panel(table).flush(ctx.pagination(&summary, if is_unfinished { "" } else { &next })))
+            (hidden_note(ctx))
         }
     })
 }
 
 /// `is_running`: the script is loading the results of a longer search.
 pub(crate) fn unfinished(
-    visit: &Visit,
+    ctx: &Context,
     reached_ms: u64,
     next: &str,
     is_running: bool,
     advice: &str,
 ) -> Markup {
     let button = html! {
-        a.button.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next)])) { (icon(icons::LuSearch)) "Continue search" }
+        a.button.small rel="next" href=(ctx.here_with(&[(PAGE_PARAM, next)])) { (icon(icons::LuSearch)) "Continue search" }
     };
     let content = html! {
         div.unfinished {
@@ -103,8 +102,8 @@ pub(crate) fn unfinished(
     callout(if is_running { Tone::Info } else { Tone::Warning }, content)
 }
 
-fn empty(visit: &Visit, is_unfinished: bool, is_later_page: bool) -> Markup {
-    let (symbol, title, text) = match (is_unfinished, is_later_page, filter::is_set(&visit.query)) {
+fn empty(ctx: &Context, is_unfinished: bool, is_later_page: bool) -> Markup {
+    let (symbol, title, text) = match (is_unfinished, is_later_page, filter::is_set(&ctx.query)) {
         (true, ..) => (icons::LuHourglass, "No matches so far", "Older events may still match."),
         (false, true, _) => {
             (icons::LuSearchX, "No older matches", "The search has reached the start of the period.")
@@ -122,12 +121,12 @@ fn empty(visit: &Visit, is_unfinished: bool, is_later_page: bool) -> Markup {
 }
 
 /// Says what the default view leaves out.
-pub(super) fn hidden_note(visit: &Visit) -> Markup {
+pub(super) fn hidden_note(ctx: &Context) -> Markup {
     html! {
-        @if filter::hides_routine(&visit.query) {
+        @if filter::hides_routine(&ctx.query) {
             p.subtext {
                 "This view leaves out the results of successful calls, and reads of the log and of costs. "
-                a href=(visit.here_with(&[("show", "all"), (PAGE_PARAM, "")])) { "Show every event" }
+                a href=(ctx.here_with(&[("show", "all"), (PAGE_PARAM, "")])) { "Show every event" }
             }
         }
     }

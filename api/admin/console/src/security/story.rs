@@ -14,11 +14,11 @@ use tokio::time::error::Elapsed;
 use super::person::Person;
 use super::sentence::Narrator;
 use super::{event, period, recording, rows};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::progress::timeout;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred};
 
 /// Of each part of a story.
@@ -27,37 +27,37 @@ const EVENTS_MAX: usize = 1_000;
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(8);
 const PERIOD_DEFAULT: &str = "24h";
 
-fn placeholder(visit: &Visit) -> Markup {
-    deferred("the story", &visit.here_with(&[(FRAGMENT_PARAM, "story")]))
+fn placeholder(ctx: &Context) -> Markup {
+    deferred("the story", &ctx.here_with(&[(FRAGMENT_PARAM, "story")]))
 }
 
-fn frame(visit: &Visit, title: &str, option: &str, value: &str) -> Outcome {
+fn frame(ctx: &Context, title: &str, option: &str, value: &str) -> Outcome {
     Page::new(title)
-        .parent("Audit log", visit.url("audit"))
+        .parent("Audit log", ctx.url("audit"))
         .description("What led up to it and what followed: the key, the grant, approvals, the session and related changes.")
-        .add(placeholder(visit))
-        .add(ctl_command(&["audit", "story", "--tenant", &visit.tenant, option, value]))
+        .add(placeholder(ctx))
+        .add(ctl_command(&["audit", "story", "--tenant", &ctx.tenant, option, value]))
         .reply()
 }
 
-pub(super) async fn of_call(visit: &Visit) -> Outcome {
-    let id = CallId::parse_hex(visit.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
-    if !visit.is_fragment() {
-        return frame(visit, "Story of a call", "--call", &id);
+pub(super) async fn of_call(ctx: &Context) -> Outcome {
+    let id = CallId::parse_hex(ctx.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
+    if !ctx.is_fragment() {
+        return frame(ctx, "Story of a call", "--call", &id);
     }
-    let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
-    let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_call(&id))).await;
-    Box::pin(around_event(visit, story, ended)).await
+    let mut story = Story::new(&ctx.admin, ctx.tenant.clone(), EVENTS_MAX);
+    let ended = timeout(ctx, SEARCH_TIMEOUT, Box::pin(story.of_call(&id))).await;
+    Box::pin(around_event(ctx, story, ended)).await
 }
 
-pub(super) async fn of_event(visit: &Visit) -> Outcome {
-    let index = event::index(visit)?;
-    if !visit.is_fragment() {
-        return frame(visit, &format!("Story of event {index}"), "--index", &index.to_string());
+pub(super) async fn of_event(ctx: &Context) -> Outcome {
+    let index = event::index(ctx)?;
+    if !ctx.is_fragment() {
+        return frame(ctx, &format!("Story of event {index}"), "--index", &index.to_string());
     }
-    let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
-    let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_index(index))).await;
-    Box::pin(around_event(visit, story, ended)).await
+    let mut story = Story::new(&ctx.admin, ctx.tenant.clone(), EVENTS_MAX);
+    let ended = timeout(ctx, SEARCH_TIMEOUT, Box::pin(story.of_index(index))).await;
+    Box::pin(around_event(ctx, story, ended)).await
 }
 
 type Ended = Result<Result<(), AuditError>, Elapsed>;
@@ -99,7 +99,7 @@ fn caption(part: &str) -> String {
 }
 
 /// One step of a timeline. `result` is the event that ended its call.
-fn step(visit: &Visit, narrator: &Narrator, part: &str, event: &Event, result: Option<&Event>) -> Markup {
+fn step(ctx: &Context, narrator: &Narrator, part: &str, event: &Event, result: Option<&Event>) -> Markup {
     let decisive = result.filter(|result| result.content.outcome != EventOutcome::Success).unwrap_or(event);
     let session = event.content.detail(AGENT_SESSION_DETAIL).map(|id| format!("Session {id}"));
     let notes = [
@@ -112,58 +112,58 @@ fn step(visit: &Visit, narrator: &Narrator, part: &str, event: &Event, result: O
     html! {
         li class=(rows::verdict(decisive).0.class()) aria-current=[is_focus(part).then_some("step")] {
             (format::time(event.content.log_time.0))
-            div { (rows::link(narrator, &visit.url("audit/events/"), event)) span.subtext { (notes.join(" · ")) } }
+            div { (rows::link(narrator, &ctx.url("audit/events/"), event)) span.subtext { (notes.join(" · ")) } }
             (rows::outcome(decisive))
         }
     }
 }
 
-async fn around_event(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome {
+async fn around_event(ctx: &Context, story: Story<'_>, ended: Ended) -> Outcome {
     let warning = warning(&story, ended)?;
     let (parts, events): (Vec<String>, Vec<Event>) = story.events.into_values().unzip();
-    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
     let focus = parts.iter().position(|part| is_focus(part)).and_then(|position| events.get(position));
     let Some(focus) = focus else { return Ok(Reply::Fragment(warning)) };
-    let actor = Box::pin(event::actor_card(visit, focus)).await;
-    let explain = html! { @if let Some(url) = event::explain_url(visit, focus) { a.button.small href=(url) { "Explain" } } };
+    let actor = Box::pin(event::actor_card(ctx, focus)).await;
+    let explain = html! { @if let Some(url) = event::explain_url(ctx, focus) { a.button.small href=(url) { "Explain" } } };
     let steps = html! {
-        ol.story { @for (part, event) in parts.iter().zip(&events) { (step(visit, &narrator, part, event, None)) } }
+        ol.story { @for (part, event) in parts.iter().zip(&events) { (step(ctx, &narrator, part, event, None)) } }
     };
     Ok(Reply::Fragment(html! {
         (warning)
-        div.with-aside { (Card::new("Timeline").note("Oldest first").action(explain).flush(steps)) div.stack { (recording::card(visit, focus)) (actor) } }
+        div.with-aside { (Card::new("Timeline").note("Oldest first").action(explain).flush(steps)) div.stack { (recording::card(ctx, focus)) (actor) } }
     }))
 }
 
-pub(super) async fn of_person(visit: &Visit) -> Outcome {
-    let id = visit.params.get("id");
+pub(super) async fn of_person(ctx: &Context) -> Outcome {
+    let id = ctx.params.get("id");
     PrincipalId::new(id).map_err(|_| ConsoleError::NotFound)?;
-    let (from_ms, to_ms) = period::parse(&visit.calendar, &visit.query, PERIOD_DEFAULT, visit.now_ms)?;
-    if visit.is_fragment() {
-        let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
+    let (from_ms, to_ms) = period::parse(&ctx.calendar, &ctx.query, PERIOD_DEFAULT, ctx.now_ms)?;
+    if ctx.is_fragment() {
+        let mut story = Story::new(&ctx.admin, ctx.tenant.clone(), EVENTS_MAX);
         // Log time may be slightly ahead of this node's clock.
-        let to_ms = if to_ms == 0 { visit.now_ms + 60_000 } else { to_ms };
-        let ended = timeout(visit, SEARCH_TIMEOUT, Box::pin(story.of_person(id, from_ms, to_ms))).await;
-        return Box::pin(around_person(visit, story, ended)).await;
+        let to_ms = if to_ms == 0 { ctx.now_ms + 60_000 } else { to_ms };
+        let ended = timeout(ctx, SEARCH_TIMEOUT, Box::pin(story.of_person(id, from_ms, to_ms))).await;
+        return Box::pin(around_person(ctx, story, ended)).await;
     }
-    let person = Person::get(visit, id).await;
-    let filters = visit.filters(html! {
-        (period::presets(visit, PERIOD_DEFAULT))
-        (period::time_field(&visit.query, "from", "From", visit.now_ms))
-        (period::time_field(&visit.query, "to", "To", visit.now_ms))
+    let person = Person::get(ctx, id).await;
+    let filters = ctx.filters(html! {
+        (period::presets(ctx, PERIOD_DEFAULT))
+        (period::time_field(&ctx.query, "from", "From", ctx.now_ms))
+        (period::time_field(&ctx.query, "to", "To", ctx.now_ms))
     });
-    let bar = person.bar(visit).await;
+    let bar = person.bar(ctx).await;
     Page::new(&format!("Story of {}", person.name))
-        .parent("Audit log", visit.url("audit"))
+        .parent("Audit log", ctx.url("audit"))
         .description("What this account did, how its calls ended, and what was changed about it.")
         .add(bar)
         .add(filters)
-        .add(placeholder(visit))
-        .add(ctl_command(&["audit", "story", "--tenant", &visit.tenant, "--principal", id]))
+        .add(placeholder(ctx))
+        .add(ctl_command(&["audit", "story", "--tenant", &ctx.tenant, "--principal", id]))
         .reply()
 }
 
-async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome {
+async fn around_person(ctx: &Context, story: Story<'_>, ended: Ended) -> Outcome {
     let warning = warning(&story, ended)?;
     let (mut parts, mut events, mut results) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (part, event) in story.events.into_values().rev() {
@@ -174,7 +174,7 @@ async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome
             events.push(event);
         }
     }
-    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
     if events.is_empty() {
         let empty = Empty::new(
             icons::LuHistory,
@@ -201,7 +201,7 @@ async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome
     let steps = html! {
         ol.story {
             @for (part, event) in parts.iter().zip(&events) {
-                (step(visit, &narrator, part, event, results.get(&event.call()).filter(|_| is_call(event))))
+                (step(ctx, &narrator, part, event, results.get(&event.call()).filter(|_| is_call(event))))
             }
         }
     };

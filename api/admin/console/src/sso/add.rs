@@ -7,21 +7,21 @@ use only1mcp_proto::model as m;
 use super::addresses::{address_field, default_address, read_address, urls};
 use super::presets::Product;
 use super::providers::{path, record};
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::Params;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{self, Step, Task};
-use crate::visit::Visit;
 
 const FIELDS: [&str; 8] =
     ["address", "issuer", "client_id", "client_secret", "metadata_url", "metadata", "scopes", "title"];
 
 /// Returns the provider that the fields describe.
-fn provider(visit: &Visit, fields: &Params) -> m::Provider {
+fn provider(ctx: &Context, fields: &Params) -> m::Provider {
     let (product, text) = (Product::find(fields.get("preset")), |name: &str| fields.get(name).to_owned());
     m::Provider {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         id: text("id"),
         title: text("title"),
         r#type: product.provider_type().to_owned(),
@@ -38,7 +38,7 @@ fn provider(visit: &Visit, fields: &Params) -> m::Provider {
     }
 }
 
-fn settings(visit: &Visit, product: &Product, fields: &Params, rejection: &Rejection) -> Markup {
+fn settings(ctx: &Context, product: &Product, fields: &Params, rejection: &Rejection) -> Markup {
     let filled = |field: Field, name: &str| field.value(fields.get(name)).error(rejection.error(name));
     html! {
         @if product.key == "saml" {
@@ -49,7 +49,7 @@ fn settings(visit: &Visit, product: &Product, fields: &Params, rejection: &Rejec
                 (filled(Field::input("url", "issuer", "Issuer URL").hint(&format!("Such as {}", product.issuer)).required(), "issuer"))
             }
             (filled(Field::text("client_id", "Client ID").code().required(), "client_id"))
-            (visit.secret_field("client_secret", "Client secret").error(rejection.error("client_secret")).required())
+            (ctx.secret_field("client_secret", "Client secret").error(rejection.error("client_secret")).required())
         }
         div.fields {
             (filled(Field::text("title", "Name on the login page"), "title"))
@@ -58,11 +58,11 @@ fn settings(visit: &Visit, product: &Product, fields: &Params, rejection: &Rejec
     }
 }
 
-fn page(visit: &Visit, fields: &Params, rejection: &Rejection) -> Outcome {
+fn page(ctx: &Context, fields: &Params, rejection: &Rejection) -> Outcome {
     let product = Product::find(fields.get("preset"));
     let registration = html! {
         p { (product.registration) " " (product.groups) }
-        (urls(visit, &provider(visit, fields)))
+        (urls(ctx, &provider(ctx, fields)))
         (address_field().value(fields.get("address")).error(rejection.error("address")).required())
     };
     let form = html! {
@@ -71,22 +71,22 @@ fn page(visit: &Visit, fields: &Params, rejection: &Rejection) -> Outcome {
         // The id is part of the URI that the person has registered, so it is not derived again.
         input type="hidden" name="id" value=(fields.get("id"));
         (Card::new("1. Register the gateway at your provider").body(registration))
-        (Card::new("2. Enter what your provider shows").body(settings(visit, product, fields, rejection)))
-        div.actions { button.button.primary { "Save and test login" } (visit.link_button("sso", "", "Cancel")) }
+        (Card::new("2. Enter what your provider shows").body(settings(ctx, product, fields, rejection)))
+        div.actions { button.button.primary { "Save and test login" } (ctx.link_button("sso", "", "Cancel")) }
     };
     Page::new(&format!("Connect {}", product.name))
         .status(rejection.status)
-        .parent("Single sign-on", visit.url("sso"))
+        .parent("Single sign-on", ctx.url("sso"))
         .description("After the test, you choose the roles of each group. Until then, a login gives no role.")
-        .add(html! { div.narrow { (visit.post_form("sso/-/new", form)) } })
+        .add(html! { div.narrow { (ctx.post_form("sso/-/new", form)) } })
         .reply()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let product = Product::find(visit.query.get("preset"));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let product = Product::find(ctx.query.get("preset"));
     let (id, title) =
         if product.is_preset() { (product.key, product.name) } else { ("sso", "Single sign-on") };
-    let (id, address) = (task::free_id(visit, "provider", id).await?, default_address(visit));
+    let (id, address) = (task::free_id(ctx, "provider", id).await?, default_address(ctx));
     let defaults = [
         ("preset", product.key),
         ("id", id.as_str()),
@@ -96,27 +96,28 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     ];
     let fields: Params =
         defaults.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-    page(visit, &fields, &Rejection::default())
+    page(ctx, &fields, &Rejection::default())
 }
 
-fn read_form(visit: &Visit) -> Result<m::Provider, Rejection> {
-    let provider = m::Provider { address: read_address(visit)?, ..provider(visit, &visit.form) };
+fn read_form(ctx: &Context) -> Result<m::Provider, Rejection> {
+    let provider = m::Provider { address: read_address(ctx)?, ..provider(ctx, &ctx.form) };
     if provider.r#type == "saml" && provider.metadata.is_empty() == provider.metadata_url.is_empty() {
         return Err(Rejection::at("metadata_url", "Enter either the metadata's URL or its XML."));
     }
     Ok(provider)
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let mut task = Task::new(visit, "Add the identity provider?");
-    match read_form(visit) {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let mut task = Task::new(ctx, "Add the identity provider?");
+    match read_form(ctx) {
         Ok(provider) => task.create(record(provider)),
-        Err(rejection) => return page(visit, &visit.form, &rejection),
+        Err(rejection) => return page(ctx, &ctx.form, &rejection),
     };
     match task.save(&FIELDS.map(|name| (name, name))).await? {
-        Step::Saved(saved) => saved
-            .redirect(visit.url(&format!("{}/test", path(visit.form.get("id")))), "The provider was saved."),
+        Step::Saved(saved) => {
+            saved.redirect(ctx.url(&format!("{}/test", path(ctx.form.get("id")))), "The provider was saved.")
+        }
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => page(visit, &visit.form, &rejection),
+        Step::Rejected(rejection) => page(ctx, &ctx.form, &rejection),
     }
 }

@@ -4,19 +4,19 @@ use maud::{Markup, html};
 use only1mcp_design::{Field, icon, icons};
 use only1mcp_proto::model as m;
 
+use crate::context::Context;
 use crate::rejection::Rejection;
-use crate::visit::Visit;
 
 /// Returns where browsers reach the gateway; empty if that is unknown. A login page offers only the providers of its own
 /// address, so that of the existing ones comes first.
-pub(crate) fn default_address(visit: &Visit) -> String {
-    let options = visit.logins.options(&visit.tenant);
+pub(crate) fn default_address(ctx: &Context) -> String {
+    let options = ctx.logins.options(&ctx.tenant);
     let of_provider = options.providers.into_iter().next().map(|provider| provider.address);
     let of_domain = options.custom_domain.map(|domain| format!("https://{domain}"));
     of_provider
         .or(of_domain)
-        .or_else(|| visit.gateway_origin.clone())
-        .or_else(|| visit.port.http_origin())
+        .or_else(|| ctx.gateway_origin.clone())
+        .or_else(|| ctx.port.http_origin())
         .unwrap_or_default()
 }
 
@@ -27,19 +27,18 @@ pub(crate) fn address_field() -> Field {
 }
 
 /// Returns the origin of the submitted address.
-pub(crate) fn read_address(visit: &Visit) -> Result<String, Rejection> {
-    let url = url::Url::parse(visit.form.get("address"))
-        .ok()
-        .filter(|url| ["http", "https"].contains(&url.scheme()));
+pub(crate) fn read_address(ctx: &Context) -> Result<String, Rejection> {
+    let url =
+        url::Url::parse(ctx.form.get("address")).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
     url.map(|url| url.origin().ascii_serialization())
         .ok_or_else(|| Rejection::at("address", "Enter the gateway's URL, such as https://mcp.example.com."))
 }
 
 /// Empty for the types that redirect nobody. In a form, `sso.js` updates the URLs from the fields.
-pub(super) fn urls(visit: &Visit, provider: &m::Provider) -> Markup {
+pub(super) fn urls(ctx: &Context, provider: &m::Provider) -> Markup {
     let address = if provider.address.is_empty() { "https://GATEWAY" } else { provider.address.as_str() };
     let id = if provider.id.is_empty() { "ID" } else { provider.id.as_str() };
-    let own = |path: &str| format!("{{address}}/t/{}{path}", visit.tenant);
+    let own = |path: &str| format!("{{address}}/t/{}{path}", ctx.tenant);
     let row = |label: &str, template: String| {
         html! {
             div {

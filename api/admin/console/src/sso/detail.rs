@@ -8,22 +8,22 @@ use only1mcp_text::visible;
 use super::group_roles::Roles;
 use super::providers::{load, path, title, type_name};
 use super::{addresses, mapping, test_login};
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 pub(super) fn status(provider: &m::Provider) -> Markup {
     if provider.enabled { badge(Tone::Success, "Enabled") } else { badge(Tone::Neutral, "Disabled") }
 }
 
-pub(super) fn edit_button(visit: &Visit, id: &str, class: &str) -> Markup {
-    let url = visit.link(&format!("records/provider/{}/edit", segment(id)), &[("return", &path(id))]);
+pub(super) fn edit_button(ctx: &Context, id: &str, class: &str) -> Markup {
+    let url = ctx.link(&format!("records/provider/{}/edit", segment(id)), &[("return", &path(id))]);
     html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { "Edit settings" } } }
 }
 
-pub(super) fn settings(visit: &Visit, provider: &m::Provider) -> Card {
+pub(super) fn settings(ctx: &Context, provider: &m::Provider) -> Card {
     let known = facts([
         ("Type", html! { (type_name(provider)) }),
         ("Issuer", html! { (visible(&provider.issuer)) }),
@@ -33,25 +33,25 @@ pub(super) fn settings(visit: &Visit, provider: &m::Provider) -> Card {
         ("Email domains", html! { (provider.mail_domains.join(", ")) }),
     ]);
     Card::new("Settings")
-        .action(visit.link_button(
+        .action(ctx.link_button(
             &format!("records/provider/{}", segment(&provider.id)),
             "small",
             "Full record",
         ))
-        .body(html! { (known) (addresses::urls(visit, provider)) })
+        .body(html! { (known) (addresses::urls(ctx, provider)) })
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    Box::pin(page(visit, &Rejection::default())).await
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    Box::pin(page(ctx, &Rejection::default())).await
 }
 
-pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
-    let (provider, _) = load(visit).await?;
-    let roles = Roles::load(visit).await?;
-    let report = test_login::report(visit, &provider);
+pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
+    let (provider, _) = load(ctx).await?;
+    let roles = Roles::load(ctx).await?;
+    let report = test_login::report(ctx, &provider);
     let result = match &report {
-        Some(report) => Box::pin(test_login::result(visit, &provider, &roles, report)).await?,
-        None if test_login::encrypted_report(visit).is_empty() => Markup::default(),
+        Some(report) => Box::pin(test_login::result(ctx, &provider, &roles, report)).await?,
+        None if test_login::encrypted_report(ctx).is_empty() => Markup::default(),
         None => callout(
             Tone::Warning,
             "This test has expired, or was started in another session. Test the login again.",
@@ -60,16 +60,16 @@ pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
     let reported = report.map(|report| report.groups).unwrap_or_default();
     let content = html! {
         div.with-aside {
-            div.stack { (result) (mapping::card(visit, &provider, &roles, &reported, rejection)) }
-            (settings(visit, &provider))
+            div.stack { (result) (mapping::card(ctx, &provider, &roles, &reported, rejection)) }
+            (settings(ctx, &provider))
         }
     };
     Page::new(&title(&provider))
         .status(rejection.status)
-        .parent("Single sign-on", visit.url("sso"))
+        .parent("Single sign-on", ctx.url("sso"))
         .badge(status(&provider))
-        .action(edit_button(visit, &provider.id, ""))
-        .action(test_login::button(visit, &provider, ""))
+        .action(edit_button(ctx, &provider.id, ""))
+        .action(test_login::button(ctx, &provider, ""))
         .add(&rejection.callout)
         .add(content)
         .reply()

@@ -12,16 +12,16 @@ use super::addresses::{default_address, urls};
 use super::group_roles::{Roles, group_name};
 use super::providers::{of_record, path, record};
 use super::test_login;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::records::{Custom, Wording};
 use crate::task::Task;
-use crate::visit::Visit;
 
 pub(crate) const EDITOR: Custom = Custom { defaults, wording, above, ..Custom::NONE };
 
-fn defaults(visit: &Visit, draft: &mut Draft) {
+fn defaults(ctx: &Context, draft: &mut Draft) {
     if draft.text("address").is_empty() {
-        draft.set("address", &default_address(visit));
+        draft.set("address", &default_address(ctx));
     }
 }
 
@@ -40,7 +40,7 @@ fn wording(draft: &Draft, path: &str) -> Wording {
     Wording { is_required, hint, ..Wording::default() }
 }
 
-fn above(visit: &Visit, draft: &Draft) -> Markup {
+fn above(ctx: &Context, draft: &Draft) -> Markup {
     let text = |path: &str| draft.text(path).to_owned();
     let provider = m::Provider {
         id: text("id"),
@@ -50,27 +50,28 @@ fn above(visit: &Visit, draft: &Draft) -> Markup {
         entity_id: text("entity_id"),
         ..Default::default()
     };
-    card(visit, &provider, !visit.params.raw("name").is_empty())
+    card(ctx, &provider, !ctx.params.raw("name").is_empty())
 }
 
-fn card(visit: &Visit, provider: &m::Provider, is_saved: bool) -> Markup {
-    let card =
-        match is_saved {
-            true => Card::new("Login")
-                .note("A test uses the saved settings.")
-                .action(visit.link_button(&path(&provider.id), "small", "Groups and roles"))
-                .action(test_login::button(visit, provider, "small")),
-            false => Card::new("Login")
-                .note("You can test the login after saving.")
-                .action(visit.link_button("sso", "small", "Use a preset")),
-        };
-    let urls = urls(visit, provider);
+fn card(ctx: &Context, provider: &m::Provider, is_saved: bool) -> Markup {
+    let card = match is_saved {
+        true => Card::new("Login")
+            .note("A test uses the saved settings.")
+            .action(ctx.link_button(&path(&provider.id), "small", "Groups and roles"))
+            .action(test_login::button(ctx, provider, "small")),
+        false => Card::new("Login").note("You can test the login after saving.").action(ctx.link_button(
+            "sso",
+            "small",
+            "Use a preset",
+        )),
+    };
+    let urls = urls(ctx, provider);
     html! { @if !urls.0.is_empty() { (card.body(urls)) } @else if provider.r#type != "password" { (card) } }
 }
 
 /// Empty for records of other kinds.
-pub(crate) fn record_card(visit: &Visit, record: Option<&pb::Record>) -> Markup {
-    record.and_then(of_record).map(|provider| card(visit, &provider, true)).unwrap_or_default()
+pub(crate) fn record_card(ctx: &Context, record: Option<&pb::Record>) -> Markup {
+    record.and_then(of_record).map(|provider| card(ctx, &provider, true)).unwrap_or_default()
 }
 
 /// The roles in the second and later rows of each group, which a provider's record cannot hold.
@@ -104,13 +105,13 @@ impl RepeatedGroups {
     /// Returns the task that saves the provider together with its groups' roles.
     pub(crate) async fn task<'v>(
         self,
-        visit: &'v Visit,
+        ctx: &'v Context,
         provider: &pb::Record,
         revision: u64,
     ) -> Result<Task<'v>, ConsoleError> {
         let mut provider = of_record(provider).ok_or(ConsoleError::NotFound)?;
-        let roles = Roles::load(visit).await?;
-        let mut task = Task::new(visit, "Save the identity provider?");
+        let roles = Roles::load(ctx).await?;
+        let mut task = Task::new(ctx, "Save the identity provider?");
         for (group, mut chosen) in self.0 {
             match roles.own(&provider, &group) {
                 Some((role, _)) => chosen.extend(role.inherits_from.iter().cloned()),
@@ -121,7 +122,7 @@ impl RepeatedGroups {
                 "The rows of the group {} become one role, which includes {names}.",
                 group_name(&group)
             ));
-            Box::pin(roles.assign((visit, &mut task), &mut provider, &group, chosen)).await?;
+            Box::pin(roles.assign((ctx, &mut task), &mut provider, &group, chosen)).await?;
         }
         task.put(record(provider), revision);
         Ok(task)

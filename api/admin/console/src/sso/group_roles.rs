@@ -8,12 +8,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
 use super::providers::providers;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::params::segment;
 use crate::people::role_name;
 use crate::task::{self, Task};
-use crate::visit::Visit;
 
 /// The group that everyone who logs in belongs to.
 pub(super) const EVERYONE: &str = "*";
@@ -33,23 +33,23 @@ pub(crate) struct Roles {
 }
 
 impl Roles {
-    pub(crate) async fn load(visit: &Visit) -> Result<Self, ConsoleError> {
+    pub(crate) async fn load(ctx: &Context) -> Result<Self, ConsoleError> {
         let mut all = BTreeMap::new();
         let mut request = pb::ListRolesRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             page_size: WINDOW_ROWS,
             skip_generated: true,
             ..Default::default()
         };
         // The cluster bounds the roles of a tenant.
         loop {
-            let list = || async { visit.admin.roles().list_roles(request.clone()).await };
-            let page = Box::pin(visit.admin.repeat(list)).await?;
+            let list = || async { ctx.admin.roles().list_roles(request.clone()).await };
+            let page = Box::pin(ctx.admin.repeat(list)).await?;
             let roles = page.records.into_iter().filter_map(|record| Some((record.role?, record.revision)));
             all.extend(roles.map(|(role, revision)| (role.id.clone(), (role, revision))));
             request.page_token = page.next_page_token;
             if request.page_token.is_empty() {
-                return Ok(Self::new(all, &providers(visit).await?));
+                return Ok(Self::new(all, &providers(ctx).await?));
             }
         }
     }
@@ -82,11 +82,11 @@ impl Roles {
         self.all.get(id).map_or_else(|| id.to_owned(), |(role, _)| role_name(role))
     }
 
-    pub(super) fn links(&self, visit: &Visit, ids: &BTreeSet<String>) -> Markup {
+    pub(super) fn links(&self, ctx: &Context, ids: &BTreeSet<String>) -> Markup {
         html! {
             @for (position, id) in ids.iter().enumerate() {
                 @if position > 0 { ", " }
-                (visit.anchor(&format!("roles/{}", segment(id)), html! { bdi { (self.name(id)) } }))
+                (ctx.anchor(&format!("roles/{}", segment(id)), html! { bdi { (self.name(id)) } }))
             }
         }
     }
@@ -118,7 +118,7 @@ impl Roles {
     /// Makes `chosen` the group's roles. The caller then saves `provider` in the same task.
     pub(super) async fn assign(
         &self,
-        (visit, task): (&Visit, &mut Task<'_>),
+        (ctx, task): (&Context, &mut Task<'_>),
         provider: &mut m::Provider,
         group: &str,
         chosen: BTreeSet<String>,
@@ -126,7 +126,7 @@ impl Roles {
         let mut inherits_from: Vec<String> = chosen.into_iter().collect();
         match self.own(provider, group) {
             Some((role, revision)) => {
-                if is_granted_directly(visit, &role.id).await? || is_offered(visit, &role.id).await? {
+                if is_granted_directly(ctx, &role.id).await? || is_offered(ctx, &role.id).await? {
                     task.warn(format!(
                         "The role {} is also granted or offered to people outside the group. This change applies to them too.",
                         role.id
@@ -147,7 +147,7 @@ role.id
             }
             None if inherits_from.is_empty() => drop(provider.roles.remove(group)),
             None => {
-                let role = m::Role { inherits_from, ..self.new_role(&visit.tenant, provider, group) };
+                let role = m::Role { inherits_from, ..self.new_role(&ctx.tenant, provider, group) };
                 provider.roles.insert(group.to_owned(), role.id.clone());
                 task.create(pb::record::Kind::Role(role));
             }
@@ -174,15 +174,15 @@ role.id
     }
 }
 
-async fn is_offered(visit: &Visit, role: &str) -> Result<bool, ConsoleError> {
+async fn is_offered(ctx: &Context, role: &str) -> Result<bool, ConsoleError> {
     let request = pb::ListRecordsRequest {
         kind: "access_offer".to_owned(),
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
-    let list = || async { visit.admin.records().list_records(request.clone()).await };
-    let offers = Box::pin(visit.admin.repeat(list)).await?.records;
+    let list = || async { ctx.admin.records().list_records(request.clone()).await };
+    let offers = Box::pin(ctx.admin.repeat(list)).await?.records;
     Ok(offers.into_iter().filter_map(|known| known.record?.kind).any(|kind| match kind {
         pb::record::Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::AccessOffer(offer)) }) => {
             offer.roles.iter().any(|id| id == role)
@@ -191,16 +191,16 @@ async fn is_offered(visit: &Visit, role: &str) -> Result<bool, ConsoleError> {
     }))
 }
 
-async fn is_granted_directly(visit: &Visit, role: &str) -> Result<bool, ConsoleError> {
+async fn is_granted_directly(ctx: &Context, role: &str) -> Result<bool, ConsoleError> {
     let mut request = pb::ListGrantsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         role: role.to_owned(),
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
     loop {
-        let list = || async { visit.admin.roles().list_grants(request.clone()).await };
-        let page = Box::pin(visit.admin.repeat(list)).await?;
+        let list = || async { ctx.admin.roles().list_grants(request.clone()).await };
+        let page = Box::pin(ctx.admin.repeat(list)).await?;
         let is_direct = page.records.iter().filter_map(|record| record.grant.as_ref()).any(|grant| {
             !grant.created_by.starts_with("provider ") && !grant.created_by.starts_with("scim ")
         });

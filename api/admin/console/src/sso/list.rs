@@ -6,13 +6,13 @@ use only1mcp_design::{Card, Empty, Table, format, icons};
 use super::presets::PRODUCTS;
 use super::providers::{path, providers, title, type_name};
 use super::{detail, test_login};
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let all = providers(visit).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let all = providers(ctx).await?;
     let empty = Empty::new(icons::LuLogIn, "No identity provider", "An administrator can add one here.");
     let mut table = Table::new("Identity providers")
         .column("Name")
@@ -23,29 +23,29 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .empty(empty);
     for (provider, _) in &all {
         table.push([
-            visit.anchor(&path(&provider.id), html! { bdi { (title(provider)) } }),
+            ctx.anchor(&path(&provider.id), html! { bdi { (title(provider)) } }),
             html! { (type_name(provider)) },
             detail::status(provider),
             html! { (format::count(provider.roles.len())) },
-            test_login::button(visit, provider, "small"),
+            test_login::button(ctx, provider, "small"),
         ]);
     }
-    let may_add = visit.link("sso/-/new", &[]).is_some();
+    let may_add = ctx.link("sso/-/new", &[]).is_some();
     let products = html! {
         div.sso-products {
             @for product in &PRODUCTS {
                 div {
-                    a href=(visit.url_with("sso/-/new", &[("preset", product.key)])) { (product.name) }
+                    a href=(ctx.url_with("sso/-/new", &[("preset", product.key)])) { (product.name) }
                     span.subtext { (product.summary) }
                 }
             }
         }
-        p.muted { "For LDAP, plain OAuth 2 or access tokens, use the " (visit.anchor("new/provider", "full editor")) "." }
+        p.muted { "For LDAP, plain OAuth 2 or access tokens, use the " (ctx.anchor("new/provider", "full editor")) "." }
     };
     Page::new("Single sign-on")
         .description("People log in with their company account, and their groups give them roles.")
         .add(html! {
-            @if !all.is_empty() || !may_add { (panel(visit.list(table).nouns("provider", "providers"))) }
+            @if !all.is_empty() || !may_add { (panel(ctx.list(table).nouns("provider", "providers"))) }
             @if may_add { (Card::new("Add an identity provider").body(products)) }
         })
         .reply()

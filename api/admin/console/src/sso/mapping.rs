@@ -14,12 +14,12 @@ use super::detail;
 use super::group_roles::{EVERYONE, Roles, group_name};
 use super::providers::{load, path, record};
 use super::test_login::{REPORT_PARAM, encrypted_report};
+use crate::context::Context;
 use crate::params::segment;
 use crate::people::role_name;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::task::{Step, Task};
-use crate::visit::Visit;
 
 /// More groups are found by a search.
 const GROUPS_SHOWN: usize = 25;
@@ -46,9 +46,9 @@ impl Edit<'_> {
 }
 
 /// Returns the groups whose boxes were changed.
-fn edits(visit: &Visit) -> BTreeMap<&str, Edit<'_>> {
+fn edits(ctx: &Context) -> BTreeMap<&str, Edit<'_>> {
     let mut edits: BTreeMap<&str, Edit<'_>> = BTreeMap::new();
-    for (name, role) in visit.form.iter().filter(|(_, role)| !role.is_empty()) {
+    for (name, role) in ctx.form.iter().filter(|(_, role)| !role.is_empty()) {
         if let Some(group) = name.strip_prefix(TICKED) {
             edits.entry(group).or_default().ticked.insert(role);
         } else if let Some(group) = name.strip_prefix(HAD) {
@@ -80,14 +80,13 @@ fn boxes(roles: &Roles, group: &str, had: &BTreeSet<String>, edit: Option<&Edit<
 
 /// `reported` are the groups of a test login.
 pub(super) fn card(
-    visit: &Visit,
+    ctx: &Context,
     provider: &m::Provider,
     roles: &Roles,
     reported: &[String],
     rejection: &Rejection,
 ) -> Card {
-    let (edits, search, may_change) =
-        (edits(visit), visit.query.get("q").to_lowercase(), visit.may(&TRY_PROVIDER));
+    let (edits, search, may_change) = (edits(ctx), ctx.query.get("q").to_lowercase(), ctx.may(&TRY_PROVIDER));
     let known =
         reported.iter().chain(provider.roles.keys()).map(String::as_str).filter(|group| *group != EVERYONE);
     let mut seen = BTreeSet::from([""]);
@@ -104,39 +103,39 @@ pub(super) fn card(
                     @if group == EVERYONE { span.subtext { "Anyone who can log in there" } }
                     @else if reported.iter().any(|name| name == group) { span.subtext { "In the test login" } }
                     @if let Some((role, _)) = roles.own(provider, group).filter(|(role, _)| !role.permissions.is_empty()) {
-                        span.subtext { (visit.anchor(&format!("roles/{}", segment(&role.id)), "Also has its own permissions")) }
+                        span.subtext { (ctx.anchor(&format!("roles/{}", segment(&role.id)), "Also has its own permissions")) }
                     }
                 }
                 @if may_change { (boxes(roles, group, &had, edits.get(group))) }
-                @else { p { @if had.is_empty() { "No role" } (roles.links(visit, &had)) } }
+                @else { p { @if had.is_empty() { "No role" } (roles.links(ctx, &had)) } }
             }
         }
     };
-    let report = html! { input type="hidden" name=(REPORT_PARAM) value=(encrypted_report(visit)); };
+    let report = html! { input type="hidden" name=(REPORT_PARAM) value=(encrypted_report(ctx)); };
     let form = html! {
         (report) (rows)
         div.sso-group {
-            (Field::text(NEW_GROUP, "Another group").value(visit.form.get(NEW_GROUP)).error(rejection.error(NEW_GROUP)))
+            (Field::text(NEW_GROUP, "Another group").value(ctx.form.get(NEW_GROUP)).error(rejection.error(NEW_GROUP)))
             (boxes(roles, "", &BTreeSet::new(), edits.get("")))
         }
         div.actions { button.button.primary { "Save roles" } }
     };
     Card::new("Groups and roles").note("People get the roles of all their groups. A test login lists the groups' exact names.").body(html! {
         @if groups.len() > GROUPS_SHOWN || !search.is_empty() {
-            (visit.filters(html! { (report) (Field::input("search", "q", "Find a group").value(visit.query.get("q"))) }))
+            (ctx.filters(html! { (report) (Field::input("search", "q", "Find a group").value(ctx.query.get("q"))) }))
             p.muted { (groups.len().min(GROUPS_SHOWN)) " of " (format::quantity(groups.len() as u64, "group", "groups")) }
         }
-        @if may_change { (visit.post_form(&path(&provider.id), form)) } @else { (rows) }
+        @if may_change { (ctx.post_form(&path(&provider.id), form)) } @else { (rows) }
     })
 }
 
 /// Returns the new roles of each group that changes.
 fn read_form<'v>(
-    visit: &'v Visit,
+    ctx: &'v Context,
     provider: &m::Provider,
     roles: &Roles,
 ) -> Result<BTreeMap<&'v str, BTreeSet<String>>, Rejection> {
-    let (edits, new_group) = (edits(visit), visit.form.get(NEW_GROUP));
+    let (edits, new_group) = (edits(ctx), ctx.form.get(NEW_GROUP));
     if edits.contains_key("") == new_group.is_empty() {
         return Err(Rejection::at(NEW_GROUP, "Enter the group's name, and tick at least one role."));
     }
@@ -156,25 +155,25 @@ fn read_form<'v>(
     Ok(changes)
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let (mut provider, revision) = load(visit).await?;
-    let roles = Roles::load(visit).await?;
-    let back = visit.url_with(&path(&provider.id), &[(REPORT_PARAM, encrypted_report(visit))]);
-    let changes = match read_form(visit, &provider, &roles) {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let (mut provider, revision) = load(ctx).await?;
+    let roles = Roles::load(ctx).await?;
+    let back = ctx.url_with(&path(&provider.id), &[(REPORT_PARAM, encrypted_report(ctx))]);
+    let changes = match read_form(ctx, &provider, &roles) {
         Ok(changes) if changes.is_empty() => {
             return Reply::redirect(back, "The groups already have these roles.");
         }
         Ok(changes) => changes,
-        Err(rejection) => return Box::pin(detail::page(visit, &rejection)).await,
+        Err(rejection) => return Box::pin(detail::page(ctx, &rejection)).await,
     };
-    let (mut task, before) = (Task::new(visit, "Save the roles?"), provider.roles.clone());
+    let (mut task, before) = (Task::new(ctx, "Save the roles?"), provider.roles.clone());
     for (group, chosen) in changes {
         let is_public =
             ["github", "google"].contains(&provider.preset.as_str()) && !provider.known_people_only;
         if group == EVERYONE && is_public && !chosen.is_empty() {
             task.warn("Anyone can open an account at this provider. Unless it admits only your company, strangers get these roles.");
         }
-        Box::pin(roles.assign((visit, &mut task), &mut provider, group, chosen)).await?;
+        Box::pin(roles.assign((ctx, &mut task), &mut provider, group, chosen)).await?;
     }
     let notice = match provider.roles.iter().any(|(group, role)| before.get(group) != Some(role)) {
         true => "The roles were saved. Members who do not have them yet get them at their next login.",
@@ -186,6 +185,6 @@ pub(super) async fn submit(visit: &Visit) -> Outcome {
     match task.save(&[("name", NEW_GROUP)]).await? {
         Step::Saved(saved) => saved.redirect(back, notice),
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => Box::pin(detail::page(visit, &rejection)).await,
+        Step::Rejected(rejection) => Box::pin(detail::page(ctx, &rejection)).await,
     }
 }

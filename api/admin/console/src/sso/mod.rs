@@ -23,11 +23,11 @@ use crate::route::Route;
 pub(crate) fn routes() -> Vec<Route> {
     // Testing a provider needs the same permission as changing one.
     vec![
-        Route::get("sso", |visit| Box::pin(list::show(visit))).guard(|visit, _| may_read(visit)),
-        Route::get("sso/-/new", |visit| Box::pin(add::show(visit))).needs(&TRY_PROVIDER),
-        Route::post("sso/-/new", |visit| Box::pin(add::submit(visit))).needs(&TRY_PROVIDER),
-        Route::get("sso/{id}", |visit| Box::pin(detail::show(visit))).guard(|visit, _| may_read(visit)),
-        Route::post("sso/{id}", |visit| Box::pin(mapping::submit(visit))).needs(&TRY_PROVIDER),
-        Route::get("sso/{id}/test", |visit| Box::pin(test_login::begin(visit))).needs(&TRY_PROVIDER),
+        Route::get("sso", |ctx| Box::pin(list::show(ctx))).guard(|ctx, _| may_read(ctx)),
+        Route::get("sso/-/new", |ctx| Box::pin(add::show(ctx))).needs(&TRY_PROVIDER),
+        Route::post("sso/-/new", |ctx| Box::pin(add::submit(ctx))).needs(&TRY_PROVIDER),
+        Route::get("sso/{id}", |ctx| Box::pin(detail::show(ctx))).guard(|ctx, _| may_read(ctx)),
+        Route::post("sso/{id}", |ctx| Box::pin(mapping::submit(ctx))).needs(&TRY_PROVIDER),
+        Route::get("sso/{id}/test", |ctx| Box::pin(test_login::begin(ctx))).needs(&TRY_PROVIDER),
     ]
 }

@@ -5,13 +5,13 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::presets::Product;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::task;
-use crate::visit::Visit;
 
-pub(crate) fn may_read(visit: &Visit) -> bool {
-    visit.kinds.iter().any(|kind| kind.name == "provider" && kind.may_read)
+pub(crate) fn may_read(ctx: &Context) -> bool {
+    ctx.kinds.iter().any(|kind| kind.name == "provider" && kind.may_read)
 }
 
 pub(super) fn of_record(record: &pb::Record) -> Option<m::Provider> {
@@ -28,17 +28,17 @@ pub(crate) fn record(provider: m::Provider) -> pb::record::Kind {
 }
 
 /// Returns all providers with their revisions, which fit on one page; none if the caller may not read them.
-pub(crate) async fn providers(visit: &Visit) -> Result<Vec<(m::Provider, u64)>, ConsoleError> {
-    if !may_read(visit) {
+pub(crate) async fn providers(ctx: &Context) -> Result<Vec<(m::Provider, u64)>, ConsoleError> {
+    if !may_read(ctx) {
         return Ok(Vec::new());
     }
     let request = pb::ListRecordsRequest {
         kind: "provider".to_owned(),
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         ..Default::default()
     };
-    let list = || async { visit.admin.records().list_records(request.clone()).await };
-    let records = Box::pin(visit.admin.repeat(list)).await?.records;
+    let list = || async { ctx.admin.records().list_records(request.clone()).await };
+    let records = Box::pin(ctx.admin.repeat(list)).await?.records;
     Ok(records
         .iter()
         .filter_map(|known| Some((of_record(known.record.as_ref()?)?, known.revision)))
@@ -46,9 +46,9 @@ pub(crate) async fn providers(visit: &Visit) -> Result<Vec<(m::Provider, u64)>, 
 }
 
 /// Returns the provider in the path.
-pub(super) async fn load(visit: &Visit) -> Result<(m::Provider, u64), ConsoleError> {
-    let all = providers(visit).await?;
-    all.into_iter().find(|(provider, _)| provider.id == visit.params.get("id")).ok_or(ConsoleError::NotFound)
+pub(super) async fn load(ctx: &Context) -> Result<(m::Provider, u64), ConsoleError> {
+    let all = providers(ctx).await?;
+    all.into_iter().find(|(provider, _)| provider.id == ctx.params.get("id")).ok_or(ConsoleError::NotFound)
 }
 
 /// Whether people log in there with a company account.

@@ -12,6 +12,7 @@ use only1mcp_text::visible;
 use super::detail;
 use super::group_roles::{EVERYONE, Roles};
 use super::providers::{is_single_sign_on, load, path, product, title};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
@@ -19,28 +20,27 @@ use crate::params::segment;
 use crate::reply::Outcome;
 use crate::task;
 use crate::text::as_sentence;
-use crate::visit::Visit;
 
 /// The parameter that holds an encrypted report.
 pub(crate) const REPORT_PARAM: &str = "test";
 
-pub(super) fn button(visit: &Visit, provider: &m::Provider, class: &str) -> Markup {
+pub(super) fn button(ctx: &Context, provider: &m::Provider, class: &str) -> Markup {
     let label = if is_single_sign_on(provider) { "Test login" } else { "Test" };
-    html! { @if provider.r#type != "password" { (visit.link_button(&format!("{}/test", path(&provider.id)), class, label)) } }
+    html! { @if provider.r#type != "password" { (ctx.link_button(&format!("{}/test", path(&provider.id)), class, label)) } }
 }
 
-fn session(visit: &Visit) -> String {
-    format!("{} {} {}", visit.caller.tenant, visit.caller.principal, visit.session.csrf_token())
+fn session(ctx: &Context) -> String {
+    format!("{} {} {}", ctx.caller.tenant, ctx.caller.principal, ctx.session.csrf_token())
 }
 
-pub(super) async fn begin(visit: &Visit) -> Outcome {
-    let (provider, _) = load(visit).await?;
+pub(super) async fn begin(ctx: &Context) -> Outcome {
+    let (provider, _) = load(ctx).await?;
     // This call also authorizes the test login.
-    let request = pb::TryProviderRequest { tenant: visit.tenant.clone(), provider: provider.id.clone() };
-    let checked = visit.admin.records().try_provider(request).await?.into_inner();
-    let back = visit.url(&path(&provider.id));
-    let tester = Tester { tenant: &visit.tenant, provider: &provider.id, session: &session(visit) };
-    let url = visit.logins.test_url(tester, &provider.address, format!("{}{back}", visit.origin));
+    let request = pb::TryProviderRequest { tenant: ctx.tenant.clone(), provider: provider.id.clone() };
+    let checked = ctx.admin.records().try_provider(request).await?.into_inner();
+    let back = ctx.url(&path(&provider.id));
+    let tester = Tester { tenant: &ctx.tenant, provider: &provider.id, session: &session(ctx) };
+    let url = ctx.logins.test_url(tester, &provider.address, format!("{}{back}", ctx.origin));
     let url = url.filter(|_| provider.enabled && is_single_sign_on(&provider));
     let content = html! {
         @if checked.problems.is_empty() {
@@ -58,59 +58,57 @@ pub(super) async fn begin(visit: &Visit) -> Outcome {
             }))
             (task::warnings(&checked.warnings))
             div.actions {
-                (detail::edit_button(visit, &provider.id, "primary"))
-                a.button href=(visit.url(&visit.path)) { "Test again" }
+                (detail::edit_button(ctx, &provider.id, "primary"))
+                a.button href=(ctx.url(&ctx.path)) { "Test again" }
                 @if let Some(url) = &url { a.button href=(url) { "Try the login anyway" } }
             }
         }
     };
     Page::new("Test login")
-        .parent("Single sign-on", visit.url("sso"))
+        .parent("Single sign-on", ctx.url("sso"))
         .parent(&title(&provider), back)
-        .add(html! { div.with-aside { (Card::new("").body(content)) (detail::settings(visit, &provider)) } })
+        .add(html! { div.with-aside { (Card::new("").body(content)) (detail::settings(ctx, &provider)) } })
         .reply()
 }
 
-pub(super) fn encrypted_report(visit: &Visit) -> &str {
-    Some(visit.form.get(REPORT_PARAM))
-        .filter(|text| !text.is_empty())
-        .unwrap_or(visit.query.get(REPORT_PARAM))
+pub(super) fn encrypted_report(ctx: &Context) -> &str {
+    Some(ctx.form.get(REPORT_PARAM)).filter(|text| !text.is_empty()).unwrap_or(ctx.query.get(REPORT_PARAM))
 }
 
-pub(super) fn report(visit: &Visit, provider: &m::Provider) -> Option<TestReport> {
-    let tester = Tester { tenant: &visit.tenant, provider: &provider.id, session: &session(visit) };
-    visit.logins.test_report(tester, encrypted_report(visit))
+pub(super) fn report(ctx: &Context, provider: &m::Provider) -> Option<TestReport> {
+    let tester = Tester { tenant: &ctx.tenant, provider: &provider.id, session: &session(ctx) };
+    ctx.logins.test_report(tester, encrypted_report(ctx))
 }
 
 /// Returns the roles that a person holds apart from logins at this provider.
 async fn other_roles(
-    visit: &Visit,
+    ctx: &Context,
     provider: &str,
     principal: &str,
 ) -> Result<BTreeSet<String>, ConsoleError> {
     let request = pb::ListGrantsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         principal: principal.to_owned(),
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
-    let records = visit.admin.roles().list_grants(request).await?.into_inner().records;
+    let records = ctx.admin.roles().list_grants(request).await?.into_inner().records;
     let grants = records.into_iter().filter_map(|record| record.grant).filter(|grant| {
         let time = grant.starts_at_ms.unwrap_or(0)..grant.expires_at_ms.unwrap_or(u64::MAX);
-        time.contains(&visit.now_ms) && grant.created_by != format!("provider {provider}")
+        time.contains(&ctx.now_ms) && grant.created_by != format!("provider {provider}")
     });
     Ok(grants.map(|grant| grant.role).collect())
 }
 
 /// The roles follow the current mapping, so the effect of a change shows without another test.
 pub(super) async fn result(
-    visit: &Visit,
+    ctx: &Context,
     provider: &m::Provider,
     roles: &Roles,
     report: &TestReport,
 ) -> Result<Markup, ConsoleError> {
     let held = match &report.principal {
-        Some(principal) => other_roles(visit, &provider.id, principal).await?,
+        Some(principal) => other_roles(ctx, &provider.id, principal).await?,
         None => BTreeSet::new(),
     };
     let groups = report.groups.iter().map(String::as_str).chain([EVERYONE]);
@@ -142,13 +140,13 @@ pub(super) async fn result(
         ),
         (
             "Roles",
-            html! { @if given.is_empty() { "None from these groups" span.subtext { "Choose them below." } } @else { (roles.links(visit, &given)) } },
+            html! { @if given.is_empty() { "None from these groups" span.subtext { "Choose them below." } } @else { (roles.links(ctx, &given)) } },
         ),
-        ("Other roles", roles.links(visit, &held)),
+        ("Other roles", roles.links(ctx, &held)),
         (
             "Account",
             html! {
-                @if let Some(id) = &report.principal { (visit.anchor(&format!("people/{}", segment(id)), "Exists already")) }
+                @if let Some(id) = &report.principal { (ctx.anchor(&format!("people/{}", segment(id)), "Exists already")) }
                 @else if is_admitted { "Created at their first real login" }
             },
         ),

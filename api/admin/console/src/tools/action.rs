@@ -1,7 +1,7 @@
 //! The changes of selected tools that have a form, and their wording.
 
+use crate::context::Context;
 use crate::error::ConsoleError;
-use crate::visit::Visit;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
@@ -12,8 +12,8 @@ pub(super) enum Action {
     SetPrice,
 }
 
-pub(super) fn may_write(visit: &Visit, kind: &str) -> bool {
-    visit.kinds.iter().any(|one| one.name == kind && one.may_read && one.may_create)
+pub(super) fn may_write(ctx: &Context, kind: &str) -> bool {
+    ctx.kinds.iter().any(|one| one.name == kind && one.may_read && one.may_create)
 }
 
 impl Action {
@@ -34,11 +34,11 @@ impl Action {
         }
     }
 
-    pub(super) fn is_allowed(self, visit: &Visit) -> bool {
+    pub(super) fn is_allowed(self, ctx: &Context) -> bool {
         match self {
-            Self::GiveAccess | Self::RemoveAccess => may_write(visit, "role"),
-            Self::RequireApproval | Self::DropApproval => may_write(visit, "restriction"),
-            Self::SetPrice => may_write(visit, "price"),
+            Self::GiveAccess | Self::RemoveAccess => may_write(ctx, "role"),
+            Self::RequireApproval | Self::DropApproval => may_write(ctx, "restriction"),
+            Self::SetPrice => may_write(ctx, "price"),
         }
     }
 

@@ -7,11 +7,11 @@ use only1mcp_text::visible;
 use pb::grantee::Kind;
 
 use super::group_name;
+use crate::context::Context;
 use crate::names::Names;
 use crate::params::segment;
 use crate::text::capitalized;
 use crate::upstreams::{self, annotation_badges};
-use crate::visit::Visit;
 
 pub(super) const STATUSES: [(&str, &str, Tone); 7] = [
     ("enabled", "Enabled", Tone::Success),
@@ -32,31 +32,30 @@ pub(super) fn tool(tool: &pb::ListedTool) -> Markup {
     }
 }
 
-fn rule_link(visit: &Visit, kind: &str, id: &str) -> Markup {
-    visit.anchor(&format!("records/{kind}/{}", segment(id)), id)
+fn rule_link(ctx: &Context, kind: &str, id: &str) -> Markup {
+    ctx.anchor(&format!("records/{kind}/{}", segment(id)), id)
 }
 
-pub(super) fn status(visit: &Visit, row: &pb::ToolSettings, tool: &pb::ListedTool) -> Markup {
+pub(super) fn status(ctx: &Context, row: &pb::ToolSettings, tool: &pb::ListedTool) -> Markup {
     let known = STATUSES.iter().find(|(code, ..)| *code == row.status);
     let (label, tone) = known.map_or(("Unknown", Tone::Warning), |(_, label, tone)| (*label, *tone));
     html! {
         (badge(tone, label))
         @if let Some(rule) = row.blocked_by.as_ref().filter(|_| row.status == "blocked") {
-            p.subtext { "For everyone, by " (rule_link(visit, &rule.kind, &rule.name)) }
+            p.subtext { "For everyone, by " (rule_link(ctx, &rule.kind, &rule.name)) }
         } @else if row.status == "held_back" {
-            p.subtext { (visit.anchor(&upstreams::path(&tool.upstream), "Review its definition")) }
+            p.subtext { (ctx.anchor(&upstreams::path(&tool.upstream), "Review its definition")) }
         } @else if !row.status_detail.is_empty() {
             p.subtext { (capitalized(&row.status_detail)) }
         }
     }
 }
 
-fn caller(visit: &Visit, caller: &pb::ToolCaller, names: &Names) -> Markup {
-    let role =
-        |text: &str| visit.anchor(&format!("roles/{}", segment(&caller.role)), html! { bdi { (text) } });
+fn caller(ctx: &Context, caller: &pb::ToolCaller, names: &Names) -> Markup {
+    let role = |text: &str| ctx.anchor(&format!("roles/{}", segment(&caller.role)), html! { bdi { (text) } });
     let (noun, symbol, name) = match caller.grantee.as_ref().and_then(|grantee| grantee.kind.as_ref()) {
         Some(Kind::Group(group)) => ("Group", icons::LuUsersRound, role(&group_name(&group.name))),
-        Some(Kind::Principal(id)) => ("Person", icons::LuUserRound, names.link(visit, id)),
+        Some(Kind::Principal(id)) => ("Person", icons::LuUserRound, names.link(ctx, id)),
         _ => (
             "Role",
             icons::LuIdCard,
@@ -71,8 +70,8 @@ fn caller(visit: &Visit, caller: &pb::ToolCaller, names: &Names) -> Markup {
     }
 }
 
-pub(super) fn callers(visit: &Visit, row: &pb::ToolSettings, names: &Names) -> Markup {
-    let list = |callers: &[pb::ToolCaller]| html! { ul.callers { @for one in callers { (caller(visit, one, names)) } } };
+pub(super) fn callers(ctx: &Context, row: &pb::ToolSettings, names: &Names) -> Markup {
+    let list = |callers: &[pb::ToolCaller]| html! { ul.callers { @for one in callers { (caller(ctx, one, names)) } } };
     let (first, rest) = row.callers.split_at(row.callers.len().min(CALLERS_SHOWN));
     let unlisted = (row.caller_count as usize).saturating_sub(row.callers.len());
     html! {
@@ -82,21 +81,20 @@ pub(super) fn callers(visit: &Visit, row: &pb::ToolSettings, names: &Names) -> M
         }
         @if !rest.is_empty() {
             details { summary { (format::count(rest.len() + unlisted)) " more" } (list(rest))
-                @if unlisted > 0 { p.subtext { "The " (visit.anchor("access", "access explorer")) " lists everyone." } }
+                @if unlisted > 0 { p.subtext { "The " (ctx.anchor("access", "access explorer")) " lists everyone." } }
             }
         }
         @if row.blocked_by.is_none() && !row.limited_by.is_empty() {
             p.subtext { "Limited by " @for (position, rule) in row.limited_by.iter().enumerate() {
-                @if position > 0 { ", " } (rule_link(visit, &rule.kind, &rule.name))
+                @if position > 0 { ", " } (rule_link(ctx, &rule.kind, &rule.name))
             } }
         }
     }
 }
 
-pub(super) fn approval(visit: &Visit, row: &pb::ToolSettings) -> Markup {
-    let linked = |id: &str, tone, text| {
-        visit.anchor(&format!("records/restriction/{}", segment(id)), badge(tone, text))
-    };
+pub(super) fn approval(ctx: &Context, row: &pb::ToolSettings) -> Markup {
+    let linked =
+        |id: &str, tone, text| ctx.anchor(&format!("records/restriction/{}", segment(id)), badge(tone, text));
     match (row.approval_rules.first(), row.conditional_approval_rules.first()) {
         (Some(id), _) => linked(id, Tone::Warning, "Required"),
         (None, Some(id)) => linked(id, Tone::Info, "Some calls"),

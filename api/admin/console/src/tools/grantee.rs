@@ -10,11 +10,11 @@ use only1mcp_text::visible;
 use pb::grantee::Kind;
 
 use super::action::may_write;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::people::role_name;
 use crate::rejection::Rejection;
-use crate::visit::Visit;
 
 /// Stands for the group `*`.
 const EVERYBODY: &str = "Everybody who logs in";
@@ -32,14 +32,14 @@ pub(crate) struct GroupChoices {
 }
 
 impl GroupChoices {
-    pub(crate) async fn load(visit: &Visit) -> Result<Self, ConsoleError> {
-        let (tenant, page_size) = (visit.tenant.clone(), WINDOW_ROWS);
+    pub(crate) async fn load(ctx: &Context) -> Result<Self, ConsoleError> {
+        let (tenant, page_size) = (ctx.tenant.clone(), WINDOW_ROWS);
         let request = pb::ListGroupsRequest { tenant: tenant.clone(), page_size, ..Default::default() };
-        let groups = visit.admin.principals().list_groups(request).await?.into_inner().groups;
+        let groups = ctx.admin.principals().list_groups(request).await?.into_inner().groups;
         let request =
             pb::ListRecordsRequest { kind: "provider".to_owned(), tenant, page_size, ..Default::default() };
         let mut providers = Vec::new();
-        for known in visit.admin.records().list_records(request).await?.into_inner().records {
+        for known in ctx.admin.records().list_records(request).await?.into_inner().records {
             if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
                 && let Some(m::plain_record::Kind::Provider(one)) = plain.kind
                 && (one.r#type != "password" || !one.roles.is_empty())
@@ -48,12 +48,12 @@ impl GroupChoices {
                     .push((one.id.clone(), visible(if one.title.is_empty() { &one.id } else { &one.title })));
             }
         }
-        Ok(Self { groups, providers, may_map: may_write(visit, "provider") })
+        Ok(Self { groups, providers, may_map: may_write(ctx, "provider") })
     }
 
-    pub(crate) fn fields(&self, visit: &Visit, label: &str, rejection: &Rejection) -> Markup {
+    pub(crate) fn fields(&self, ctx: &Context, label: &str, rejection: &Rejection) -> Markup {
         if self.providers.is_empty() {
-            return html! { p.muted { "Groups come from your identity provider. " (visit.anchor("sso", "Set up single sign-on")) " to use them." } };
+            return html! { p.muted { "Groups come from your identity provider. " (ctx.anchor("sso", "Set up single sign-on")) " to use them." } };
         }
         let names: BTreeSet<_> =
             self.groups.iter().map(|group| group.name.clone()).filter(|name| name != "*").collect();
@@ -61,26 +61,26 @@ impl GroupChoices {
             .into_iter()
             .chain(self.providers.iter().cloned());
         html! {
-            (Field::text("group", label).value(visit.form.get("group")).error(rejection.error("group"))
+            (Field::text("group", label).value(ctx.form.get("group")).error(rejection.error("group"))
                 .suggestions(names.into_iter().chain([EVERYBODY.to_owned()]))
                 .hint("Choose one, or enter its name as your identity provider reports it. Nobody needs to have logged in yet."))
             @if self.providers.len() > 1 {
-                (Field::select("provider", "Identity provider", providers).value(visit.form.get("provider")).error(rejection.error("provider")))
+                (Field::select("provider", "Identity provider", providers).value(ctx.form.get("provider")).error(rejection.error("provider")))
             }
         }
     }
 
     /// Returns the group that was entered in [`GroupChoices::fields`].
-    pub(crate) fn entered(visit: &Visit) -> Option<pb::ProviderGroup> {
-        let name = Some(visit.form.get("group")).filter(|name| !name.is_empty())?;
+    pub(crate) fn entered(ctx: &Context) -> Option<pb::ProviderGroup> {
+        let name = Some(ctx.form.get("group")).filter(|name| !name.is_empty())?;
         let name = if name == EVERYBODY { "*" } else { name };
-        Some(pb::ProviderGroup { provider: visit.form.get("provider").to_owned(), name: name.to_owned() })
+        Some(pb::ProviderGroup { provider: ctx.form.get("provider").to_owned(), name: name.to_owned() })
     }
 }
 
 /// Returns the ids and names of the roles, by name.
-pub(super) async fn roles(visit: &Visit) -> Result<Vec<(String, String)>, ConsoleError> {
-    let records = crate::people::list_roles(visit, "", WINDOW_ROWS, "").await?.records;
+pub(super) async fn roles(ctx: &Context) -> Result<Vec<(String, String)>, ConsoleError> {
+    let records = crate::people::list_roles(ctx, "", WINDOW_ROWS, "").await?.records;
     let mut roles: Vec<_> = records
         .iter()
         .filter_map(|record| record.role.as_ref())
@@ -94,17 +94,17 @@ pub(super) async fn roles(visit: &Visit) -> Result<Vec<(String, String)>, Consol
     Ok(roles)
 }
 
-pub(super) async fn fields(visit: &Visit, rejection: &Rejection) -> Result<Markup, ConsoleError> {
-    let (groups, mut roles) = tokio::try_join!(Box::pin(GroupChoices::load(visit)), Box::pin(roles(visit)))?;
+pub(super) async fn fields(ctx: &Context, rejection: &Rejection) -> Result<Markup, ConsoleError> {
+    let (groups, mut roles) = tokio::try_join!(Box::pin(GroupChoices::load(ctx)), Box::pin(roles(ctx)))?;
     roles.retain(|(id, _)| !BUILT_IN_ROLES.contains(&id.as_str()));
     roles.insert(0, (String::new(), "None".to_owned()));
     let request = pb::ListPrincipalsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
     // Without suggestions the field still works.
-    let people = visit
+    let people = ctx
         .admin
         .principals()
         .list_principals(request)
@@ -116,25 +116,25 @@ pub(super) async fn fields(visit: &Visit, rejection: &Rejection) -> Result<Marku
         .filter_map(|record| record.principal)
         .map(|one| if one.email.is_empty() { one.id } else { one.email });
     Ok(html! {
-        (groups.fields(visit, "Group", rejection))
+        (groups.fields(ctx, "Group", rejection))
         @if !groups.providers.is_empty() { p.muted { "Or, instead of a group:" } }
         div.fields {
-            (Field::select("role", "Role", roles).value(visit.form.get("role")).error(rejection.error("role"))
+            (Field::select("role", "Role", roles).value(ctx.form.get("role")).error(rejection.error("role"))
                 .hint("Everyone who has it, also through another role."))
-            (Field::text("person", "Person").value(visit.form.get("person")).error(rejection.error("person"))
+            (Field::text("person", "Person").value(ctx.form.get("person")).error(rejection.error("person"))
                 .suggestions(people).hint("An email address, or a service account."))
         }
     })
 }
 
-pub(super) fn entered(visit: &Visit) -> Result<pb::Grantee, Rejection> {
-    let given = |name| Some(visit.form.get(name).to_owned()).filter(|text| !text.is_empty());
+pub(super) fn entered(ctx: &Context) -> Result<pb::Grantee, Rejection> {
+    let given = |name| Some(ctx.form.get(name).to_owned()).filter(|text| !text.is_empty());
     let all = [
-        GroupChoices::entered(visit).map(Kind::Group),
+        GroupChoices::entered(ctx).map(Kind::Group),
         given("role").map(Kind::Role),
         given("person").map(Kind::Principal),
     ];
-    let first_field = if visit.form.all("group").next().is_some() { "group" } else { "role" };
+    let first_field = if ctx.form.all("group").next().is_some() { "group" } else { "role" };
     match <[Kind; 1]>::try_from(all.into_iter().flatten().collect::<Vec<_>>()) {
         Ok([kind]) => Ok(pb::Grantee { kind: Some(kind) }),
         Err(_) => Err(Rejection::at(first_field, "Choose exactly one group, role or person.")),

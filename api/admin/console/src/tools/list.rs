@@ -9,13 +9,13 @@ use pb::grantee::Kind;
 
 use super::action::Action;
 use super::{cells, grantee, prices, switch};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::ServerOrder;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::upstreams;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
 const ORDER: ServerOrder = ServerOrder {
@@ -39,22 +39,22 @@ pub(super) fn patient<T>(message: T) -> tonic::Request<T> {
 }
 
 pub(crate) fn survey(
-    visit: &Visit,
+    ctx: &Context,
     request: pb::SurveyToolsRequest,
 ) -> BoxFuture<'_, Result<pb::SurveyToolsResponse, ConsoleError>> {
-    let request = pb::SurveyToolsRequest { tenant: visit.tenant.clone(), ..request };
+    let request = pb::SurveyToolsRequest { tenant: ctx.tenant.clone(), ..request };
     Box::pin(async move {
-        Ok(visit
+        Ok(ctx
             .admin
-            .repeat(|| async { visit.admin.tools().survey_tools(patient(request.clone())).await })
+            .repeat(|| async { ctx.admin.tools().survey_tools(patient(request.clone())).await })
             .await?)
     })
 }
 
 /// Returns the request for the rows that the URL asks for.
-pub(crate) fn table_request(visit: &Visit) -> pb::SurveyToolsRequest {
+pub(crate) fn table_request(ctx: &Context) -> pb::SurveyToolsRequest {
     let [query, upstream, status, role, approval, priced] =
-        FILTERS.map(|name| visit.query.get(name).to_owned());
+        FILTERS.map(|name| ctx.query.get(name).to_owned());
     pb::SurveyToolsRequest {
         query,
         upstream,
@@ -62,16 +62,16 @@ pub(crate) fn table_request(visit: &Visit) -> pb::SurveyToolsRequest {
         role,
         needs_approval: approval.parse().ok(),
         has_price: priced.parse().ok(),
-        order_by: ORDER.order_by(visit),
-        page_size: visit.page_rows(),
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        order_by: ORDER.order_by(ctx),
+        page_size: ctx.page_rows(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     }
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let found = survey(visit, table_request(visit)).await?;
-    let is_filtered = FILTERS.iter().any(|name| !visit.query.get(name).is_empty());
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let found = survey(ctx, table_request(ctx)).await?;
+    let is_filtered = FILTERS.iter().any(|name| !ctx.query.get(name).is_empty());
     let empty = match (is_filtered, found.upstreams.is_empty()) {
         (true, _) => {
             Empty::new(icons::LuSearchX, "No tool matches", "Check the spelling, or reset the filters.")
@@ -83,28 +83,28 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             Empty::new(icons::LuWrench, "No tools", "No upstream lists a tool that your roles let you see.")
         }
     };
-    let roles = if found.shows_access { Box::pin(grantee::roles(visit)).await? } else { Vec::new() };
-    let table = Box::pin(table(visit, &found, empty)).await;
+    let roles = if found.shows_access { Box::pin(grantee::roles(ctx)).await? } else { Vec::new() };
+    let table = Box::pin(table(ctx, &found, empty)).await;
     Page::new("Tools")
         .description("Who can call each tool, whether calls need approval, and what they cost.")
-        .action(visit.link_button("add-server", "", html! { (icon(icons::LuPlus)) "Add server" }))
-        .add(unavailable(visit, &found))
-        .add(html! { @if is_filtered || found.total > 0 { div.tool-filters { (filters(visit, &found, roles)) } } })
+        .action(ctx.link_button("add-server", "", html! { (icon(icons::LuPlus)) "Add server" }))
+        .add(unavailable(ctx, &found))
+        .add(html! { @if is_filtered || found.total > 0 { div.tool-filters { (filters(ctx, &found, roles)) } } })
         .add(panel(table))
         .reply()
 }
 
-fn filters(visit: &Visit, found: &pb::SurveyToolsResponse, roles: Vec<(String, String)>) -> Markup {
+fn filters(ctx: &Context, found: &pb::SurveyToolsResponse, roles: Vec<(String, String)>) -> Markup {
     let choice = |name: &str, label: &str, options: Vec<(&str, &str)>| {
-        Field::select(name, label, [("", "Any")].into_iter().chain(options)).value(visit.query.get(name))
+        Field::select(name, label, [("", "Any")].into_iter().chain(options)).value(ctx.query.get(name))
     };
     let label = |id: &String| match found.upstream_descriptions.get(id).and_then(|text| text.lines().next()) {
         Some(name) => format!("{id} ({})", only1mcp_text::isolated(name)),
         None => id.clone(),
     };
     let servers: Vec<_> = found.upstreams.iter().map(|id| (id.as_str(), label(id))).collect();
-    visit.filters(html! {
-        (Field::input("search", "q", "Search").value(visit.query.get("q")).placeholder("Name or description"))
+    ctx.filters(html! {
+        (Field::input("search", "q", "Search").value(ctx.query.get("q")).placeholder("Name or description"))
         (choice("upstream", "Upstream", servers.iter().map(|(id, label)| (*id, label.as_str())).collect()))
         (choice("status", "Status", cells::STATUSES.iter().map(|(code, label, _)| (*code, *label)).collect()))
         @if found.shows_access {
@@ -116,15 +116,15 @@ fn filters(visit: &Visit, found: &pb::SurveyToolsResponse, roles: Vec<(String, S
 }
 
 /// Names the upstreams that did not list their tools.
-pub(crate) fn unavailable(visit: &Visit, found: &pb::SurveyToolsResponse) -> Markup {
+pub(crate) fn unavailable(ctx: &Context, found: &pb::SurveyToolsResponse) -> Markup {
     let more = found.unavailable.len().saturating_sub(UNAVAILABLE_SHOWN);
     let content = html! {
         "Some tools may be missing."
         ul {
             @for one in found.unavailable.iter().take(UNAVAILABLE_SHOWN) {
                 li {
-                    (visit.anchor(&upstreams::path(&one.upstream), &one.upstream)) " "
-                    @if one.login_required { "lists its tools after you log in to it from the " (visit.anchor("playground", "playground")) }
+                    (ctx.anchor(&upstreams::path(&one.upstream), &one.upstream)) " "
+                    @if one.login_required { "lists its tools after you log in to it from the " (ctx.anchor("playground", "playground")) }
                     @else { (visible(&one.error)) } "."
                 }
             }
@@ -134,17 +134,17 @@ pub(crate) fn unavailable(visit: &Visit, found: &pb::SurveyToolsResponse) -> Mar
     html! { @if !found.unavailable.is_empty() { (callout(Tone::Warning, content)) } }
 }
 
-pub(crate) async fn table(visit: &Visit, found: &pb::SurveyToolsResponse, empty: Empty) -> Markup {
+pub(crate) async fn table(ctx: &Context, found: &pb::SurveyToolsResponse, empty: Empty) -> Markup {
     let mut people = std::collections::BTreeSet::new();
     for caller in found.tools.iter().flat_map(|row| &row.callers) {
         if let Some(pb::Grantee { kind: Some(Kind::Principal(id)) }) = &caller.grantee {
             people.insert(id.clone());
         }
     }
-    render(visit, found, &Box::pin(Names::load(visit, people)).await, empty)
+    render(ctx, found, &Box::pin(Names::load(ctx, people)).await, empty)
 }
 
-fn render(visit: &Visit, found: &pb::SurveyToolsResponse, names: &Names, empty: Empty) -> Markup {
+fn render(ctx: &Context, found: &pb::SurveyToolsResponse, names: &Names, empty: Empty) -> Markup {
     let mut table = Table::new("Tools").column("Tool").column("Status").empty(empty);
     if found.shows_access {
         table = table.column("Who can call").column("Approval");
@@ -155,20 +155,20 @@ fn render(visit: &Visit, found: &pb::SurveyToolsResponse, names: &Names, empty: 
     table = table.actions();
     for (row, tool) in found.tools.iter().filter_map(|row| Some((row, row.tool.as_ref()?))) {
         let label = visible(&tool.name);
-        let mut cells = vec![cells::tool(tool), cells::status(visit, row, tool)];
+        let mut cells = vec![cells::tool(tool), cells::status(ctx, row, tool)];
         if found.shows_access {
-            cells.extend([cells::callers(visit, row, names), cells::approval(visit, row)]);
+            cells.extend([cells::callers(ctx, row, names), cells::approval(ctx, row)]);
         }
-        cells.extend(found.shows_prices.then(|| prices::cell(visit, &tool.name, row.price.as_ref())));
+        cells.extend(found.shows_prices.then(|| prices::cell(ctx, &tool.name, row.price.as_ref())));
         cells.push(html! {
-            @if let Some(url) = visit.link("playground", &[("tool", &tool.name)]).filter(|_| tool.callable) {
+            @if let Some(url) = ctx.link("playground", &[("tool", &tool.name)]).filter(|_| tool.callable) {
                 a.button.small href=(url) aria-label={ "Try " (label) } { "Try" }
             }
         });
         table.push_selectable(Selection { value: &tool.name, label: &label, is_checked: false }, cells);
     }
     let controls = html! {
-        @for action in Action::ALL.into_iter().filter(|action| action.is_allowed(visit)) {
+        @for action in Action::ALL.into_iter().filter(|action| action.is_allowed(ctx)) {
             button.button.small name="action" value=(action.path()) { (action.label()) }
         }
         @if found.tools.iter().any(|row| row.may_switch) {
@@ -177,6 +177,6 @@ fn render(visit: &Visit, found: &pb::SurveyToolsResponse, names: &Names, empty: 
         }
     };
     let list =
-        visit.list(table).nouns("tool", "tools").total(Some(found.total.into())).next(&found.next_page_token);
-    html! { div.tools { (prices::form(visit)) (list.sorted_by_server(Some(&ORDER)).bulk("tools", controls)) } }
+        ctx.list(table).nouns("tool", "tools").total(Some(found.total.into())).next(&found.next_page_token);
+    html! { div.tools { (prices::form(ctx)) (list.sorted_by_server(Some(&ORDER)).bulk("tools", controls)) } }
 }

@@ -22,25 +22,25 @@ pub(crate) use plan::Plan;
 
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = vec![
-        Route::get("tools", |visit| Box::pin(list::show(visit))).needs(&SURVEY_TOOLS),
-        Route::post("tools", |visit| Box::pin(change::begin(visit))).needs(&SURVEY_TOOLS).guard(
-            |visit, _| switch::is_allowed(visit) || Action::ALL.iter().any(|action| action.is_allowed(visit)),
-        ),
-        Route::post(prices::PATH, |visit| Box::pin(prices::save(visit)))
+        Route::get("tools", |ctx| Box::pin(list::show(ctx))).needs(&SURVEY_TOOLS),
+        Route::post("tools", |ctx| Box::pin(change::begin(ctx))).needs(&SURVEY_TOOLS).guard(|ctx, _| {
+            switch::is_allowed(ctx) || Action::ALL.iter().any(|action| action.is_allowed(ctx))
+        }),
+        Route::post(prices::PATH, |ctx| Box::pin(prices::save(ctx)))
             .needs(&PLAN_TOOL_CHANGE)
-            .guard(|visit, _| Action::SetPrice.is_allowed(visit)),
+            .guard(|ctx, _| Action::SetPrice.is_allowed(ctx)),
     ];
     for action in Action::ALL {
         let guard: Guard = match action {
-            Action::GiveAccess | Action::RemoveAccess => |visit, _| Action::GiveAccess.is_allowed(visit),
+            Action::GiveAccess | Action::RemoveAccess => |ctx, _| Action::GiveAccess.is_allowed(ctx),
             Action::RequireApproval | Action::DropApproval => {
-                |visit, _| Action::RequireApproval.is_allowed(visit)
+                |ctx, _| Action::RequireApproval.is_allowed(ctx)
             }
-            Action::SetPrice => |visit, _| Action::SetPrice.is_allowed(visit),
+            Action::SetPrice => |ctx, _| Action::SetPrice.is_allowed(ctx),
         };
         let pair = [
-            Route::get(action.path(), |visit| Box::pin(change::show(visit))),
-            Route::post(action.path(), |visit| Box::pin(change::submit(visit))),
+            Route::get(action.path(), |ctx| Box::pin(change::show(ctx))),
+            Route::post(action.path(), |ctx| Box::pin(change::submit(ctx))),
         ];
         routes.extend(pair.map(|route| route.needs(&PLAN_TOOL_CHANGE).guard(guard)));
     }
@@ -48,6 +48,6 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// Whether the caller may change the tools of roles.
-pub(crate) fn may_change_access(visit: &crate::visit::Visit) -> bool {
-    Action::GiveAccess.is_allowed(visit)
+pub(crate) fn may_change_access(ctx: &crate::context::Context) -> bool {
+    Action::GiveAccess.is_allowed(ctx)
 }

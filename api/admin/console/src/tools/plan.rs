@@ -8,11 +8,11 @@ use only1mcp_text::visible;
 use pb::plan_tool_change_request::Change;
 
 use super::list::patient;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::rejection::Rejection;
 use crate::task::{Step, Task};
 use crate::text::as_sentence;
-use crate::visit::Visit;
 
 const FIELDS: [(&str, &str); 9] = [
     ("group", "group"),
@@ -35,15 +35,13 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) async fn add(
         &mut self,
-        visit: &Visit,
+        ctx: &Context,
         tools: Vec<String>,
         change: Change,
     ) -> Result<(), ConsoleError> {
-        let request = pb::PlanToolChangeRequest { tenant: visit.tenant.clone(), tools, change: Some(change) };
+        let request = pb::PlanToolChangeRequest { tenant: ctx.tenant.clone(), tools, change: Some(change) };
         match Box::pin(
-            visit
-                .admin
-                .repeat(|| async { visit.admin.tools().plan_tool_change(patient(request.clone())).await }),
+            ctx.admin.repeat(|| async { ctx.admin.tools().plan_tool_change(patient(request.clone())).await }),
         )
         .await
         {
@@ -53,20 +51,20 @@ impl Plan {
                 self.planned.warnings.extend(warnings);
                 (self.planned.notes, self.planned.role) = (notes, role);
             }
-            Err(status) => self.rejection = Some(place(visit, status)?),
+            Err(status) => self.rejection = Some(place(ctx, status)?),
         }
         Ok(())
     }
 
     /// A plan without writes is rejected with its reasons, so that it is never reported as a success.
-    pub(crate) async fn save(&mut self, visit: &Visit, question: &str) -> Result<Step, ConsoleError> {
+    pub(crate) async fn save(&mut self, ctx: &Context, question: &str) -> Result<Step, ConsoleError> {
         if let Some(rejection) = self.rejection.take() {
             return Ok(Step::Rejected(rejection));
         }
         if self.planned.writes.is_empty() {
             return Ok(Step::Rejected(self.nothing_changed()));
         }
-        let mut task = Task::new(visit, question);
+        let mut task = Task::new(ctx, question);
         for write in std::mem::take(&mut self.planned.writes) {
             let name = write.name.unwrap_or_default();
             match write.record.and_then(|record| record.kind) {
@@ -80,7 +78,7 @@ impl Plan {
         for warning in &self.planned.warnings {
             task.warn(warning);
         }
-        let fields = submitted_fields(visit);
+        let fields = submitted_fields(ctx);
         task.save(&fields).await
     }
 
@@ -114,12 +112,12 @@ impl Plan {
 }
 
 /// An error at a field that the form lacks would not be shown.
-fn submitted_fields(visit: &Visit) -> Vec<(&'static str, &'static str)> {
-    FIELDS.into_iter().filter(|(_, field)| visit.form.all(field).next().is_some()).collect()
+fn submitted_fields(ctx: &Context) -> Vec<(&'static str, &'static str)> {
+    FIELDS.into_iter().filter(|(_, field)| ctx.form.all(field).next().is_some()).collect()
 }
 
-fn place(visit: &Visit, status: tonic::Status) -> Result<Rejection, ConsoleError> {
-    let (field, fields) = (crate::error::metadata(&status, "field"), submitted_fields(visit));
+fn place(ctx: &Context, status: tonic::Status) -> Result<Rejection, ConsoleError> {
+    let (field, fields) = (crate::error::metadata(&status, "field"), submitted_fields(ctx));
     match status
         .message()
         .strip_prefix(&format!("{field}: "))

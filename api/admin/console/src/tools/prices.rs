@@ -11,6 +11,7 @@ use pb::plan_tool_change_request::Change;
 
 use super::action::Action;
 use super::{Plan, change, survey};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::params::segment;
@@ -18,7 +19,6 @@ use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::session::CSRF_FIELD;
 use crate::task::{self, Step};
-use crate::visit::Visit;
 use crate::widgets::{NONCE_FIELD, PAGE_ROWS, random_id};
 
 pub(super) const PATH: &str = "tools/prices";
@@ -74,11 +74,11 @@ fn describe(price: &pb::Price) -> (String, Vec<String>) {
     (amount, remarks)
 }
 
-pub(super) fn cell(visit: &Visit, tool: &str, price: Option<&pb::Price>) -> Markup {
+pub(super) fn cell(ctx: &Context, tool: &str, price: Option<&pb::Price>) -> Markup {
     let ((amount, remarks), name) = (price.map(describe).unwrap_or_default(), visible(tool));
     let (absent, remarks) = (if price.is_none() { "Not set" } else { "" }, remarks.join(" · "));
     html! {
-        @if Action::SetPrice.is_allowed(visit) {
+        @if Action::SetPrice.is_allowed(ctx) {
             div.price-field {
                 input type="text" inputmode="decimal" autocomplete="off" form=(FORM_ID) name={ (ENTERED) (tool) } value=(amount)
                     placeholder=(absent) aria-label={ "Price per call of " (name) };
@@ -87,28 +87,27 @@ pub(super) fn cell(visit: &Visit, tool: &str, price: Option<&pb::Price>) -> Mark
             }
         } @else { (amount) span.muted { (absent) } }
         @if let Some(price) = price.filter(|_| !remarks.is_empty()) {
-            p.subtext { @if price.tenant == visit.tenant { (visit.anchor(&format!("records/price/{}", segment(&price.id)), &remarks)) } @else { (remarks) } }
+            p.subtext { @if price.tenant == ctx.tenant { (ctx.anchor(&format!("records/price/{}", segment(&price.id)), &remarks)) } @else { (remarks) } }
         }
     }
 }
 
-pub(super) fn form(visit: &Visit) -> Markup {
+pub(super) fn form(ctx: &Context) -> Markup {
     html! {
-        @if Action::SetPrice.is_allowed(visit) {
-            form id=(FORM_ID) method="post" action=(visit.url(PATH)) {
-                input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+        @if Action::SetPrice.is_allowed(ctx) {
+            form id=(FORM_ID) method="post" action=(ctx.url(PATH)) {
+                input type="hidden" name=(CSRF_FIELD) value=(ctx.session.csrf_token());
                 input type="hidden" name=(NONCE_FIELD) value=(random_id());
-                (crate::bulk::return_field(visit))
+                (crate::bulk::return_field(ctx))
             }
         }
     }
 }
 
 /// Returns the fields that differ from what the page showed, by tool.
-fn changed(visit: &Visit) -> BTreeMap<&str, &str> {
+fn changed(ctx: &Context) -> BTreeMap<&str, &str> {
     let [mut entered, shown] = [ENTERED, SHOWN].map(|prefix| {
-        visit
-            .form
+        ctx.form
             .iter()
             .filter_map(|(name, text)| Some((name.strip_prefix(prefix)?, text.trim())))
             .collect::<BTreeMap<_, _>>()
@@ -117,45 +116,45 @@ fn changed(visit: &Visit) -> BTreeMap<&str, &str> {
     entered
 }
 
-pub(super) async fn save(visit: &Visit) -> Outcome {
-    let (changed, back) = (changed(visit), change::return_url(visit, &visit.form));
+pub(super) async fn save(ctx: &Context) -> Outcome {
+    let (changed, back) = (changed(ctx), change::return_url(ctx, &ctx.form));
     if changed.is_empty() {
         return Reply::redirect(back, "No price was changed.");
     }
     let mut by_amount: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (tool, text) in &changed {
         let Ok(amount) = parse(text) else {
-            return page(visit, &Rejection::above(StatusCode::BAD_REQUEST, Markup::default()));
+            return page(ctx, &Rejection::above(StatusCode::BAD_REQUEST, Markup::default()));
         };
         by_amount.entry(amount).or_default().push((*tool).to_owned());
     }
     if by_amount.len() > PAGE_ROWS as usize {
         let advice = format!("Nothing changed. Save at most {PAGE_ROWS} different prices at once.");
-        return page(visit, &Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, advice)));
+        return page(ctx, &Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, advice)));
     }
     let mut plan = Plan::default();
-    plan.planned.warnings = conflicts(visit, by_amount.values().flatten().cloned().collect()).await?;
+    plan.planned.warnings = conflicts(ctx, by_amount.values().flatten().cloned().collect()).await?;
     for (amount, tools) in by_amount {
-        plan.add(visit, tools, Change::SetPrice(amount)).await?;
+        plan.add(ctx, tools, Change::SetPrice(amount)).await?;
     }
-    match plan.save(visit, "Set price?").await? {
+    match plan.save(ctx, "Set price?").await? {
         Step::Saved(saved) => saved.redirect(
             back,
             plan.notice(&format!("{} {}.", Action::SetPrice.result(), plan.affected(changed.len()))),
         ),
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => page(visit, &rejection),
+        Step::Rejected(rejection) => page(ctx, &rejection),
     }
 }
 
 /// Names the prices that somebody else has changed since the page showed them.
-async fn conflicts(visit: &Visit, names: Vec<String>) -> Result<Vec<String>, ConsoleError> {
+async fn conflicts(ctx: &Context, names: Vec<String>) -> Result<Vec<String>, ConsoleError> {
     let found =
-        survey(visit, pb::SurveyToolsRequest { names, page_size: WINDOW_ROWS, ..Default::default() }).await?;
+        survey(ctx, pb::SurveyToolsRequest { names, page_size: WINDOW_ROWS, ..Default::default() }).await?;
     let conflict = |row: &pb::ToolSettings| {
         let (tool, (amount, _)) = (&row.tool.as_ref()?.name, describe(row.price.as_ref()?));
         let now = if amount.is_empty() { "a price by usage" } else { &amount };
-        (amount != visit.form.get(&format!("{SHOWN}{tool}"))).then(|| {
+        (amount != ctx.form.get(&format!("{SHOWN}{tool}"))).then(|| {
             format!("The price of {} was changed to {now} after you opened the page.", visible(tool))
         })
     };
@@ -163,19 +162,19 @@ async fn conflicts(visit: &Visit, names: Vec<String>) -> Result<Vec<String>, Con
 }
 
 /// Shows the changed fields again, with their errors.
-fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
+fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let fields = html! {
-        @for (tool, text) in changed(visit) {
+        @for (tool, text) in changed(ctx) {
             @let shown = format!("{SHOWN}{tool}");
-            input type="hidden" name=(shown) value=(visit.form.get(&shown));
+            input type="hidden" name=(shown) value=(ctx.form.get(&shown));
             (Field::text(&format!("{ENTERED}{tool}"), &format!("Price per call of {}", visible(tool)))
                 .value(text).hint(HINT).error(&parse(text).err().unwrap_or_default()))
         }
     };
-    let content = html! { (rejection.callout) (Card::new("").body(fields)) (change::buttons(visit, Action::SetPrice, &visit.form)) };
-    change::frame(visit, Action::SetPrice)
+    let content = html! { (rejection.callout) (Card::new("").body(fields)) (change::buttons(ctx, Action::SetPrice, &ctx.form)) };
+    change::frame(ctx, Action::SetPrice)
         .status(rejection.status)
-        .add(html! { div.narrow.tool-form { (visit.post_form(PATH, content)) } })
+        .add(html! { div.narrow.tool-form { (ctx.post_form(PATH, content)) } })
         .reply()
 }
 

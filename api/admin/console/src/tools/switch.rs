@@ -9,22 +9,22 @@ use only1mcp_text::visible;
 
 use super::survey;
 use crate::bulk::{self, BATCH, BulkAction, Item, Progress};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 pub(super) const ENABLE: &str = "enable";
 pub(super) const DISABLE: &str = "disable";
 
-pub(super) fn is_allowed(visit: &Visit) -> bool {
-    visit.may(&pb::upstreams_methods::SET_TOOL_ENABLED)
+pub(super) fn is_allowed(ctx: &Context) -> bool {
+    ctx.may(&pb::upstreams_methods::SET_TOOL_ENABLED)
 }
 
-async fn load(visit: &Visit, tools: &[&str]) -> Result<BTreeMap<String, pb::ToolSettings>, ConsoleError> {
+async fn load(ctx: &Context, tools: &[&str]) -> Result<BTreeMap<String, pb::ToolSettings>, ConsoleError> {
     let names = tools.iter().map(|tool| (*tool).to_owned()).collect();
     let found =
-        survey(visit, pb::SurveyToolsRequest { names, page_size: WINDOW_ROWS, ..Default::default() }).await?;
+        survey(ctx, pb::SurveyToolsRequest { names, page_size: WINDOW_ROWS, ..Default::default() }).await?;
     Ok(found.tools.into_iter().filter_map(|row| Some((row.tool.as_ref()?.name.clone(), row))).collect())
 }
 
@@ -44,19 +44,17 @@ fn item<'a>(id: &'a str, row: Option<&pb::ToolSettings>, enable: bool) -> Item<'
     Item { id, name: id.to_owned(), progress }
 }
 
-async fn write(visit: &Visit, item: &mut Item<'_>, options: pb::WriteOptions, enabled: bool) {
+async fn write(ctx: &Context, item: &mut Item<'_>, options: pb::WriteOptions, enabled: bool) {
     let (upstream, tool) = only1mcp_domain::decide::split_item(item.id).unwrap_or_default();
-    let (tenant, upstream, tool) = (visit.tenant.clone(), upstream.to_owned(), tool.to_owned());
+    let (tenant, upstream, tool) = (ctx.tenant.clone(), upstream.to_owned(), tool.to_owned());
     let request = pb::SetToolEnabledRequest { options: Some(options), tenant, upstream, tool, enabled };
-    let result = visit
-        .admin
-        .repeat(|| async { visit.admin.upstreams().set_tool_enabled(request.clone()).await })
-        .await;
+    let result =
+        ctx.admin.repeat(|| async { ctx.admin.upstreams().set_tool_enabled(request.clone()).await }).await;
     item.progress = Progress::after_write(result.map(|response| response.result));
 }
 
-pub(super) async fn submit(visit: &Visit, tools: &[&str], action: &str) -> Outcome {
-    if !is_allowed(visit) {
+pub(super) async fn submit(ctx: &Context, tools: &[&str], action: &str) -> Outcome {
+    if !is_allowed(ctx) {
         return Err(ConsoleError::Forbidden);
     }
     let enable = action == ENABLE;
@@ -64,11 +62,11 @@ pub(super) async fn submit(visit: &Visit, tools: &[&str], action: &str) -> Outco
     let effect =
         "They disappear from clients, and every call is refused. Their access, approval and price are kept.";
     let words = BulkAction { verb, participle, nouns: ("tool", "tools"), effect, is_destructive: !enable };
-    let before = load(visit, tools).await?;
+    let before = load(ctx, tools).await?;
     let mut items: Vec<_> = tools.iter().map(|id| item(id, before.get(*id), enable)).collect();
-    if !enable && !bulk::is_confirmed(visit) {
+    if !enable && !bulk::is_confirmed(ctx) {
         return words.confirmation(
-            visit,
+            ctx,
             &items,
             &[],
             &html! { input type="hidden" name="action" value=(action); },
@@ -78,14 +76,14 @@ pub(super) async fn submit(visit: &Visit, tools: &[&str], action: &str) -> Outco
         let mut writes = Vec::new();
         for item in batch {
             // Every item takes its command id, so that each has the same one when the form is sent again.
-            let options = pb::WriteOptions { wait: true, ..visit.write_options() };
+            let options = pb::WriteOptions { wait: true, ..ctx.write_options() };
             if item.is_ready() {
-                writes.push(Box::pin(write(visit, item, options, enable)));
+                writes.push(Box::pin(write(ctx, item, options, enable)));
             }
         }
         join_all(writes).await;
     }
-    let after = if enable { load(visit, tools).await? } else { BTreeMap::new() };
+    let after = if enable { load(ctx, tools).await? } else { BTreeMap::new() };
     for item in &mut items {
         if let (Progress::Done(result), Some(row)) = (&mut item.progress, after.get(item.id))
             && row.status != "enabled"
@@ -93,5 +91,5 @@ pub(super) async fn submit(visit: &Visit, tools: &[&str], action: &str) -> Outco
             result.warnings.push(format!("Calls of {} still fail: {}.", visible(item.id), row.status_detail));
         }
     }
-    words.report(visit, &items)
+    words.report(ctx, &items)
 }

@@ -8,9 +8,9 @@ use only1mcp_text::{Layout, visible, visible_json};
 use pb::call_tool_response::Outcome;
 use serde_json::Value;
 
+use crate::context::Context;
 use crate::params::segment;
 use crate::reasons::sentence;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// The JSON-RPC code of the gateway's refusals.
@@ -18,10 +18,10 @@ const REFUSED: i64 = -32003;
 const TEXT_BYTES_MAX: usize = 100_000;
 const BLOCKS_MAX: usize = 20;
 
-pub(super) fn card(visit: &Visit, call: &pb::CallToolRequest, response: &pb::CallToolResponse) -> Card {
+pub(super) fn card(ctx: &Context, call: &pb::CallToolRequest, response: &pb::CallToolResponse) -> Card {
     let (status, content) = match &response.outcome {
         Some(Outcome::ResultJson(json)) => result(json),
-        Some(Outcome::Error(error)) => failure(visit, &call.name, error),
+        Some(Outcome::Error(error)) => failure(ctx, &call.name, error),
         None => Default::default(),
     };
     let receipt = response.receipt.clone().unwrap_or_default();
@@ -30,13 +30,13 @@ pub(super) fn card(visit: &Visit, call: &pb::CallToolRequest, response: &pb::Cal
         ("Cost", html! { @if !response.cost.is_empty() { (money_text(&response.cost)) } }),
         (
             "Call",
-            html! { @if !receipt.call.is_empty() { (visit.anchor(&format!("audit/calls/{}", segment(&receipt.call)), html! { code { (receipt.call) } })) } },
+            html! { @if !receipt.call.is_empty() { (ctx.anchor(&format!("audit/calls/{}", segment(&receipt.call)), html! { code { (receipt.call) } })) } },
         ),
         (
             "Receipt",
             html! {
                 @if receipt.audit_index > 0 {
-                    (visit.anchor(&format!("audit/events/{}", receipt.audit_index), html! { "Audit event " (receipt.audit_index) }))
+                    (ctx.anchor(&format!("audit/events/{}", receipt.audit_index), html! { "Audit event " (receipt.audit_index) }))
                     span.subtext title=(receipt.event_hash) { "Hash " (format!("{:.16}", receipt.event_hash)) "…" }
                 }
             },
@@ -84,7 +84,7 @@ fn result(json: &str) -> (Markup, Markup) {
     (status, content)
 }
 
-fn failure(visit: &Visit, tool: &str, error: &pb::ToolCallError) -> (Markup, Markup) {
+fn failure(ctx: &Context, tool: &str, error: &pb::ToolCallError) -> (Markup, Markup) {
     let data: Value = serde_json::from_str(&error.data_json).unwrap_or_default();
     let approval = data.pointer("/approval/id").and_then(Value::as_str);
     let is_refusal = error.code == REFUSED;
@@ -95,13 +95,13 @@ fn failure(visit: &Visit, tool: &str, error: &pb::ToolCallError) -> (Markup, Mar
         (false, false) => (Tone::Danger, "Failed"),
     };
     let access =
-        visit.link("me/access", &[("tool", tool)]).filter(|_| is_refusal && error.reason == "no_permission");
+        ctx.link("me/access", &[("tool", tool)]).filter(|_| is_refusal && error.reason == "no_permission");
     let content = html! {
         (callout(tone, html! {
             @if waits { "The tool has not run. An approver was asked. Once they approve, call it again with the same arguments." }
             @else { strong { (sentence(&error.reason)) } p { bdi { (error.message) } } }
         }))
-        @if let Some(id) = approval { div.actions { (visit.link_button(&format!("approvals/{}", segment(id)), "", "View the request")) } }
+        @if let Some(id) = approval { div.actions { (ctx.link_button(&format!("approvals/{}", segment(id)), "", "View the request")) } }
         @if let Some(url) = access { div.actions { a.button href=(url) { "Request access" } } }
         @if !error.data_json.is_empty() { details { summary { "Error details" } (text_block("Error details", &error.data_json)) } }
     };

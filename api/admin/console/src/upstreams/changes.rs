@@ -9,7 +9,7 @@ use only1mcp_text::{Layout, visible, visible_json};
 
 use super::detail::Subject;
 use super::tools::switch;
-use crate::visit::Visit;
+use crate::context::Context;
 use crate::widgets::ctl_command;
 
 /// Further changes are shown once these are decided.
@@ -41,16 +41,16 @@ pub(super) fn field_name(pin: &ToolPin) -> &str {
     if pin.kind.is_empty() { "tool" } else { &pin.kind }
 }
 
-fn approve_form(visit: &Visit, subject: &Subject, pins: &[ToolPin], button: &Markup) -> Markup {
+fn approve_form(ctx: &Context, subject: &Subject, pins: &[ToolPin], button: &Markup) -> Markup {
     let fields = html! {
         @for pin in pins { input type="hidden" name=(field_name(pin)) value=(pin.tool); }
         input type="hidden" name="seen" value=(fingerprint(pins));
         (button)
     };
-    if subject.is_own { visit.post_form(&subject.action("approve"), fields) } else { Markup::default() }
+    if subject.is_own { ctx.post_form(&subject.action("approve"), fields) } else { Markup::default() }
 }
 
-pub(super) fn cards(visit: &Visit, subject: &Subject) -> Markup {
+pub(super) fn cards(ctx: &Context, subject: &Subject) -> Markup {
     let is_blocked =
         |pin: &&ToolPin| kind_of(pin) == PinKind::Tool && subject.upstream.disabled_tools.contains(&pin.tool);
     let (pending, approved): (Vec<&ToolPin>, Vec<&ToolPin>) =
@@ -68,19 +68,19 @@ pub(super) fn cards(visit: &Visit, subject: &Subject) -> Markup {
     });
     if shown.len() > 1 {
         review = review.action(approve_form(
-            visit,
+            ctx,
             subject,
             &shown,
             &html! { button.button.small { "Approve these " (shown.len()) } },
         ));
     }
-    let review = shown.iter().fold(review, |card, pin| card.body(change(visit, subject, pin, false)));
+    let review = shown.iter().fold(review, |card, pin| card.body(change(ctx, subject, pin, false)));
     html! {
         @if !shown.is_empty() { (review) }
         @if !blocked.is_empty() {
             details {
                 summary { (format::quantity(blocked.len() as u64, "change that is", "changes that are")) " kept blocked" }
-                (blocked.iter().take(SHOWN_MAX).fold(Card::new(""), |card, pin| card.body(change(visit, subject, pin, true))))
+                (blocked.iter().take(SHOWN_MAX).fold(Card::new(""), |card, pin| card.body(change(ctx, subject, pin, true))))
             }
         }
         @if !approved.is_empty() {
@@ -111,7 +111,7 @@ fn words(kind: PinKind, state: ChangeState) -> (&'static str, &'static str) {
     }
 }
 
-fn change(visit: &Visit, subject: &Subject, pin: &ToolPin, is_blocked: bool) -> Markup {
+fn change(ctx: &Context, subject: &Subject, pin: &ToolPin, is_blocked: bool) -> Markup {
     let (kind, state) = (kind_of(pin), ToolChange::of(pin).state);
     let (label, effect) = words(kind, state);
     let block = if state == ChangeState::Reworded { "Block the tool" } else { "Keep blocked" };
@@ -135,8 +135,8 @@ fn change(visit: &Visit, subject: &Subject, pin: &ToolPin, is_blocked: bool) -> 
         (warnings(pin))
         (diff(&format!("Changes of {name}"), &lines(&pin.approved), &lines(&pin.seen)))
         div.actions {
-            (approve_form(visit, subject, std::slice::from_ref(pin), &approve))
-            @if !is_blocked && kind == PinKind::Tool { (switch(visit, subject, &pin.tool, false, &block)) }
+            (approve_form(ctx, subject, std::slice::from_ref(pin), &approve))
+            @if !is_blocked && kind == PinKind::Tool { (switch(ctx, subject, &pin.tool, false, &block)) }
         }
         (ctl_command(&command))
     }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use only1mcp_design::{Card, Table, Tone, badge, format};
 use only1mcp_proto::admin as pb;
 
-use crate::visit::Visit;
+use crate::context::Context;
 
 pub(crate) struct Health<'a> {
     is_enabled: bool,
@@ -99,7 +99,7 @@ pub(super) fn replicas(record: &pb::UpstreamRecord) -> Markup {
     html! { (Card::new("Replicas").flush(table)) }
 }
 
-pub(super) fn by_node(visit: &Visit, record: &pb::UpstreamRecord) -> Card {
+pub(super) fn by_node(ctx: &Context, record: &pb::UpstreamRecord) -> Card {
     let mut table = Table::new("Health by node").column("Node").column("Status");
     let mut nodes: Vec<_> = record.nodes.iter().collect();
     nodes.sort_by_key(|node| node.node);
@@ -110,7 +110,7 @@ pub(super) fn by_node(visit: &Visit, record: &pb::UpstreamRecord) -> Card {
             .map_or((Tone::Warning, "Node did not answer"), |health| tone_and_label(&health.status));
         let since_ms = node.health.as_ref().and_then(|health| health.since_ms);
         let age_ms = since_ms
-            .map(|ms| visit.now_ms.saturating_sub(ms))
+            .map(|ms| ctx.now_ms.saturating_sub(ms))
             .filter(|ms| *ms >= 60_000 && tone != Tone::Neutral);
         table.push([
             html! { (node.node_name) },

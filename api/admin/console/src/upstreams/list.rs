@@ -6,33 +6,33 @@ use only1mcp_proto::admin as pb;
 
 use super::detail::{RecentCalls, path};
 use super::health::{Health, tool_count};
+use crate::context::Context;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListUpstreamsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         all_nodes: true,
-        needing_attention: !visit.query.get("attention").is_empty(),
-        search: visit.query.get("q").to_owned(),
+        needing_attention: !ctx.query.get("attention").is_empty(),
+        search: ctx.query.get("q").to_owned(),
         page_size: WINDOW_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let list = visit.admin.repeat(|| async { visit.admin.upstreams().list_upstreams(request.clone()).await });
-    let (list, recent) = tokio::join!(Box::pin(list), Box::pin(RecentCalls::load(visit)));
+    let list = ctx.admin.repeat(|| async { ctx.admin.upstreams().list_upstreams(request.clone()).await });
+    let (list, recent) = tokio::join!(Box::pin(list), Box::pin(RecentCalls::load(ctx)));
     let list = list?;
     let mut table = Table::new("Upstreams").column("Upstream").column("Status").number("Tools");
     if recent.is_some() {
         table = table.number("Calls, 24 h").number("Errors, 24 h");
     }
     for record in &list.records {
-        table.push(row(visit, record, recent.as_ref()));
+        table.push(row(ctx, record, recent.as_ref()));
     }
-    let add = |class| visit.link_button("add-server", class, html! { (icon(icons::LuPlus)) "Add server" });
+    let add = |class| ctx.link_button("add-server", class, html! { (icon(icons::LuPlus)) "Add server" });
     let empty = match (request.search.is_empty(), request.needing_attention) {
         (true, false) => Empty::new(
             icons::LuServer,
@@ -58,17 +58,17 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     Page::new("Upstreams")
         .description("The MCP servers and model providers behind the gateway.")
         .action(add("primary"))
-        .add(visit.filters(filters))
-        .add(panel(visit.list(table.empty(empty)).nouns("upstream", "upstreams").next(&list.next_page_token)))
+        .add(ctx.filters(filters))
+        .add(panel(ctx.list(table.empty(empty)).nouns("upstream", "upstreams").next(&list.next_page_token)))
         .reply()
 }
 
-fn row(visit: &Visit, record: &pb::UpstreamRecord, recent: Option<&RecentCalls>) -> Vec<Markup> {
+fn row(ctx: &Context, record: &pb::UpstreamRecord, recent: Option<&RecentCalls>) -> Vec<Markup> {
     let Some(upstream) = &record.upstream else { return Vec::new() };
     let mut cells = vec![
         html! {
-            (visit.anchor(&path(&upstream.id), &upstream.id))
-            @if upstream.tenant != visit.tenant { " " (badge(Tone::Neutral, "Shared")) }
+            (ctx.anchor(&path(&upstream.id), &upstream.id))
+            @if upstream.tenant != ctx.tenant { " " (badge(Tone::Neutral, "Shared")) }
             bdi.subtext.clamp { (upstream.description) }
         },
         html! {
@@ -77,6 +77,6 @@ fn row(visit: &Visit, record: &pb::UpstreamRecord, recent: Option<&RecentCalls>)
         },
         html! { @if let Some(count) = tool_count(record) { (format::count(count)) } @else if upstream.models.is_none() { span.muted title="Not listed yet" { "–" } } },
     ];
-    cells.extend(recent.into_iter().flat_map(|recent| recent.cells(visit, &upstream.id)));
+    cells.extend(recent.into_iter().flat_map(|recent| recent.cells(ctx, &upstream.id)));
     cells
 }

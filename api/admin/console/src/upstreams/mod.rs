@@ -28,27 +28,27 @@ pub(crate) fn routes() -> Vec<Route> {
     let adding = |route: Route| {
         route
             .needs(&methods::TRY_UPSTREAM)
-            .guard(|visit, _| visit.kinds.iter().any(|kind| kind.name == "upstream" && kind.may_create))
+            .guard(|ctx, _| ctx.kinds.iter().any(|kind| kind.name == "upstream" && kind.may_create))
     };
     vec![
-        adding(Route::get("add-server", |visit| Box::pin(add::open(visit)))),
-        adding(Route::post("add-server", |visit| Box::pin(add::submit(visit)))),
-        Route::get("upstreams", |visit| Box::pin(list::show(visit))).needs(&methods::LIST_UPSTREAMS),
-        Route::get("upstreams/{id}", |visit| Box::pin(detail::show(visit))).needs(&methods::GET_UPSTREAM),
-        Route::post("upstreams/{id}", |visit| Box::pin(actions::test(visit))).needs(&methods::TRY_UPSTREAM),
-        Route::post("upstreams/{id}/enabled", |visit| Box::pin(actions::set_enabled(visit)))
+        adding(Route::get("add-server", |ctx| Box::pin(add::open(ctx)))),
+        adding(Route::post("add-server", |ctx| Box::pin(add::submit(ctx)))),
+        Route::get("upstreams", |ctx| Box::pin(list::show(ctx))).needs(&methods::LIST_UPSTREAMS),
+        Route::get("upstreams/{id}", |ctx| Box::pin(detail::show(ctx))).needs(&methods::GET_UPSTREAM),
+        Route::post("upstreams/{id}", |ctx| Box::pin(actions::test(ctx))).needs(&methods::TRY_UPSTREAM),
+        Route::post("upstreams/{id}/enabled", |ctx| Box::pin(actions::set_enabled(ctx)))
             .needs(&methods::SET_UPSTREAM_ENABLED),
-        Route::post("upstreams/{id}/reset", |visit| Box::pin(actions::reset(visit)))
+        Route::post("upstreams/{id}/reset", |ctx| Box::pin(actions::reset(ctx)))
             .needs(&methods::RESET_UPSTREAM),
-        Route::post("upstreams/{id}/tools", |visit| Box::pin(actions::set_tool_enabled(visit)))
+        Route::post("upstreams/{id}/tools", |ctx| Box::pin(actions::set_tool_enabled(ctx)))
             .needs(&methods::SET_TOOL_ENABLED),
         // Approving a tool needs the same permission as enabling it.
-        Route::post("upstreams/{id}/approve", |visit| Box::pin(actions::approve(visit)))
+        Route::post("upstreams/{id}/approve", |ctx| Box::pin(actions::approve(ctx)))
             .needs(&methods::SET_TOOL_ENABLED),
-        Route::get("playground", |visit| Box::pin(playground::show(visit)))
+        Route::get("playground", |ctx| Box::pin(playground::show(ctx)))
             .needs(&tools_methods::LIST_TOOLS)
             .personal(),
-        Route::post("playground", |visit| Box::pin(playground::call(visit)))
+        Route::post("playground", |ctx| Box::pin(playground::call(ctx)))
             .needs(&tools_methods::CALL_TOOL)
             .personal(),
     ]

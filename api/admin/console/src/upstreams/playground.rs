@@ -13,11 +13,11 @@ use tonic::Request;
 use super::arguments::{self, Argument, Problems};
 use super::tools::annotation_badges;
 use super::{call_result, tool_picker};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::Params;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
 /// Below the minute after which load balancers give up.
@@ -35,18 +35,14 @@ struct ToolForm {
 
 impl ToolForm {
     /// Returns the page that explains a tool's absence as the inner error.
-    async fn load(visit: &Visit, params: &Params) -> Result<Result<Self, Box<Page>>, ConsoleError> {
+    async fn load(ctx: &Context, params: &Params) -> Result<Result<Self, Box<Page>>, ConsoleError> {
         let name = params.raw("tool");
-        let request = pb::ListToolsRequest {
-            tenant: visit.tenant.clone(),
-            name: name.to_owned(),
-            ..Default::default()
-        };
-        let list =
-            visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
+        let request =
+            pb::ListToolsRequest { tenant: ctx.tenant.clone(), name: name.to_owned(), ..Default::default() };
+        let list = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
         let login = list.unavailable.iter().find_map(tool_picker::login_tool);
         let Some(tool) = list.tools.into_iter().chain(login).next().filter(|_| !name.is_empty()) else {
-            return Ok(Err(Box::new(missing(visit, name, list.unavailable.first()))));
+            return Ok(Err(Box::new(missing(ctx, name, list.unavailable.first()))));
         };
         let arguments = arguments::of_schema(&tool.input_schema_json);
         Ok(Ok(Self { is_json: arguments.is_none() || params.get("mode") == "json", tool, arguments }))
@@ -84,15 +80,15 @@ impl ToolForm {
         }
     }
 
-    fn request_card(&self, visit: &Visit, problems: &Problems) -> Card {
-        let (tool, project) = (&self.tool, visit.form.get("project"));
+    fn request_card(&self, ctx: &Context, problems: &Problems) -> Card {
+        let (tool, project) = (&self.tool, ctx.form.get("project"));
         if !tool.callable {
             let state = Empty::new(
                 icons::LuLock,
                 "You cannot call this tool",
                 "Your roles let you see it, but not call it.",
             );
-            let request = visit.link("me/access", &[("tool", &tool.name)]);
+            let request = ctx.link("me/access", &[("tool", &tool.name)]);
             return Card::new("Request").flush(
                 state.action(
                     html! { @if let Some(url) = request { a.button href=(url) { "Request access" } } },
@@ -102,21 +98,21 @@ impl ToolForm {
         let mode = |label, mode: &str| {
             (
                 label,
-                visit.url_with("playground", &[("tool", &tool.name), ("mode", mode)]),
+                ctx.url_with("playground", &[("tool", &tool.name), ("mode", mode)]),
                 self.is_json != mode.is_empty(),
             )
         };
         let form = html! {
             input type="hidden" name="tool" value=(tool.name);
             @if self.is_json { input type="hidden" name="mode" value="json"; }
-            (self.fields(&visit.form, problems))
+            (self.fields(&ctx.form, problems))
             details open[!project.is_empty()] {
                 summary { "Project" }
                 (Field::text("project", "Project to charge").value(project).hint("Only if you work in projects, or your key is limited to one."))
             }
-            details open[!visit.form.get("purpose").is_empty()] {
+            details open[!ctx.form.get("purpose").is_empty()] {
                 summary { "Purpose" }
-                (Field::text("purpose", "Purpose of the call").value(visit.form.get("purpose")).hint("Only for tools with declared health data or personal data."))
+                (Field::text("purpose", "Purpose of the call").value(ctx.form.get("purpose")).hint("Only for tools with declared health data or personal data."))
             }
             div.actions { button.button.primary { (icon(icons::LuPlay)) "Call tool" } }
             p.field-hint {
@@ -126,11 +122,11 @@ impl ToolForm {
         };
         Card::new("Request").body(html! {
             @if self.arguments.is_some() { (tabs("Input mode", [mode("Form", ""), mode("JSON", "json")])) }
-            (visit.post_form("playground", form))
+            (ctx.post_form("playground", form))
         })
     }
 
-    fn page(&self, visit: &Visit, problems: &Problems, result: Option<Card>) -> Page {
+    fn page(&self, ctx: &Context, problems: &Problems, result: Option<Card>) -> Page {
         let waiting = || {
             Card::new("Result").flush(Empty::new(
                 icons::LuFlaskConical,
@@ -139,15 +135,17 @@ impl ToolForm {
             ))
         };
         Page::new(&visible(&self.tool.name))
-            .parent("Playground", visit.url("playground"))
+            .parent("Playground", ctx.url("playground"))
             .badge(annotation_badges(&self.tool))
             .description(html! { bdi.clamp title=(self.tool.description) { (self.tool.description) } })
-            .action(visit.link_button("playground", "", "Choose another tool"))
-            .add(html! { div.columns { (self.request_card(visit, problems)) (result.unwrap_or_else(waiting)) } })
+            .action(ctx.link_button("playground", "", "Choose another tool"))
+            .add(
+                html! { div.columns { (self.request_card(ctx, problems)) (result.unwrap_or_else(waiting)) } },
+            )
     }
 }
 
-fn missing(visit: &Visit, name: &str, unavailable: Option<&pb::UnavailableUpstream>) -> Page {
+fn missing(ctx: &Context, name: &str, unavailable: Option<&pb::UnavailableUpstream>) -> Page {
     let state = match unavailable {
         Some(one) => Empty::new(
             icons::LuServerCrash,
@@ -160,48 +158,48 @@ fn missing(visit: &Visit, name: &str, unavailable: Option<&pb::UnavailableUpstre
             "It does not exist, is disabled, or none of your roles allows it. No call was made.",
         ),
     };
-    let state = state.action(visit.link_button("playground", "", "Choose another tool"));
+    let state = state.action(ctx.link_button("playground", "", "Choose another tool"));
     Page::new(&visible(name))
         .status(StatusCode::NOT_FOUND)
-        .parent("Playground", visit.url("playground"))
+        .parent("Playground", ctx.url("playground"))
         .add(panel(state))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if visit.query.get("tool").is_empty() {
-        return tool_picker::show(visit).await;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if ctx.query.get("tool").is_empty() {
+        return tool_picker::show(ctx).await;
     }
-    match ToolForm::load(visit, &visit.query).await? {
-        Ok(form) => form.page(visit, &Problems::new(), None).reply(),
+    match ToolForm::load(ctx, &ctx.query).await? {
+        Ok(form) => form.page(ctx, &Problems::new(), None).reply(),
         Err(page) => page.reply(),
     }
 }
 
-pub(super) async fn call(visit: &Visit) -> Outcome {
-    let form = match ToolForm::load(visit, &visit.form).await? {
+pub(super) async fn call(ctx: &Context) -> Outcome {
+    let form = match ToolForm::load(ctx, &ctx.form).await? {
         Ok(form) => form,
         Err(page) => return page.reply(),
     };
-    let arguments_json = match form.submitted_json(&visit.form) {
+    let arguments_json = match form.submitted_json(&ctx.form) {
         Ok(json) => json,
-        Err(problems) => return form.page(visit, &problems, None).status(StatusCode::BAD_REQUEST).reply(),
+        Err(problems) => return form.page(ctx, &problems, None).status(StatusCode::BAD_REQUEST).reply(),
     };
     let call = pb::CallToolRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         name: form.tool.name.clone(),
         arguments_json,
-        project: visit.form.get("project").to_owned(),
-        purpose: visit.form.get("purpose").to_owned(),
+        project: ctx.form.get("project").to_owned(),
+        purpose: ctx.form.get("purpose").to_owned(),
     };
     let mut request = Request::new(call.clone());
     request.set_timeout(CALL_TIMEOUT);
     // It is never repeated, and its failure must not lead to the error page, which advises reloading.
-    let result = match visit.admin.tools().call_tool(request).await {
-        Ok(response) => call_result::card(visit, &call, response.get_ref()),
+    let result = match ctx.admin.tools().call_tool(request).await {
+        Ok(response) => call_result::card(ctx, &call, response.get_ref()),
         Err(status) => Card::new("Result").body(html! {
             (ConsoleError::from(status).callout())
             (callout(Tone::Neutral, "Check your recent calls before you try again."))
         }),
     };
-    form.page(visit, &Problems::new(), Some(result)).reply()
+    form.page(ctx, &Problems::new(), Some(result)).reply()
 }

@@ -7,20 +7,20 @@ use only1mcp_proto::model::{self, HomeMode, SandboxMode};
 
 use super::detail::Subject;
 use super::settings::names;
-use crate::visit::Visit;
+use crate::context::Context;
 use crate::widgets::ctl_command;
 
 /// Returns nothing for an upstream without a home directory.
-pub(super) fn reset_button(visit: &Visit, subject: &Subject) -> Markup {
+pub(super) fn reset_button(ctx: &Context, subject: &Subject) -> Markup {
     let model::Upstream { id, sandbox, .. } = &subject.upstream;
     if sandbox.as_ref().is_none_or(|sandbox| sandbox.mode() == SandboxMode::Disabled) {
         return Markup::default();
     }
     let effect = html! {
         p { "Every node ends its processes and deletes its home directories, with all that it has installed or stored there for anybody." }
-        (ctl_command(&["upstream", "reset", id, "--tenant", &visit.tenant]))
+        (ctl_command(&["upstream", "reset", id, "--tenant", &ctx.tenant]))
     };
-    visit.confirm(&subject.action("reset"), "danger", "Reset", &format!("Reset {id}?"), effect)
+    ctx.confirm(&subject.action("reset"), "danger", "Reset", &format!("Reset {id}?"), effect)
 }
 
 fn ports<'a>(ports: impl Iterator<Item = &'a u32>) -> Markup {

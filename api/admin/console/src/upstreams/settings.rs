@@ -7,7 +7,7 @@ use only1mcp_proto::model::{self, SessionMode, transport::Kind};
 use only1mcp_text::visible;
 
 use super::detail::Subject;
-use crate::visit::Visit;
+use crate::context::Context;
 
 pub(super) fn names<'a>(names: impl Iterator<Item = &'a String>) -> Markup {
     html! { @for (index, name) in names.enumerate() { @if index > 0 { ", " } code { (visible(name)) } } }
@@ -48,7 +48,7 @@ fn tls_summary(tls: &model::UpstreamTls) -> String {
     Vec::from_iter(parts.into_iter().flatten()).join(", ")
 }
 
-pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
+pub(super) fn card(ctx: &Context, subject: &Subject) -> Card {
     let upstream = &subject.upstream;
     let sessions = match upstream.session_mode() {
         _ if upstream.models.is_some() => "",
@@ -86,7 +86,7 @@ pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
             "Tool changes",
             html! { @if subject.record.pinned { "Need approval" } @else if upstream.models.is_none() { "Take effect without review" } },
         ),
-        ("Last changed", format::relative(upstream.updated_at_ms, visit.now_ms)),
+        ("Last changed", format::relative(upstream.updated_at_ms, ctx.now_ms)),
     ];
     let (address, own) = transport(upstream);
     Card::new("Settings").body(html! { (address) (facts(own.into_iter().chain(common))) })

@@ -6,11 +6,11 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::tools::annotation_badges;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 /// Returns the tool that stands in for those of an upstream at which the caller has to log in.
@@ -27,32 +27,31 @@ pub(super) fn login_tool(upstream: &pb::UnavailableUpstream) -> Option<pb::Liste
     })
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(list(visit).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(list(ctx).await?));
     }
     Page::new("Playground")
         .description("Choose a tool and call it as yourself. The call is real: it is authorized, charged and audited like one from your MCP client.")
-        .add(visit.filters(Field::input("search", "q", "Search").placeholder("Name or description").value(visit.query.get("q"))))
-        .add(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")])))
+        .add(ctx.filters(Field::input("search", "q", "Search").placeholder("Name or description").value(ctx.query.get("q"))))
+        .add(deferred("tools", &ctx.here_with(&[(FRAGMENT_PARAM, "tools")])))
         .reply()
 }
 
-async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
+async fn list(ctx: &Context) -> Result<Markup, ConsoleError> {
     let request = pb::ListToolsRequest {
-        tenant: visit.tenant.clone(),
-        query: visit.query.get("q").to_owned(),
+        tenant: ctx.tenant.clone(),
+        query: ctx.query.get("q").to_owned(),
         page_size: WINDOW_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let mut list =
-        visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
+    let mut list = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
     list.tools.extend(list.unavailable.iter().filter_map(login_tool));
     let mut table = Table::new("Tools").column("Tool").column("Description").column("Behavior");
     for tool in &list.tools {
         table.push([
-            html! { a href=(visit.url_with("playground", &[("tool", &tool.name)])) { (visible(&tool.name)) } },
+            html! { a href=(ctx.url_with("playground", &[("tool", &tool.name)])) { (visible(&tool.name)) } },
             html! { bdi.clamp.muted { (tool.description) } },
             html! { (annotation_badges(tool)) @if !tool.callable { (badge(Tone::Neutral, "No access")) } },
         ]);
@@ -63,13 +62,13 @@ async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
             "You have no tools yet",
             "Tools appear here when one of your roles allows them.",
         )
-        .action(visit.link_button("me/access", "", "Request access")),
+        .action(ctx.link_button("me/access", "", "Request access")),
         false => Empty::new(icons::LuSearchX, "No tool matches your search", "Try other words."),
     };
     let failed: Vec<&str> =
         list.unavailable.iter().filter(|one| !one.login_required).map(|one| one.upstream.as_str()).collect();
     Ok(html! {
         @if !failed.is_empty() { (callout(Tone::Warning, html! { "Tools are missing from upstreams that did not respond: " (failed.join(", ")) "." })) }
-        (panel(visit.list(table.empty(empty)).nouns("tool", "tools").total(Some(list.total.into())).next(&list.next_page_token)))
+        (panel(ctx.list(table.empty(empty)).nouns("tool", "tools").total(Some(list.total.into())).next(&list.next_page_token)))
     })
 }

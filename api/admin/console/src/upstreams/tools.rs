@@ -6,9 +6,9 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::detail::Subject;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::tools;
-use crate::visit::Visit;
 
 /// Shows what the upstream says about a tool's behavior.
 pub(crate) fn annotation_badges(tool: &pb::ListedTool) -> Markup {
@@ -23,16 +23,16 @@ pub(crate) fn annotation_badges(tool: &pb::ListedTool) -> Markup {
 }
 
 /// A form with one button, which enables or disables `tool`.
-pub(super) fn switch(visit: &Visit, subject: &Subject, tool: &str, enable: bool, button: &Markup) -> Markup {
+pub(super) fn switch(ctx: &Context, subject: &Subject, tool: &str, enable: bool, button: &Markup) -> Markup {
     let fields = html! { input type="hidden" name="tool" value=(tool); input type="hidden" name="enabled" value=(enable); (button) };
-    if subject.is_own { visit.post_form(&subject.action("tools"), fields) } else { Markup::default() }
+    if subject.is_own { ctx.post_form(&subject.action("tools"), fields) } else { Markup::default() }
 }
 
-pub(super) async fn table(visit: &Visit, subject: &Subject) -> Result<Markup, ConsoleError> {
+pub(super) async fn table(ctx: &Context, subject: &Subject) -> Result<Markup, ConsoleError> {
     let upstream = &subject.upstream;
     let list = tools::survey(
-        visit,
-        pb::SurveyToolsRequest { upstream: upstream.id.clone(), ..tools::table_request(visit) },
+        ctx,
+        pb::SurveyToolsRequest { upstream: upstream.id.clone(), ..tools::table_request(ctx) },
     )
     .await?;
     let empty = match list.unavailable.first() {
@@ -53,7 +53,7 @@ pub(super) async fn table(visit: &Visit, subject: &Subject) -> Result<Markup, Co
             Empty::new(icons::LuWrench, "No tools", "The upstream lists none that your roles let you see.")
         }
     };
-    let table = Box::pin(tools::table(visit, &list, empty)).await;
+    let table = Box::pin(tools::table(ctx, &list, empty)).await;
     let left_out =
         subject.record.health.as_ref().map(|health| health.left_out.as_slice()).unwrap_or_default();
     Ok(html! {

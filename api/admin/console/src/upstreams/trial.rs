@@ -8,26 +8,26 @@ use tokio::time::Duration;
 use tonic::{Request, Status};
 
 use crate::advice;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::text::as_sentence;
-use crate::visit::Visit;
 
 /// A review waits for its test.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(super) async fn run(
-    visit: &Visit,
+    ctx: &Context,
     definition: &m::Upstream,
     timeout: Duration,
 ) -> Result<pb::TryUpstreamResponse, Status> {
     let definition = Some(definition.clone());
     let mut request = Request::new(pb::TryUpstreamRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         upstream: String::new(),
         definition,
     });
     request.set_timeout(timeout);
-    Ok(Box::pin(visit.admin.upstreams().try_upstream(request)).await?.into_inner())
+    Ok(Box::pin(ctx.admin.upstreams().try_upstream(request)).await?.into_inner())
 }
 
 /// Returns how many tools or models a test found, in words.
@@ -41,15 +41,15 @@ pub(super) fn listed(result: &pb::TryUpstreamResponse) -> String {
 
 /// `field` is as for [`advice::render_with`].
 pub(super) fn report(
-    visit: &Visit,
+    ctx: &Context,
     id: &str,
     result: &pb::TryUpstreamResponse,
     field: &dyn Fn(&str, &str) -> Markup,
 ) -> Markup {
     if !result.works {
         let content = html! {
-            strong { "The test failed. " } "The server " (advice::render_with(visit, &result.error, field)) "."
-            p { (advice::render_with(visit, &as_sentence(&result.advice), field)) }
+            strong { "The test failed. " } "The server " (advice::render_with(ctx, &result.error, field)) "."
+            p { (advice::render_with(ctx, &as_sentence(&result.advice), field)) }
         };
         return callout(Tone::Danger, content);
     }
@@ -78,7 +78,7 @@ fn connection(upstream: &m::Upstream) -> impl PartialEq {
 
 /// The test in the generated editor's review. Nothing unless the change affects the connection of an enabled upstream.
 pub(crate) async fn review_test(
-    visit: &Visit,
+    ctx: &Context,
     record: Option<&pb::Record>,
     difference: Option<&pb::RecordDifference>,
     field: fn(&str, &str) -> Markup,
@@ -86,7 +86,7 @@ pub(crate) async fn review_test(
     let is_due = difference.is_some_and(|difference| {
         let [before, after] =
             [&difference.before, &difference.after].map(|side| upstream_in(side.as_ref()).map(connection));
-        !difference.forbidden && before != after && visit.may(&pb::upstreams_methods::TRY_UPSTREAM)
+        !difference.forbidden && before != after && ctx.may(&pb::upstreams_methods::TRY_UPSTREAM)
     });
     let Some(upstream) = upstream_in(record).filter(|upstream| is_due && upstream.enabled) else {
         return Markup::default();
@@ -94,8 +94,8 @@ pub(crate) async fn review_test(
     let content = if upstream.oauth.as_ref().is_some_and(|oauth| oauth.flow != "client_credentials") {
         callout(Tone::Info, "Not tested, because each person connects with credentials of their own.")
     } else {
-        match Box::pin(run(visit, upstream, REVIEW_TIMEOUT)).await {
-            Ok(result) => report(visit, &upstream.id, &result, &field),
+        match Box::pin(run(ctx, upstream, REVIEW_TIMEOUT)).await {
+            Ok(result) => report(ctx, &upstream.id, &result, &field),
             Err(status) => ConsoleError::from(status).callout(),
         }
     };

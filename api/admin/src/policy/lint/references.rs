@@ -145,7 +145,7 @@ impl<'r> References<'r> {
                 Some(AttributionTarget::Project(id)) => self.add(Project, [id]),
                 _ => self,
             },
-            R::Catalogue(one) => {
+            R::Catalog(one) => {
                 self.add(Referent::UpstreamOrServer, &one.published).add(Upstream, &one.unpinned)
             }
             R::DataDeclaration(one) => self.patterns(&one.tools).patterns(&one.except_tools),
@@ -197,7 +197,7 @@ impl<'r> References<'r> {
             | R::EvidenceDocument(_)
             | R::Exposure(_)
             | R::Link(_)
-            | R::Matter(_)
+            | R::AlertInstance(_)
             | R::NetworkRule(_)
             | R::Note(_)
             | R::Project(_)

@@ -68,7 +68,7 @@ impl<'c> ApprovalCase<'c> {
     }
 
     /// Records a refused attempt to decide. INVARIANT: P3
-    pub(super) fn refused(&self, key: &ApiKey, visit: &HttpRequest, reason: Reason) {
+    pub(super) fn refused(&self, key: &ApiKey, http_request: &HttpRequest, reason: Reason) {
         self.store.port.refused(Refusal {
             decision: DecisionId(random().unwrap_or_default()),
             caller: Caller {
@@ -77,8 +77,8 @@ impl<'c> ApprovalCase<'c> {
                 key: Some(key.id.clone()),
                 session: None,
                 project: None,
-                ip: visit.source,
-                user_agent: visit.user_agent.clone(),
+                ip: http_request.source,
+                user_agent: http_request.user_agent.clone(),
                 personal: None,
                 request_id: String::new(),
                 agent: None,
@@ -101,7 +101,7 @@ impl<'c> ApprovalCase<'c> {
     pub(super) async fn decide(
         &self,
         key: &ApiKey,
-        visit: &HttpRequest,
+        http_request: &HttpRequest,
         step: ApprovalStep,
     ) -> Result<(), ProposalError> {
         let change = ApprovalChange {
@@ -110,7 +110,7 @@ impl<'c> ApprovalCase<'c> {
             encrypted_item: None,
             step,
         };
-        let entry = self.store.entry_by(key, visit, Command::Approval(Box::new(change)));
+        let entry = self.store.entry_by(key, http_request, Command::Approval(Box::new(change)));
         self.store.port.propose(entry).await.map(drop)
     }
 }

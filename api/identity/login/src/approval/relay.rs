@@ -50,10 +50,15 @@ fn unknown() -> Answer {
     refuse(StatusCode::NOT_FOUND, "NOT_FOUND", why)
 }
 
-async fn authenticate(store: &LoginStore, tenant: &str, visit: &HttpRequest) -> Result<ApiKey, Answer> {
-    let Some(id) = store.port.authenticate(visit.bearer(), visit.source) else {
+async fn authenticate(
+    store: &LoginStore,
+    tenant: &str,
+    http_request: &HttpRequest,
+) -> Result<ApiKey, Answer> {
+    let Some(id) = store.port.authenticate(http_request.bearer(), http_request.source) else {
         let why = "send the API key of a relay as bearer token";
-        let code = if visit.bearer().is_empty() { "NO_CREDENTIALS" } else { Reason::KeyUnknown.code() };
+        let code =
+            if http_request.bearer().is_empty() { "NO_CREDENTIALS" } else { Reason::KeyUnknown.code() };
         let mut answer = refuse(StatusCode::UNAUTHORIZED, code, why);
         answer.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         return Err(answer);
@@ -69,21 +74,22 @@ async fn authenticate(store: &LoginStore, tenant: &str, visit: &HttpRequest) -> 
 pub(super) async fn relay_decision(
     store: &LoginStore,
     (tenant, id): (&str, &str),
-    visit: &HttpRequest,
+    http_request: &HttpRequest,
 ) -> Result<Answer, Answer> {
-    let key = authenticate(store, tenant, visit).await?;
-    let request: DecisionRequest = serde_json::from_slice(&visit.body).map_err(|why| {
+    let key = authenticate(store, tenant, http_request).await?;
+    let request: DecisionRequest = serde_json::from_slice(&http_request.body).map_err(|why| {
         let form = r#"send {"decision": "approve" or "refuse", "approver": ID or MAIL, "reason": TEXT}"#;
         refuse(StatusCode::BAD_REQUEST, "INVALID", &format!("{:.200}: {form}", why.to_string()))
     })?;
     let case = ApprovalCase::find(store, &key, id).ok_or_else(unknown)?;
-    let relay = Candidate { principal: &key.principal, key: Some(&key.id), ip: visit.source, mfa: false };
+    let relay =
+        Candidate { principal: &key.principal, key: Some(&key.id), ip: http_request.source, mfa: false };
     case.may_relay(relay).map_err(|reason| {
-        case.refused(&key, visit, reason);
+        case.refused(&key, http_request, reason);
         unknown()
     })?;
     let approver = case.approver_named(request.approver.trim()).map_err(|reason| {
-        case.refused(&key, visit, reason);
+        case.refused(&key, http_request, reason);
         let why = "approver: give the id of one of the rule's approvers, or a mail address that just one of them has";
         refuse(StatusCode::FORBIDDEN, "NOT_APPROVER", why)
     })?;
@@ -99,7 +105,7 @@ pub(super) async fn relay_decision(
     }
     let (reason, standing_ms) = (one_line(&request.reason), request.standing_ms);
     let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: Some(approver) };
-    match case.decide(&key, visit, step).await {
+    match case.decide(&key, http_request, step).await {
         Ok(()) => Ok(done),
         Err(ProposalError::Unavailable(_)) => Err(unavailable()),
         Err(ProposalError::Rejected(why)) => {

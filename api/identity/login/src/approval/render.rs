@@ -84,7 +84,7 @@ impl PendingLogin<'_> {
             arguments: &arguments,
             arguments_status,
         };
-        let fields = view.decision_fields(|field, name| field.value(self.visit.get(name)));
+        let fields = view.decision_fields(|field, name| field.value(self.request.get(name)));
         let form = self.asked.form(&self.site, &format!("approvals/{}", approval.id)).add(fields);
         let content = html! {
             div { (words::status(view.status, view.kind)) }

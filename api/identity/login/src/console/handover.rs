@@ -98,10 +98,10 @@ impl ConsoleLogins {
 pub(crate) async fn begin(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
-    let start: Option<Start> = site.cipher.open(Purpose::ConsoleStart, visit.get("start"));
+    let site = flow.store.site(&tenant, &request)?;
+    let start: Option<Start> = site.cipher.open(Purpose::ConsoleStart, request.get("start"));
     let start = start.filter(|start| site.now.0 < start.until).ok_or_else(|| site.expired())?;
     let provider = site.provider(&start.provider).ok_or_else(|| site.expired())?;
     let asked = AuthRequest {
@@ -110,7 +110,7 @@ pub(crate) async fn begin(
         console: Some(start.back),
         ..AuthRequest::new(&site)?
     };
-    Ok(asked.keep(&site, flow.authenticate_at(&site, &asked, provider, &visit).await?))
+    Ok(asked.keep(&site, flow.authenticate_at(&site, &asked, provider, &request).await?))
 }
 
 impl PendingLogin<'_> {

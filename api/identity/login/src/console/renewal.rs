@@ -24,13 +24,13 @@ impl Site {
 impl ConsoleLogins {
     /// Runs as a task, so that a browser that disconnects does not lose the provider's next refresh token.
     pub(super) async fn renew(&self, tenant: &str, key: &str, browser: &Browser) -> Result<(), SessionError> {
-        let (logins, tenant, key, visit) =
+        let (logins, tenant, key, request) =
             (self.clone(), tenant.to_owned(), key.to_owned(), browser.request());
-        let task = tokio::spawn(async move { Box::pin(logins.renew_if_due(&tenant, &key, &visit)).await });
+        let task = tokio::spawn(async move { Box::pin(logins.renew_if_due(&tenant, &key, &request)).await });
         task.await.map_err(|_| SessionError::Unavailable)?
     }
 
-    async fn renew_if_due(&self, tenant: &str, id: &str, visit: &HttpRequest) -> Result<(), SessionError> {
+    async fn renew_if_due(&self, tenant: &str, id: &str, request: &HttpRequest) -> Result<(), SessionError> {
         // An old counter would look like a stolen refresh token.
         if !self.issuer.port.catch_up().await {
             return Err(SessionError::Unavailable);
@@ -39,7 +39,7 @@ impl ConsoleLogins {
         let Some((key, login)) = site.login(id).filter(|_| site.is_renewal_due(id)) else { return Ok(()) };
         let session = ProviderSession::open(&site.cipher, login);
         if session.refresh_token.is_none() {
-            self.issuer.commit_renewal(&site, id, login.renewals, visit).await?;
+            self.issuer.commit_renewal(&site, id, login.renewals, request).await?;
             return Ok(());
         }
         // The same token under a new nonce, by which the winner recognizes its claim.
@@ -57,12 +57,12 @@ impl ConsoleLogins {
         let digest = secret::mac(&site.secret, &format!("renewal {} of login {id}", login.renewals));
         let command_id = digest.0.first_chunk().copied().map(CommandId);
         let entry =
-            Entry { command_id, ..self.issuer.store.entry(&key.tenant, &key.principal, visit, command) };
+            Entry { command_id, ..self.issuer.store.entry(&key.tenant, &key.principal, request, command) };
         self.issuer.port.propose(entry).await.map_err(RenewalError::from)?;
 
         let site = self.site_of_login(tenant, id).ok_or(SessionError::Ended)?;
         if let Some((_, login)) = site.login(id).filter(|(_, login)| login.provider_token == claim) {
-            self.issuer.commit_renewal(&site, id, login.renewals, visit).await?;
+            self.issuer.commit_renewal(&site, id, login.renewals, request).await?;
         }
         Ok(())
     }

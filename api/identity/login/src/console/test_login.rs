@@ -92,15 +92,15 @@ impl ConsoleLogins {
 pub(crate) async fn begin_test(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let cipher =
         flow.port.state().0.cluster.as_ref().and_then(|cluster| Cipher::new(&cluster.session_key, &tenant));
     let test: Option<TestLogin> =
-        cipher.and_then(|cipher| cipher.open(Purpose::TestStart, visit.get("start")));
+        cipher.and_then(|cipher| cipher.open(Purpose::TestStart, request.get("start")));
     // The provider was saved a moment ago, perhaps through another node.
     let is_current = test.is_some() && flow.port.catch_up().await;
-    let site = flow.store.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &request)?;
     let test = test.filter(|test| site.now.0 < test.until).ok_or_else(|| site.expired())?;
     if !is_current {
         return Err(site.unavailable());
@@ -114,7 +114,7 @@ pub(crate) async fn begin_test(
             TestReport::failed("the provider is not enabled at this address"),
         ));
     };
-    Ok(asked.keep(&site, flow.authenticate_at(&site, &asked, provider, &visit).await?))
+    Ok(asked.keep(&site, flow.authenticate_at(&site, &asked, provider, &request).await?))
 }
 
 fn shortened(text: &str) -> String {

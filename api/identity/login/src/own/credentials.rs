@@ -95,7 +95,7 @@ pub(crate) struct Credentials<'h> {
     pub(crate) flow: &'h BrowserFlow,
     pub(crate) site: &'h Site,
     pub(crate) provider: &'h Provider,
-    pub(crate) visit: &'h HttpRequest,
+    pub(crate) request: &'h HttpRequest,
     pub(crate) person: Principal,
     pub(crate) credential: Credential,
     /// Changes are stored by [`Credentials::record_step`].
@@ -109,7 +109,7 @@ impl<'h> Credentials<'h> {
         flow: &'h BrowserFlow,
         (site, provider): (&'h Site, &'h Provider),
         id: &PrincipalId,
-        visit: &'h HttpRequest,
+        request: &'h HttpRequest,
     ) -> Result<Self, StepError> {
         let stored = &site
             .state
@@ -129,7 +129,7 @@ impl<'h> Credentials<'h> {
             .iter()
             .filter(|method| !credential.has(**method))
             .for_each(|method| secrets.remove(*method));
-        Ok(Self { flow, site, provider, visit, person, credential, secrets, login: None })
+        Ok(Self { flow, site, provider, request, person, credential, secrets, login: None })
     }
 
     /// The account name shown to the person.
@@ -160,7 +160,7 @@ impl<'h> Credentials<'h> {
 
     /// Where wrong passwords from this browser count.
     pub(crate) fn password_counter(&self) -> Counter {
-        let mark = self.visit.cookie(KNOWN_BROWSER).unwrap_or_default();
+        let mark = self.request.cookie(KNOWN_BROWSER).unwrap_or_default();
         let is_known = aws_lc_rs::constant_time::verify_slices_are_equal(
             mark.as_bytes(),
             self.browser_mark().as_bytes(),
@@ -193,10 +193,10 @@ impl<'h> Credentials<'h> {
         method: Option<Method>,
         counter: Option<Counter>,
     ) -> Result<(), StepError> {
-        let Self { flow, site, provider, visit, person, credential, .. } = self;
+        let Self { flow, site, provider, request, person, credential, .. } = self;
         // `apply` would refuse it too, with an event for each attempt.
         if !person.enabled || counter.is_some_and(|counter| credential.is_locked(counter, site.now)) {
-            flow.port.failed(Some(provider), visit.source, "the account is locked or disabled");
+            flow.port.failed(Some(provider), request.source, "the account is locked or disabled");
             return Err(StepError::message(LOCKED));
         }
         let changes = match step {
@@ -219,7 +219,7 @@ impl<'h> Credentials<'h> {
         };
         match flow
             .port
-            .propose(flow.store.entry(&person.tenant, &person.id, visit, Command::Prove(Box::new(proof))))
+            .propose(flow.store.entry(&person.tenant, &person.id, request, Command::Prove(Box::new(proof))))
             .await
         {
             Ok(_) => Ok(()),

@@ -70,7 +70,7 @@ impl PendingLogin<'_> {
         match Some(method).filter(|method| self.site.offers(&self.provider, *method)) {
             Some(Method::Totp) => Ok(self.app_page(&holder, Totp::new()?, "")),
             Some(Method::Sms) => {
-                let phone = phone_number(self.visit.get("phone"));
+                let phone = phone_number(self.request.get("phone"));
                 let phone = phone
                     .ok_or_else(|| StepError::message("Enter the number with + and its country code."))?;
                 Ok(self.message_page("add", &holder.send_code(phone).await?, ""))
@@ -95,16 +95,16 @@ impl PendingLogin<'_> {
     }
 
     pub(crate) async fn add_factor(&self, method: Method) -> Result<Answer, StepError> {
-        let Self { site, visit, .. } = self;
+        let Self { site, request, .. } = self;
         let mut holder = self.holder()?;
         let challenge =
-            Challenge::of(site, &self.asked, visit).filter(|_| site.offers(&self.provider, method));
+            Challenge::of(site, &self.asked, request).filter(|_| site.offers(&self.provider, method));
         // The code of a message could be guessed, for a number that is somebody else's.
         let counter = (method == Method::Sms).then_some(Counter::SecondFactor);
         match (method, challenge.ok_or_else(out_of_date)?) {
             (Method::WebAuthn, Challenge::NewPasskey(state)) => holder.add_passkey(&state)?,
             (Method::Totp, Challenge::NewTotp(mut totp)) => {
-                if totp.verify(visit.get("code"), site.now.0).is_err() {
+                if totp.verify(request.get("code"), site.now.0).is_err() {
                     return Ok(self.app_page(
                         &holder,
                         totp,
@@ -146,7 +146,7 @@ impl PendingLogin<'_> {
         let answer = match method {
             Method::BackupCode if holder.credential.has_second_factor() => self.new_codes(&mut holder)?,
             Method::Password if self.provider.protocol() == Protocol::Password => {
-                holder.secrets.password = Some(self.flow.passwords.hash(self.visit.get("password")).await?);
+                holder.secrets.password = Some(self.flow.passwords.hash(self.request.get("password")).await?);
                 holder.remember_browser(
                     self.site
                         .page("Password changed")
@@ -164,7 +164,9 @@ impl PendingLogin<'_> {
         let mut holder = self.holder()?;
         let secrets = &mut holder.secrets;
         match method {
-            Method::WebAuthn => secrets.passkeys.retain(|passkey| passkey.id() != self.visit.get("passkey")),
+            Method::WebAuthn => {
+                secrets.passkeys.retain(|passkey| passkey.id() != self.request.get("passkey"))
+            }
             Method::Totp | Method::Sms => secrets.remove(method),
             Method::Password | Method::BackupCode => return Err(out_of_date()),
         }

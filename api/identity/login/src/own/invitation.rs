@@ -20,35 +20,35 @@ use crate::site::Site;
 fn invited<'h>(
     flow: &'h BrowserFlow,
     site: &'h Site,
-    visit: &'h HttpRequest,
+    request: &'h HttpRequest,
 ) -> Result<Credentials<'h>, Answer> {
     let provider = site.providers.iter().find(|provider| provider.protocol() == Protocol::Password);
-    let shown = people::hex(people::hash(&site.state, visit.get("secret")));
-    let person = PrincipalId::new(visit.get("person")).ok().filter(|person| {
+    let shown = people::hex(people::hash(&site.state, request.get("secret")));
+    let person = PrincipalId::new(request.get("person")).ok().filter(|person| {
         let credential = site.state.credential(&site.tenant.id, person);
         credential.is_invited(site.now) && credential.invitation == shown
     });
     let Some((provider, person)) = provider.zip(person) else {
-        flow.port.failed(provider, visit.source, "the invitation is used or has expired");
+        flow.port.failed(provider, request.source, "the invitation is used or has expired");
         return Err(
             site.refused("This invitation was used or has expired. Ask your administrator for a new one.")
         );
     };
     if site.state.check_inviter(&site.tenant.id, &person).is_err() {
-        flow.port.failed(Some(provider), visit.source, "the inviter can no longer invite this person");
+        flow.port.failed(Some(provider), request.source, "the inviter can no longer invite this person");
         return Err(site.refused(
             "Your access or that of the person who invited you has changed. Ask your administrator for a new invitation.",
         ));
     }
-    Credentials::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
+    Credentials::open(flow, (site, provider), &person, request).map_err(|stop| stop.answer(site))
 }
 
 fn page(holder: &Credentials<'_>, asked: &AuthRequest, alert: &str) -> Answer {
-    let Credentials { site, visit, person, .. } = holder;
+    let Credentials { site, request, person, .. } = holder;
     let form = asked
         .form(site, "invitation")
-        .hidden("person", visit.get("person"))
-        .hidden("secret", visit.get("secret"));
+        .hidden("person", request.get("person"))
+        .hidden("secret", request.get("secret"));
     let passkey =
         holder.ask_new_passkey(form.clone(), asked).filter(|_| !holder.credential.has_second_factor());
     let name = if person.email.is_empty() { person.id.as_str() } else { &person.email };
@@ -64,28 +64,28 @@ fn page(holder: &Credentials<'_>, asked: &AuthRequest, alert: &str) -> Answer {
 pub(crate) async fn show(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &request)?;
     let asked = AuthRequest::new(&site)?;
-    Ok(asked.keep(&site, page(&invited(&flow, &site, &visit)?, &asked, "")))
+    Ok(asked.keep(&site, page(&invited(&flow, &site, &request)?, &asked, "")))
 }
 
 pub(crate) async fn accept(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &visit)?;
-    let asked = site.asked(&visit, visit.get("request"))?;
-    let mut holder = invited(&flow, &site, &visit)?;
+    let site = flow.store.site(&tenant, &request)?;
+    let asked = site.asked(&request, request.get("request"))?;
+    let mut holder = invited(&flow, &site, &request)?;
     match choose(&mut holder, &asked).await {
         Ok(method) => {
             Box::pin(flow.begin_login(
                 &site,
                 &asked,
                 (holder.provider, &holder.authenticated_by(method)),
-                &visit,
+                &request,
             ))
             .await
         }
@@ -95,12 +95,13 @@ pub(crate) async fn accept(
 }
 
 async fn choose(holder: &mut Credentials<'_>, asked: &AuthRequest) -> Result<Method, StepError> {
-    let method = if let Some(Challenge::NewPasskey(state)) = Challenge::of(holder.site, asked, holder.visit) {
+    let method = if let Some(Challenge::NewPasskey(state)) = Challenge::of(holder.site, asked, holder.request)
+    {
         holder.add_passkey(&state)?;
         holder.secrets.password = None;
         Method::WebAuthn
     } else {
-        holder.secrets.password = Some(holder.flow.passwords.hash(holder.visit.get("password")).await?);
+        holder.secrets.password = Some(holder.flow.passwords.hash(holder.request.get("password")).await?);
         Method::Password
     };
     holder.record_step(AuthStep::Accepted, Some(method), None).await.map(|()| method)

@@ -48,18 +48,18 @@ pub(crate) fn page(site: &Site, asked: &AuthRequest, provider: &Provider, alert:
 pub(crate) async fn check(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let (site, began) = (flow.store.site(&tenant, &visit)?, Instant::now());
-    let asked = site.asked(&visit, visit.get("request"))?;
-    let provider = site.provider(visit.get("provider")).ok_or_else(|| site.expired())?;
-    let found = match (provider.protocol(), Challenge::of(&site, &asked, &visit)) {
-        (Protocol::Ldap, _) => flow.by_directory(&site, &asked, provider, &visit).await?,
+    let (site, began) = (flow.store.site(&tenant, &request)?, Instant::now());
+    let asked = site.asked(&request, request.get("request"))?;
+    let provider = site.provider(request.get("provider")).ok_or_else(|| site.expired())?;
+    let found = match (provider.protocol(), Challenge::of(&site, &asked, &request)) {
+        (Protocol::Ldap, _) => flow.by_directory(&site, &asked, provider, &request).await?,
         (Protocol::Password, Some(Challenge::Passkey(state))) => {
-            flow.by_passkey(&site, provider, &state, &visit).await
+            flow.by_passkey(&site, provider, &state, &request).await
         }
         (Protocol::Password, _) => {
-            flow.by_password(&site, provider, &visit).await.map_err(|stop| match stop {
+            flow.by_password(&site, provider, &request).await.map_err(|stop| match stop {
                 StepError::Message(_) => StepError::Message(format!("{WRONG} {MAY_BE_LOCKED}")),
                 StepError::Unavailable => StepError::Unavailable,
             })
@@ -67,7 +67,7 @@ pub(crate) async fn check(
         _ => return Err(site.expired()),
     };
     match found {
-        Ok(person) => Box::pin(flow.begin_login(&site, &asked, (provider, &person), &visit)).await,
+        Ok(person) => Box::pin(flow.begin_login(&site, &asked, (provider, &person), &request)).await,
         Err(StepError::Unavailable) => Err(site.unavailable()),
         Err(StepError::Message(what)) => {
             sleep_until(began + REFUSAL_TIME).await;
@@ -93,19 +93,19 @@ impl BrowserFlow {
         site: &Site,
         asked: &AuthRequest,
         provider: &Provider,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Result<Person, StepError>, Answer> {
-        let name = visit.get("name").trim();
-        let by = format!("{} {:?}", login_name(site, name), visit.source);
+        let name = request.get("name").trim();
+        let by = format!("{} {:?}", login_name(site, name), request.source);
         let Ok(guesses) = self.guesses.get(&by, async { Ok::<_, Infallible>(Arc::default()) }).await;
         if guesses.fetch_add(1, Relaxed) >= FAILURES_MAX {
-            self.port.failed(Some(provider), visit.source, "too many attempts");
+            self.port.failed(Some(provider), request.source, "too many attempts");
             return Err(page(site, asked, provider, "There were too many attempts. Wait a minute."));
         }
         let (cause, message) = match self
             .providers
             .directories
-            .ask(provider, name, Some(visit.get("password")))
+            .ask(provider, name, Some(request.get("password")))
             .await
         {
             Ok(Some(person)) => {
@@ -118,9 +118,9 @@ impl BrowserFlow {
                 tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = why, "login failed");
                 (why.clone(), format!("You cannot log in: {why}."))
             }
-            Err(error) => return Err(self.unreachable(site, provider, visit, &error)),
+            Err(error) => return Err(self.unreachable(site, provider, request, &error)),
         };
-        self.port.failed(Some(provider), visit.source, &cause);
+        self.port.failed(Some(provider), request.source, &cause);
         Ok(Err(StepError::Message(message)))
     }
 
@@ -129,7 +129,7 @@ impl BrowserFlow {
         &'h self,
         (site, provider): (&'h Site, &'h Provider),
         hash: &str,
-        visit: &'h HttpRequest,
+        request: &'h HttpRequest,
     ) -> Result<Option<Credentials<'h>>, StepError> {
         let mut ids = site.state.lookup.named(&site.tenant.id, hash);
         ids.retain(|id| {
@@ -144,20 +144,20 @@ impl BrowserFlow {
             ids.retain(|id| self.store.person(&site.state, &site.tenant.id, id).is_some_and(has_it));
         }
         let [id] = &*ids else { return Ok(None) };
-        Credentials::open(self, (site, provider), id, visit).map(Some)
+        Credentials::open(self, (site, provider), id, request).map(Some)
     }
 
     async fn by_password(
         &self,
         site: &Site,
         provider: &Provider,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Person, StepError> {
-        let holder = self.named((site, provider), &login_name(site, visit.get("name")), visit)?;
+        let holder = self.named((site, provider), &login_name(site, request.get("name")), request)?;
         let hash = holder.as_ref().and_then(|holder| holder.secrets.password.as_deref());
-        let found = self.passwords.verify(visit.get("password"), hash).await;
+        let found = self.passwords.verify(request.get("password"), hash).await;
         let Some(holder) = holder else {
-            self.port.failed(Some(provider), visit.source, WRONG_CAUSE);
+            self.port.failed(Some(provider), request.source, WRONG_CAUSE);
             return Err(found.err().unwrap_or(FactorError::Wrong).into());
         };
         holder.judge(Method::Password, holder.password_counter(), found).await?;
@@ -169,16 +169,16 @@ impl BrowserFlow {
         site: &Site,
         provider: &Provider,
         state: &str,
-        visit: &HttpRequest,
+        request: &HttpRequest,
     ) -> Result<Person, StepError> {
-        let handle = RelyingParty::handle_of(visit.get("answer")).map(people::hex).unwrap_or_default();
-        if let Some(mut holder) = self.named((site, provider), &handle, visit)?
+        let handle = RelyingParty::handle_of(request.get("answer")).map(people::hex).unwrap_or_default();
+        if let Some(mut holder) = self.named((site, provider), &handle, request)?
             && holder.check_passkey(state).is_ok()
         {
             holder.record_step(AuthStep::Passed, Some(Method::WebAuthn), None).await?;
             return Ok(holder.authenticated_by(Method::WebAuthn));
         }
-        self.port.failed(Some(provider), visit.source, "unknown passkey");
+        self.port.failed(Some(provider), request.source, "unknown passkey");
         Err(StepError::message("That passkey is not registered here."))
     }
 }

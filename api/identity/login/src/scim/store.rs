@@ -22,7 +22,7 @@ pub(super) struct ScimStore<'c> {
     pub(super) store: &'c LoginStore,
     pub(super) provider: Provider,
     pub(super) key: ApiKey,
-    pub(super) visit: HttpRequest,
+    pub(super) request: HttpRequest,
 }
 
 fn sealed() -> StoreError {
@@ -35,13 +35,13 @@ impl ScimStore<'_> {
     }
 
     async fn propose(&self, id: &str, revision: u64, what: Provisioned) -> Result<(), StoreError> {
-        let Self { store, provider, key, visit } = self;
+        let Self { store, provider, key, request } = self;
         let id = RecordId::new(id).map_err(|_| StoreError::NotFound)?;
         let update =
             Provision { tenant: provider.tenant.clone(), provider: provider.id.clone(), id, revision, what };
         let why = match store
             .port
-            .propose(store.entry_by(key, visit, Command::Provision(Box::new(update))))
+            .propose(store.entry_by(key, request, Command::Provision(Box::new(update))))
             .await
         {
             Ok(_) => return Ok(()),

@@ -235,12 +235,12 @@ fn first_page(site: &Site, upstream: &Upstream, asked: &AuthRequest, alert: &str
 pub(crate) async fn begin(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): UpstreamPath,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, INTERACTIVE)?;
     let link_request = site
         .cipher
-        .open::<LinkRequest>(Purpose::UpstreamLink, visit.get("for"))
+        .open::<LinkRequest>(Purpose::UpstreamLink, request.get("for"))
         .filter(|link_request| link_request.upstream == id);
     let asked = AuthRequest {
         client: format!("Login at {id}"),
@@ -253,13 +253,13 @@ pub(crate) async fn begin(
 pub(crate) async fn with_key(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): UpstreamPath,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, INTERACTIVE)?;
-    let asked = site.asked(&visit, visit.get("request"))?;
+    let asked = site.asked(&request, request.get("request"))?;
     let key = upstream_tokens
         .port
-        .authenticate(visit.get("key").trim(), visit.source)
+        .authenticate(request.get("key").trim(), request.source)
         .and_then(|id| site.state.api_keys.get(&id));
     match key
         .map(|key| &key.value)
@@ -278,18 +278,18 @@ pub(crate) async fn with_key(
 pub(crate) async fn callback(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): UpstreamPath,
-    visit: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, &[Flow::Login])?;
     let (protected, pages) = (
         upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?,
         pages_of(site, upstream),
     );
-    let authorization = visit
+    let authorization = request
         .cookie(&cookie_of(upstream))
         .and_then(|kept| site.cipher.open::<PendingAuthorization>(Purpose::UpstreamRequest, kept));
     let authorization = authorization.filter(|authorization| {
-        authorization.state == visit.get("state")
+        authorization.state == request.get("state")
             && site.now.0 < authorization.until
             && authorization.binding == protected.binding()
     });
@@ -298,18 +298,18 @@ pub(crate) async fn callback(
         upstream_tokens.check_credential(site, upstream, credential).await?;
     }
     // Source: RFC 9207.
-    if (authorization.names_itself || !(visit.get("iss").is_empty() || authorization.issuer.is_empty()))
-        && visit.get("iss") != authorization.issuer
+    if (authorization.names_itself || !(request.get("iss").is_empty() || authorization.issuer.is_empty()))
+        && request.get("iss") != authorization.issuer
     {
         return Err(failed(site, upstream, "the response came from a different authorization server"));
     }
-    if visit.get("code").is_empty() {
-        let cause = reported(visit.get("error"), visit.get("error_description"));
+    if request.get("code").is_empty() {
+        let cause = reported(request.get("error"), request.get("error_description"));
         return Err(site.refused(&format!("{id} denied the login ({cause}){}.", protected.advice(&cause))));
     }
     let grant = [
         ("grant_type", "authorization_code"),
-        ("code", visit.get("code")),
+        ("code", request.get("code")),
         ("code_verifier", &authorization.verifier),
         ("redirect_uri", &format!("{pages}/callback")),
     ];

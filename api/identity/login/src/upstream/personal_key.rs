@@ -129,25 +129,25 @@ fn problem(site: &Site, key: &str) -> Option<String> {
 pub(crate) async fn save_key(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): UpstreamPath,
-    visit: HttpRequest,
+    http_request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, &[Flow::PersonalKey])?;
     let protected = upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?;
-    let pending = visit
+    let pending = http_request
         .cookie(&cookie_of(upstream))
         .and_then(|cookie| site.cipher.open::<PendingKey>(Purpose::UpstreamKey, cookie))
-        .filter(|pending| pending.id == visit.get("request") && site.now.0 < pending.until)
+        .filter(|pending| pending.id == http_request.get("request") && site.now.0 < pending.until)
         .filter(|pending| pending.binding == protected.binding())
         .ok_or_else(|| expired(site, upstream))?;
     upstream_tokens.check_credential(site, upstream, &pending.credential).await?;
     let person = (site.tenant.id.clone(), PrincipalId::new(&pending.principal).map_err(|_| site.expired())?);
-    let (outcome, result) = if visit.get("do") == "remove" {
+    let (outcome, result) = if http_request.get("do") == "remove" {
         let stored = site.state.upstream_login(&person.0, &person.1, &upstream.id);
         let step = (TokenStep::Ended, stored.ok_or_else(|| expired(site, upstream))?.revision);
         ("removed", upstream_tokens.keep(&protected, &person, step, None).await)
     } else {
         // People also paste the whole value of the header.
-        let typed = visit.get("upstream_key").trim();
+        let typed = http_request.get("upstream_key").trim();
         let key = typed.strip_prefix(&protected.oauth.key.header_value("")).unwrap_or(typed).trim_start();
         if let Some(alert) = problem(site, key) {
             return Err(upstream_tokens.key_page(site, &protected, &person.1, &pending, &alert));

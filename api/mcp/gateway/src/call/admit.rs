@@ -69,13 +69,13 @@ impl Protocol for Mcp<'_> {
     }
 
     async fn awaits_pin_approval(&self, upstream: &Arc<Upstream>) -> bool {
-        let catalogue = &self.dispatcher.catalogue;
-        let Some(list) = catalogue.pinned_list(self.call.target.method, upstream) else { return false };
-        Box::pin(catalogue.awaits_pin_approval(self.call, upstream, list)).await
+        let catalog = &self.dispatcher.catalog;
+        let Some(list) = catalog.pinned_list(self.call.target.method, upstream) else { return false };
+        Box::pin(catalog.awaits_pin_approval(self.call, upstream, list)).await
     }
 
     async fn hints(&self, upstream: &Arc<Upstream>) -> Option<Hints> {
-        self.dispatcher.catalogue.hints_for_call(self.call, upstream).await
+        self.dispatcher.catalog.hints_for_call(self.call, upstream).await
     }
 
     async fn input_schema(

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use crate::call::answer::{McpAnswer, McpFormat};
 use crate::call::receipt::add_receipt;
 use crate::call::run::{End, GatewayCall, SentTo, upstream_failure};
-use crate::catalogue::SkillView;
+use crate::catalog::SkillView;
 use crate::dispatch::Dispatcher;
 use crate::inspection::ChangeNote;
 use crate::inspection::check_error_text;

@@ -187,7 +187,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
     let names = Names { tenant: call.caller.tenant.as_str(), upstream: upstream.id.as_str(), tool };
     dispatcher.metrics.ended(names, outcome, started.elapsed());
     if (target.method, outcome) == (Method::CallTool, CallOutcome::Success) {
-        dispatcher.catalogue.uses.count(&call.caller.tenant, &target.item);
+        dispatcher.catalog.uses.count(&call.caller.tenant, &target.item);
     }
     if is_overtaken { Attempt::Overtaken } else { Attempt::Over((answer, Ok(outcome))) }
 }
@@ -356,7 +356,7 @@ fn record_subscription(call: &GatewayCall, slot: &Slot, accepted: bool) {
 pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: Option<&Session>) -> RpcError {
     let (number, code) = match error {
         UpstreamError::LoginRequired { url } => {
-            return crate::catalogue::ask_to_log_in(upstream, url, session);
+            return crate::catalog::ask_to_log_in(upstream, url, session);
         }
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),

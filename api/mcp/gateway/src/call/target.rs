@@ -105,7 +105,7 @@ impl Target {
             .map_or_else(|| requested_name.clone(), |upstream| expose_name(upstream, &own_name));
         let upstream = upstream.filter(|_| {
             server.is_none_or(|server| {
-                server.offers(&item) || (method == Method::CallTool && own_name == crate::catalogue::LOG_IN)
+                server.offers(&item) || (method == Method::CallTool && own_name == crate::catalog::LOG_IN)
             })
         });
         let arguments = match method {

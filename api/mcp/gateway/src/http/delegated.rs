@@ -145,7 +145,7 @@ impl Frontend {
         let _guard = SessionGuard(&self.store, session.id);
         match request.operation {
             Operation::List { upstream, include_hidden } => {
-                let tools = self.catalogue.inventory(&session, upstream.as_deref(), include_hidden).await;
+                let tools = self.catalog.inventory(&session, upstream.as_deref(), include_hidden).await;
                 Ok(response(&number(1), tools))
             }
             Operation::Call { name, arguments, timeout_ms, .. } => {

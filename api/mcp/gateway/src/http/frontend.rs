@@ -6,7 +6,7 @@ use axum::body::Body;
 use only1mcp_outbound::{Outbound, SettingsError};
 
 use crate::adoption::Adopter;
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
 use crate::http::access::Authenticator;
@@ -33,7 +33,7 @@ pub(crate) struct Frontend {
     pub(super) cluster: Arc<dyn ClusterView>,
     pub(super) placement: Arc<Placement>,
     pub(super) store: Arc<SessionStore>,
-    pub(super) catalogue: Arc<Catalogue>,
+    pub(super) catalog: Arc<Catalog>,
     pub(super) dispatcher: Arc<Dispatcher>,
     pub(super) adopter: Arc<Adopter>,
 }
@@ -43,7 +43,7 @@ impl Frontend {
         shared: &Shared,
         placement: &Arc<Placement>,
         store: &Arc<SessionStore>,
-        catalogue: &Arc<Catalogue>,
+        catalog: &Arc<Catalog>,
         dispatcher: &Arc<Dispatcher>,
         adopter: &Arc<Adopter>,
     ) -> Arc<Self> {
@@ -60,7 +60,7 @@ impl Frontend {
             cluster: shared.cluster.clone(),
             placement: placement.clone(),
             store: store.clone(),
-            catalogue: catalogue.clone(),
+            catalog: catalog.clone(),
             dispatcher: dispatcher.clone(),
             adopter: adopter.clone(),
         })

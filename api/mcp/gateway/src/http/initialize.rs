@@ -86,7 +86,7 @@ impl Frontend {
         self.session_control.session_opened(&caller, &asked.client_name, &asked.client_version, version);
         let result = initialize_result(
             asked.version,
-            &self.catalogue.instructions(&caller, Some(&opened)).await,
+            &self.catalog.instructions(&caller, Some(&opened)).await,
             self.cluster.supports_sessionless(),
         );
         let mut answer = json(StatusCode::OK, response(&id.raw, result));

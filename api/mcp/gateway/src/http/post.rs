@@ -117,7 +117,7 @@ impl Frontend {
             }
         };
         for message in &mut messages {
-            self.catalogue.unwrap_call(&caller, message);
+            self.catalog.unwrap_call(&caller, message);
             crate::trace::take_headers(&incoming.headers, message);
         }
         let asker =

@@ -82,15 +82,15 @@ impl Frontend {
     /// Returns the entries with their names.
     fn published(&self, tenant: &TenantId) -> Option<Vec<(String, Value)>> {
         let state = self.cluster.state();
-        let catalogue = state
-            .catalogue(tenant)
+        let catalog = state
+            .catalog(tenant)
             .filter(|one| !one.published.is_empty() && state.is_active(tenant) == Some(true))?;
-        let base = format!("{}/t/{tenant}", catalogue.address);
+        let base = format!("{}/t/{tenant}", catalog.address);
         let key =
             json!({"name": "X-API-Key", "description": "Your API key", "isRequired": true, "isSecret": true});
         let headers = if state.browser_providers(tenant).next().is_some() { json!([]) } else { json!([key]) };
-        let entries = catalogue.published.iter().filter_map(|id| {
-            let (server, name) = (state.virtual_server(tenant, id)?, format!("{}/{id}", catalogue.namespace));
+        let entries = catalog.published.iter().filter_map(|id| {
+            let (server, name) = (state.virtual_server(tenant, id)?, format!("{}/{id}", catalog.namespace));
             let short = |text: &String| if text.is_empty() { id } else { text }.chars().take(TEXT_CHARS_MAX).collect::<String>();
             let entry = json!({
                 "server": {

@@ -40,11 +40,7 @@ impl Frontend {
         };
         (is_named_in(incoming) || is_stated())
             && self.cluster.supports_sessionless()
-            && !self
-                .cluster
-                .state()
-                .catalogue(&caller.tenant)
-                .is_some_and(|catalogue| catalogue.sessions_only)
+            && !self.cluster.state().catalog(&caller.tenant).is_some_and(|catalog| catalog.sessions_only)
     }
 
     /// Only a session tells two clients with one key apart, so those that can have one are made to fall back.
@@ -80,7 +76,7 @@ impl Frontend {
             self.dispatcher.implied_session(&caller, &envelope).ok_or_else(|| unavailable(Reason::Stale))?;
         self.enter_session(&token, &mut caller)?;
         let client = Client::Sessionless(envelope.clone(), Round::take(&mut message));
-        let is_wrapped = self.catalogue.unwrap_call(&caller, &mut message);
+        let is_wrapped = self.catalog.unwrap_call(&caller, &mut message);
         crate::trace::take_headers(&incoming.headers, &mut message);
         let (accepted, wants_notifications) =
             (Accepted::by(&incoming.headers), envelope.wants_notifications());

@@ -38,7 +38,7 @@ pub(crate) async fn input_schema(
 ) -> Result<Option<Arc<Schema>>, &'static str> {
     let is_pinned = dispatcher.cluster.state().is_pinned(upstream);
     let list = if may_fetch || is_pinned {
-        Box::pin(dispatcher.catalogue.tools_for_call(caller, session.as_ref(), upstream, &target.item)).await
+        Box::pin(dispatcher.catalog.tools_for_call(caller, session.as_ref(), upstream, &target.item)).await
     } else {
         dispatcher.pool.last_list(upstream, session.as_ref(), ListKind::Tools)
     };

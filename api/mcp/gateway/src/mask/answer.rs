@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use super::parts::AnswerParts;
 use super::plan::Plan;
 use crate::call::GatewayCall;
-use crate::catalogue::as_approved;
+use crate::catalog::as_approved;
 use crate::dispatch::Dispatcher;
 use crate::inspection::extensions;
 use crate::json::{RawObject, RpcError, code};

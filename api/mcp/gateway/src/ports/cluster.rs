@@ -11,7 +11,7 @@ use only1mcp_domain::outcome::Effect;
 pub trait ClusterView: Send + Sync + 'static {
     fn node(&self) -> NodeId;
 
-    /// Returns the state that this node decides on, for its virtual servers, catalogues and pins.
+    /// Returns the state that this node decides on, for its virtual servers, catalogs and pins.
     fn state(&self) -> Arc<State>;
 
     /// Whether this node serves the tenant, regardless of the caller.
@@ -32,6 +32,6 @@ pub trait ClusterView: Send + Sync + 'static {
 impl dyn ClusterView {
     /// Whether every node supports tasks and requests without a session.
     pub(crate) fn supports_sessionless(&self) -> bool {
-        self.state().feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_CATALOGUE
+        self.state().feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_CATALOG
     }
 }

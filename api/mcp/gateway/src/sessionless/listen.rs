@@ -145,7 +145,7 @@ impl Dispatcher {
             // Upstreams report changes once they are connected.
             let _ = timeout(
                 ms(self.config.known_list_ms_max),
-                self.catalogue.gather(&sender.caller, Some(&session), kind, None),
+                self.catalog.gather(&sender.caller, Some(&session), kind, None),
             )
             .await;
         }

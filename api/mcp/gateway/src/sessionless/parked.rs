@@ -144,7 +144,7 @@ impl Dispatcher {
             self.parked.lock().get_mut(&McpSessionId(session))?.remove(&number)?;
         let only = |step| Some(stream::iter([step]).boxed());
         let mut target = target.clone();
-        self.catalogue.resolve_tool(&call.sender, &mut target).await;
+        self.catalog.resolve_tool(&call.sender, &mut target).await;
         // INVARIANT: P4
         if target.upstream.is_none() || !self.policy.may_call(caller, &target.item) {
             let refused =

@@ -41,7 +41,7 @@ impl Dispatcher {
         let (id, mut params) = (distinct_id(&envelope), message.params().unwrap_or_default());
         let mut resolved = target.clone();
         if let Some(target) = &mut resolved {
-            self.catalogue.resolve_tool(&sender, target).await;
+            self.catalog.resolve_tool(&sender, target).await;
         }
         if let Some(target) = &resolved
             && let Some(upstream) =
@@ -65,7 +65,7 @@ impl Dispatcher {
                 return Ok((self.listen(&sender, &envelope, &params).await?, Running::default()));
             }
             "server/discover" => {
-                let instructions = self.catalogue.instructions(&sender.caller, sender.session.as_ref()).await;
+                let instructions = self.catalog.instructions(&sender.caller, sender.session.as_ref()).await;
                 Reply::Now(response(&id.raw, initialize_result(Version::SESSIONLESS, &instructions, true)))
             }
             method => {
@@ -97,7 +97,7 @@ impl Dispatcher {
         headers: Option<HeaderMap>,
     ) -> Result<bool, RpcError> {
         let list = self
-            .catalogue
+            .catalog
             .tools_for_call(&sender.caller, sender.session.as_ref(), upstream, &target.item)
             .await;
         let Some(tool) =

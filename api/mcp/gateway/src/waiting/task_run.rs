@@ -45,7 +45,7 @@ impl Dispatcher {
         }
         let mut target = Target::read(Method::CallTool, params, sender.caller.server.as_deref()).ok();
         if let Some(target) = &mut target {
-            self.catalogue.resolve_tool(sender, target).await;
+            self.catalog.resolve_tool(sender, target).await;
         }
         let mut target = target.filter(|target| target.item == item).ok_or_else(|| {
             RpcError::unknown("task_unknown", "ask for this task at the address at which you called its tool")

@@ -1,7 +1,7 @@
 //! An upstream with a given list of tools, and the records that change how they are offered.
 
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Catalogue, VirtualServer};
+use only1mcp_domain::model::{Catalog, VirtualServer};
 use only1mcp_domain::state::Versioned;
 use serde_json::{Value, json};
 
@@ -31,8 +31,8 @@ impl World {
     /// Replaces lists of more than one tool by the search.
     pub fn enable_search(&self) {
         let (tenant, id) = key("catalogue");
-        let value = Catalogue { tools_max: 1, ..Catalogue::new(tenant, id) };
-        self.fake.state.lock().plain.catalogues.insert(key("catalogue"), Versioned { revision: 1, value });
+        let value = Catalog { tools_max: 1, ..Catalog::new(tenant, id) };
+        self.fake.state.lock().plain.catalogs.insert(key("catalogue"), Versioned { revision: 1, value });
     }
 
     /// Adds a virtual server, which offers the upstream of that id unless `change` says otherwise.

@@ -140,14 +140,14 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         | R::ReviewCampaign(_)
         | R::ScheduleState(_)
         | R::Baseline(_)
-        | R::Matter(_)
+        | R::AlertInstance(_)
         | R::CheckResult(_)
         | R::ClosedMonth(_) => Ok(()),
         // These give no principal a permission or a credential.
         R::Upstream(_)
         | R::VirtualServer(_)
         | R::ModelAlias(_)
-        | R::Catalogue(_)
+        | R::Catalog(_)
         | R::Price(_)
         | R::Metering(_)
         | R::Discount(_)

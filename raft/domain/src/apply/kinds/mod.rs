@@ -15,7 +15,7 @@ mod attribution_authority;
 mod baseline;
 mod budget;
 mod caller_headers;
-mod catalogue;
+mod catalog;
 pub(in crate::apply) mod check_result;
 mod checker;
 pub(in crate::apply) mod closed_month;
@@ -89,7 +89,7 @@ use crate::model::Incident;
 use crate::model::ModelAlias;
 use crate::model::ProcessingActivity;
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
+    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalog,
     ClosedMonth, Credential, DenyRule, Grant, KindInfo, Link, LoginPolicy, Mask, Note, Principal, Project,
     Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction,
     Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,

@@ -109,7 +109,7 @@ impl Kind for ToolPin {
         |level| limits::PINS_PER_UPSTREAM_MAX.saturating_mul(limits::upstreams_per_tenant_max(level)),
         "pinned tools in one tenant",
     );
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
 
     type Options = ();
 

@@ -182,7 +182,7 @@ impl Kind for Upstream {
             return limits::FEATURE_LEVEL_POLICY;
         }
         if self.handling.oauth.is_some() || !self.handling.openapi.is_empty() {
-            return limits::FEATURE_LEVEL_CATALOGUE;
+            return limits::FEATURE_LEVEL_CATALOG;
         }
         if self.handling == Handling::default() { 0 } else { limits::FEATURE_LEVEL_HANDLING }
     }

@@ -100,7 +100,7 @@ impl Kind for UpstreamLogin {
         },
         "logins at upstreams in one tenant",
     );
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
 
     type Options = ();
 

@@ -2,7 +2,7 @@
 
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
-use crate::apply::kinds::catalogue::check_search;
+use crate::apply::kinds::catalog::check_search;
 use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list, long_list, text};
 use crate::decide::Matching;
@@ -24,7 +24,7 @@ impl Kind for VirtualServer {
         );
     const PERMISSION: Permission = Permission::ServerModify;
     const BOUND: CountBound = (limits::virtual_servers_per_tenant_max, "virtual servers in one tenant");
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
 
     type Options = ();
 

@@ -180,7 +180,7 @@ without_references! {
 
 // These name no principal or role, except as an author.
 without_references! {
-    model::Agreement, model::Catalogue, model::CheckResult, model::Checker, model::ClosedMonth, model::Dashboard,
+    model::Agreement, model::Catalog, model::CheckResult, model::Checker, model::ClosedMonth, model::Dashboard,
     model::DataDeclaration, model::Decoy, model::EvidenceDocument, model::Framework, model::NetworkRule, model::Note,
     Principal, model::ProcessingActivity, model::Project, model::RetentionPolicy, model::ScheduleState,
     model::ScimGroup, model::Sender, model::StatementPolicy, model::Tenant, model::ToolLabel, model::ToolPin,

@@ -12,42 +12,37 @@ use tonic::Status;
 
 use super::list::{deadline_badge, path_of, status_badge};
 use super::{LIST, report};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::security::period::moment;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{ctl_command, deferred};
 
-async fn load(visit: &Visit) -> Result<(Incident, u64), ConsoleError> {
-    Ok(visit.admin.get_incident(&visit.tenant, visit.params.get("id")).await?)
+async fn load(ctx: &Context) -> Result<(Incident, u64), ConsoleError> {
+    Ok(ctx.admin.get_incident(&ctx.tenant, ctx.params.get("id")).await?)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (incident, _) = load(visit).await?;
-    if visit.is_fragment() {
-        let result = Box::pin(result(visit, &incident)).await;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (incident, _) = load(ctx).await?;
+    if ctx.is_fragment() {
+        let result = Box::pin(result(ctx, &incident)).await;
         return Ok(Reply::Fragment(result.unwrap_or_else(|error| error.callout())));
     }
     let (id, path) = (incident.id.as_str(), path_of(&incident.id));
     let mut page = Page::new(&visible(&incident.title))
-        .parent("Incidents", visit.url(LIST))
+        .parent("Incidents", ctx.url(LIST))
         .description(incident.description.as_str())
         .badge(status_badge(&incident))
-        .action(html! { a.button href=(visit.url(&format!("{path}/pdf"))) download { "Download PDF" } })
-        .action(visit.link_button(&format!("records/incident/{}/edit", segment(id)), "", "Edit"));
+        .action(html! { a.button href=(ctx.url(&format!("{path}/pdf"))) download { "Download PDF" } })
+        .action(ctx.link_button(&format!("records/incident/{}/edit", segment(id)), "", "Edit"));
     if incident.notified_at_ms == 0 {
         let time = crate::zone::time_input("at", "Notified at", None).hint("Empty: now.");
         let question = "Did you notify the authority?";
-        page = page.action(visit.confirm(
-            &format!("{path}/notified"),
-            "",
-            "Record notification",
-            question,
-            time,
-        ));
+        page =
+            page.action(ctx.confirm(&format!("{path}/notified"), "", "Record notification", question, time));
     }
     if incident.closed_at_ms == 0 {
         let content = html! {
@@ -55,39 +50,34 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             (Field::text("resolution", "Resolution").required().hint("If you did not notify the authority, say why."))
         };
         let question = "Close this incident?";
-        page = page.action(visit.confirm(
-            &format!("{path}/close"),
-            "danger",
-            "Close incident",
-            question,
-            content,
-        ));
+        page =
+            page.action(ctx.confirm(&format!("{path}/close"), "danger", "Close incident", question, content));
     }
-    let names = Names::load(visit, incident.legal_holds.iter().cloned().collect()).await;
-    page.add(overview(visit, &incident, &names))
-        .add(deferred("the report", &visit.here_with(&[(FRAGMENT_PARAM, "report")])))
+    let names = Names::load(ctx, incident.legal_holds.iter().cloned().collect()).await;
+    page.add(overview(ctx, &incident, &names))
+        .add(deferred("the report", &ctx.here_with(&[(FRAGMENT_PARAM, "report")])))
         .add(ctl_command(&[
             "compliance",
             "incident",
             "show",
             id,
             "--tenant",
-            &visit.tenant,
+            &ctx.tenant,
             "--evidence",
             "evidence",
         ]))
         .reply()
 }
 
-fn overview(visit: &Visit, incident: &Incident, names: &Names) -> Card {
+fn overview(ctx: &Context, incident: &Incident, names: &Names) -> Card {
     let time = |at_ms: u64| html! { @if at_ms > 0 { (format::time(at_ms)) } };
     let deadline = html! {
-        (time(model::Incident::deadline_ms(incident.aware_at_ms))) " " (deadline_badge(incident, visit.now_ms))
+        (time(model::Incident::deadline_ms(incident.aware_at_ms))) " " (deadline_badge(incident, ctx.now_ms))
     };
     let holds = html! {
         @for (position, id) in incident.legal_holds.iter().enumerate() {
             @if position > 0 { ", " }
-            (names.link(visit, id))
+            (names.link(ctx, id))
         }
     };
     Card::new("").body(facts([
@@ -99,25 +89,25 @@ fn overview(visit: &Visit, incident: &Incident, names: &Names) -> Card {
         (if incident.closed_at_ms == 0 { "Legal hold" } else { "Lifted holds" }, holds),
         (
             "Tickets",
-            html! { @if !incident.sinks.is_empty() { (visit.anchor("sinks", incident.sinks.join(", "))) } },
+            html! { @if !incident.sinks.is_empty() { (ctx.anchor("sinks", incident.sinks.join(", "))) } },
         ),
     ]))
 }
 
-async fn result(visit: &Visit, incident: &Incident) -> Result<Markup, ConsoleError> {
-    let found = Box::pin(report::load(visit, scope_of(incident))).await?;
+async fn result(ctx: &Context, incident: &Incident) -> Result<Markup, ConsoleError> {
+    let found = Box::pin(report::load(ctx, scope_of(incident))).await?;
     let unheld = unheld(incident, &found).join(", ");
     let warning = html! {
         @if !unheld.is_empty() {
             (callout(Tone::Warning, format!("Not held by this incident: {unheld}. Edit it to add them.")))
         }
     };
-    Ok(Box::pin(report::render(visit, &found, warning)).await)
+    Ok(Box::pin(report::render(ctx, &found, warning)).await)
 }
 
-pub(super) async fn download(visit: &Visit) -> Outcome {
-    let (incident, _) = load(visit).await?;
-    let found = Box::pin(report::load(visit, scope_of(&incident))).await?;
+pub(super) async fn download(ctx: &Context) -> Outcome {
+    let (incident, _) = load(ctx).await?;
+    let found = Box::pin(report::load(ctx, scope_of(&incident))).await?;
     let document = only1mcp_incidents::document(Some(&incident), &found);
     let rendered = tokio::task::spawn_blocking(move || document.pdf().ok()).await;
     let pdf = rendered.ok().flatten().ok_or_else(|| Status::internal("the PDF could not be rendered"))?;
@@ -125,32 +115,32 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
     Ok(Reply::Download { file_name, content_type: "application/pdf", body: Body::from(pdf) })
 }
 
-pub(super) async fn notified(visit: &Visit) -> Outcome {
-    let (incident, revision) = load(visit).await?;
-    let notified_at_ms = match moment(visit.form.get("at"), visit.now_ms)? {
+pub(super) async fn notified(ctx: &Context) -> Outcome {
+    let (incident, revision) = load(ctx).await?;
+    let notified_at_ms = match moment(ctx.form.get("at"), ctx.now_ms)? {
         // The form may have been submitted twice.
         0 if incident.notified_at_ms > 0 => incident.notified_at_ms,
-        0 => visit.now_ms.max(incident.aware_at_ms),
+        0 => ctx.now_ms.max(incident.aware_at_ms),
         at_ms => at_ms,
     };
-    store(visit, Incident { notified_at_ms, ..incident }, revision, "The notification is recorded.").await
+    store(ctx, Incident { notified_at_ms, ..incident }, revision, "The notification is recorded.").await
 }
 
-pub(super) async fn close(visit: &Visit) -> Outcome {
-    let (incident, revision) = load(visit).await?;
+pub(super) async fn close(ctx: &Context) -> Outcome {
+    let (incident, revision) = load(ctx).await?;
     if incident.closed_at_ms > 0 {
-        return Reply::redirect(visit.url(&path_of(&incident.id)), "The incident is already closed.");
+        return Reply::redirect(ctx.url(&path_of(&incident.id)), "The incident is already closed.");
     }
-    let closed_at_ms = visit.now_ms.max(incident.aware_at_ms);
-    let closed = Incident { closed_at_ms, resolution: visit.form.get("resolution").to_owned(), ..incident };
-    store(visit, closed, revision, "The incident is closed, and its legal holds are lifted.").await
+    let closed_at_ms = ctx.now_ms.max(incident.aware_at_ms);
+    let closed = Incident { closed_at_ms, resolution: ctx.form.get("resolution").to_owned(), ..incident };
+    store(ctx, closed, revision, "The incident is closed, and its legal holds are lifted.").await
 }
 
-async fn store(visit: &Visit, incident: Incident, revision: u64, notice: &str) -> Outcome {
-    let url = visit.url(&path_of(&incident.id));
+async fn store(ctx: &Context, incident: Incident, revision: u64, notice: &str) -> Outcome {
+    let url = ctx.url(&path_of(&incident.id));
     // Without the form's command id: a form that is submitted again has a later time, and so is another request.
     let request =
         write_request(incident, pb::WriteOptions { if_revision: Some(revision), ..Default::default() });
-    Box::pin(visit.admin.records().apply(request)).await?;
+    Box::pin(ctx.admin.records().apply(request)).await?;
     Reply::redirect(url, notice)
 }

@@ -8,11 +8,11 @@ use only1mcp_proto::model::Incident;
 use only1mcp_text::visible;
 
 use super::{INVESTIGATION, LIST};
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::text::capitalized;
-use crate::visit::Visit;
 use crate::widgets::{ctl_command, panel};
 
 pub(super) fn path_of(id: &str) -> String {
@@ -34,7 +34,7 @@ pub(super) fn deadline_badge(incident: &Incident, now_ms: u64) -> Markup {
     badge(tone, &capitalized(&deadline.text()))
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let advice =
         "Investigate a key, a person, an upstream or a period, and open an incident from the result.";
     let mut table = Table::new("Incidents")
@@ -44,20 +44,20 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .column("Deadline")
         .column("Notification")
         .empty(Empty::new(icons::LuSiren, "No incidents", advice));
-    for incident in visit.admin.list_incidents(&visit.tenant).await? {
+    for incident in ctx.admin.list_incidents(&ctx.tenant).await? {
         let scope = model::Incident::scope_text(&incident.api_key, &incident.principal, &incident.upstream);
         table.push([
-            visit.anchor(&path_of(&incident.id), html! { bdi { (visible(&incident.title)) } }),
+            ctx.anchor(&path_of(&incident.id), html! { bdi { (visible(&incident.title)) } }),
             html! { (capitalized(&scope)) },
             status_badge(&incident),
             format::time(model::Incident::deadline_ms(incident.aware_at_ms)),
-            deadline_badge(&incident, visit.now_ms),
+            deadline_badge(&incident, ctx.now_ms),
         ]);
     }
     Page::new("Incidents")
         .description("Open incidents, and those closed in the last 30 days. Older ones are in the audit log.")
-        .action(visit.link_button(INVESTIGATION, "primary", "Investigate"))
-        .add(panel(visit.list(table).nouns("incident", "incidents")))
-        .add(ctl_command(&["compliance", "incident", "list", "--tenant", &visit.tenant]))
+        .action(ctx.link_button(INVESTIGATION, "primary", "Investigate"))
+        .add(panel(ctx.list(table).nouns("incident", "incidents")))
+        .add(ctl_command(&["compliance", "incident", "list", "--tenant", &ctx.tenant]))
         .reply()
 }

@@ -10,32 +10,32 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::incident_report::Tally;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::security::revoke_key_button;
 use crate::text::capitalized;
-use crate::visit::Visit;
 
 /// Load balancers usually wait a minute.
 const TIMEOUT: Duration = Duration::from_secs(45);
 const TALLIES_SHOWN: usize = 100;
 
 pub(super) async fn load(
-    visit: &Visit,
+    ctx: &Context,
     scope: pb::IncidentScope,
 ) -> Result<pb::IncidentReport, ConsoleError> {
     let advice = "Reading the audit log takes too long. Choose a shorter period, or use the command line, which waits.";
     let report =
-        crate::progress::timeout(visit, TIMEOUT, Box::pin(visit.admin.investigate(scope, |_, _| {}))).await;
+        crate::progress::timeout(ctx, TIMEOUT, Box::pin(ctx.admin.investigate(scope, |_, _| {}))).await;
     Ok(report.map_err(|_| ConsoleError::Invalid(advice.to_owned()))??)
 }
 
 /// `extra` follows the figures and the warnings.
-pub(super) async fn render(visit: &Visit, report: &pb::IncidentReport, extra: Markup) -> Markup {
+pub(super) async fn render(ctx: &Context, report: &pb::IncidentReport, extra: Markup) -> Markup {
     let callers = report.callers.iter().take(TALLIES_SHOWN).map(|caller| caller.name.clone());
     let actors = report.timeline.iter().map(|entry| entry.actor.clone());
     let ids = callers.chain(actors).collect();
-    let names = Names::load(visit, ids).await;
+    let names = Names::load(ctx, ids).await;
     let scope = report.scope.clone().unwrap_or_default();
     let covered = Incident::scope_text(&scope.api_key, &scope.principal, &scope.upstream);
     html! {
@@ -44,24 +44,24 @@ pub(super) async fn render(visit: &Visit, report: &pb::IncidentReport, extra: Ma
             (figures(report))
             @if report.key_is_valid {
                 (callout(Tone::Warning, html! {
-                    "The key is still valid. " (revoke_key_button(visit, &scope.api_key, ""))
+                    "The key is still valid. " (revoke_key_button(ctx, &scope.api_key, ""))
                 }))
             }
             @if !report.gaps.is_empty() { (callout(Tone::Info, html! { @for gap in &report.gaps { p { (gap) } } })) }
             (extra)
             (tallies("Tools", "Tool", &report.items, |name| html! { code { bdi { (visible(name)) } } }))
-            (tallies("Callers", "Principal", &report.callers, |id| actor(visit, &names, id)))
-            (timeline(visit, report, &names))
+            (tallies("Callers", "Principal", &report.callers, |id| actor(ctx, &names, id)))
+            (timeline(ctx, report, &names))
         }
     }
 }
 
 /// Nodes, operators and deleted principals have no page.
-fn actor(visit: &Visit, names: &Names, id: &str) -> Markup {
+fn actor(ctx: &Context, names: &Names, id: &str) -> Markup {
     if names.text(id) == id {
         html! { (id) }
     } else {
-        names.link(visit, id)
+        names.link(ctx, id)
     }
 }
 
@@ -108,7 +108,7 @@ fn tallies(title: &str, heading: &str, tallies: &[Tally], name: impl Fn(&str) ->
     html! { @if !tallies.is_empty() { (Card::new(title).note(&note).flush(table)) } }
 }
 
-fn timeline(visit: &Visit, report: &pb::IncidentReport, names: &Names) -> Card {
+fn timeline(ctx: &Context, report: &pb::IncidentReport, names: &Names) -> Card {
     let mut table = Table::new("Timeline")
         .column("Time")
         .column("Actor")
@@ -119,13 +119,13 @@ fn timeline(visit: &Visit, report: &pb::IncidentReport, names: &Names) -> Card {
         .empty(Empty::new(icons::LuSearchX, "No events", "Try a longer period, or fewer conditions."));
     for entry in &report.timeline {
         let event = format!("audit/events/{}", entry.first_index);
-        let proof = visit.link(&format!("{event}/proof"), &[]);
+        let proof = ctx.link(&format!("{event}/proof"), &[]);
         table.push([
             html! {
-                (visit.anchor(&event, format::time(entry.first_at_ms)))
+                (ctx.anchor(&event, format::time(entry.first_at_ms)))
                 @if entry.last_at_ms / 1_000 > entry.first_at_ms / 1_000 { " to " (format::time(entry.last_at_ms)) }
             },
-            actor(visit, names, &entry.actor),
+            actor(ctx, names, &entry.actor),
             html! { (entry.action) @if !entry.item.is_empty() { " " code { bdi { (visible(&entry.item)) } } } },
             badge(if entry.outcome == "success" { Tone::Neutral } else { Tone::Warning }, &entry.outcome),
             html! { (format::count(entry.count)) },
@@ -134,6 +134,6 @@ fn timeline(visit: &Visit, report: &pb::IncidentReport, names: &Names) -> Card {
     }
     Card::new("Timeline")
         .note("Similar events share a row. Its proof is that of the first one, for only1mcp audit verify.")
-        .action(visit.link_button("audit/chain", "small", "Checkpoint and keys"))
+        .action(ctx.link_button("audit/chain", "small", "Checkpoint and keys"))
         .flush(table)
 }

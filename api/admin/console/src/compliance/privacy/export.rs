@@ -8,23 +8,23 @@ use only1mcp_design::Field;
 use only1mcp_proto::admin as pb;
 use tonic::{Status, Streaming};
 
+use crate::context::Context;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
 type Parts = Streaming<pb::ExportSubjectResponse>;
 
 /// The choice of the form, and the button.
-pub(crate) fn fields(visit: &Visit) -> Markup {
+pub(crate) fn fields(ctx: &Context) -> Markup {
     let formats = [("html", "HTML, to read"), ("json", "JSON, to process")];
     html! {
-        (Field::select("format", "Format", formats).value(visit.form.get("format"))
+        (Field::select("format", "Format", formats).value(ctx.form.get("format"))
             .hint("Of very long tables the page has the latest rows. JSON has all."))
         div.actions { button.button.primary data-download { "Download" } }
     }
 }
 
-pub(crate) fn wants_json(visit: &Visit) -> bool {
-    visit.form.get("format") == "json"
+pub(crate) fn wants_json(ctx: &Context) -> bool {
+    ctx.form.get("format") == "json"
 }
 
 /// An error aborts the response before its end, so the browser reports a failed download.

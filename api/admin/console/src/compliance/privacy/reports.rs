@@ -9,29 +9,27 @@ use only1mcp_text::visible;
 use pb::privacy_report::Section;
 use tonic::Status;
 
+use crate::context::Context;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-pub(super) async fn processing(visit: &Visit) -> Outcome {
-    let request = pb::GetProcessingRecordRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
-    };
-    let answer = visit.admin.privacy().get_processing_record(request).await?.into_inner();
-    reply(visit, "processing", answer.report.unwrap_or_default()).await
+pub(super) async fn processing(ctx: &Context) -> Outcome {
+    let request =
+        pb::GetProcessingRecordRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
+    let answer = ctx.admin.privacy().get_processing_record(request).await?.into_inner();
+    reply(ctx, "processing", answer.report.unwrap_or_default()).await
 }
 
-pub(super) async fn impact(visit: &Visit) -> Outcome {
+pub(super) async fn impact(ctx: &Context) -> Outcome {
     let request =
-        pb::GetImpactInputRequest { consistency: visit.admin.consistency(), tenant: visit.tenant.clone() };
-    let answer = visit.admin.privacy().get_impact_input(request).await?.into_inner();
-    reply(visit, "impact", answer.report.unwrap_or_default()).await
+        pb::GetImpactInputRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
+    let answer = ctx.admin.privacy().get_impact_input(request).await?.into_inner();
+    reply(ctx, "impact", answer.report.unwrap_or_default()).await
 }
 
 /// `name` is that of the report's command and files.
-async fn reply(visit: &Visit, name: &str, report: pb::PrivacyReport) -> Outcome {
-    let format = visit.query.get("format");
+async fn reply(ctx: &Context, name: &str, report: pb::PrivacyReport) -> Outcome {
+    let format = ctx.query.get("format");
     let (content_type, bytes) = match format {
         "html" => ("text/html; charset=utf-8", document(&report).html().into_bytes()),
         "pdf" => {
@@ -41,20 +39,20 @@ async fn reply(visit: &Visit, name: &str, report: pb::PrivacyReport) -> Outcome 
                 rendered.ok().flatten().ok_or_else(|| Status::internal("the PDF could not be rendered"))?,
             )
         }
-        _ => return show(visit, name, &report),
+        _ => return show(ctx, name, &report),
     };
-    let file_name = format!("{name}-{}.{format}", visit.tenant);
+    let file_name = format!("{name}-{}.{format}", ctx.tenant);
     Ok(Reply::Download { file_name, content_type, body: Body::from(bytes) })
 }
 
-fn show(visit: &Visit, name: &str, report: &pb::PrivacyReport) -> Outcome {
-    let mut page = super::page(visit, &report.notice).action(visit.link_button(
+fn show(ctx: &Context, name: &str, report: &pb::PrivacyReport) -> Outcome {
+    let mut page = super::page(ctx, &report.notice).action(ctx.link_button(
         "records/processing_activity",
         "",
         "Purposes",
     ));
     for (format, label) in [("html", "HTML"), ("pdf", "PDF")] {
-        let url = visit.here_with(&[("format", format)]);
+        let url = ctx.here_with(&[("format", format)]);
         page = page.action(html! { a.button href=(url) download { (icon(icons::LuDownload)) (label) } });
     }
     if !report.gaps.is_empty() {
@@ -64,7 +62,7 @@ fn show(visit: &Visit, name: &str, report: &pb::PrivacyReport) -> Outcome {
     for section in &report.sections {
         page = page.add(card(section));
     }
-    page.add(ctl_command(&["compliance", name, "--tenant", visit.tenant.as_str()])).reply()
+    page.add(ctl_command(&["compliance", name, "--tenant", ctx.tenant.as_str()])).reply()
 }
 
 fn text(cell: &str) -> Markup {

@@ -6,64 +6,64 @@ use only1mcp_domain::model::{DataClass, Permission};
 use only1mcp_proto::admin as pb;
 
 use super::{REQUESTS, export};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
-pub(super) fn show(visit: &Visit) -> Outcome {
-    page(visit, visit.query.get("principal")).reply()
+pub(super) fn show(ctx: &Context) -> Outcome {
+    page(ctx, ctx.query.get("principal")).reply()
 }
 
-pub(super) async fn export(visit: &Visit) -> Outcome {
-    let (principal, json) = (visit.form.get("principal"), export::wants_json(visit));
+pub(super) async fn export(ctx: &Context) -> Outcome {
+    let (principal, json) = (ctx.form.get("principal"), export::wants_json(ctx));
     let request = pb::ExportSubjectRequest {
-        consistency: visit.admin.consistency(),
-        tenant: visit.tenant.clone(),
+        consistency: ctx.admin.consistency(),
+        tenant: ctx.tenant.clone(),
         principal: principal.to_owned(),
         json,
         html: !json,
     };
-    let attempt = || async { visit.admin.privacy().export_subject(request.clone()).await };
-    match Box::pin(visit.admin.repeat(attempt)).await {
+    let attempt = || async { ctx.admin.privacy().export_subject(request.clone()).await };
+    match Box::pin(ctx.admin.repeat(attempt)).await {
         Ok(parts) => export::download(parts, json),
         Err(status) => {
             let error = ConsoleError::from(status);
-            page(visit, principal).status(error.status()).add(error.callout()).reply()
+            page(ctx, principal).status(error.status()).add(error.callout()).reply()
         }
     }
 }
 
-fn page(visit: &Visit, principal: &str) -> Page {
+fn page(ctx: &Context, principal: &str) -> Page {
     let fields = html! {
         (Field::text("principal", "Id or email address").required().value(principal))
-        (export::fields(visit))
+        (export::fields(ctx))
     };
     let command =
-        ["subject", "export", "ID", "--tenant", visit.tenant.as_str(), "--html", "personal-data.html"];
+        ["subject", "export", "ID", "--tenant", ctx.tenant.as_str(), "--html", "personal-data.html"];
     let users = html! {
         div.stack {
             p {
                 "The export has the person's account, roles, keys, SCIM profile, calls with their outcomes, costs and "
                 "recorded content. It can hold other people's data, so review it before you hand it over."
             }
-            @if !visit.has(&Permission::RecordingView) {
+            @if !ctx.has(&Permission::RecordingView) {
                 p.muted { "You lack the permission RecordingView, so recorded content is left out." }
             }
-            (visit.post_form(REQUESTS, fields))
+            (ctx.post_form(REQUESTS, fields))
             (ctl_command(&command))
         }
     };
     let customers = html! {
         div.stack {
             p { "The gateway can list who looked up a customer, when and why, in the tools that are declared to carry personal data." }
-            @if let Some(url) = visit.link("compliance/data-access", &[("class", DataClass::Personal.name())]) {
+            @if let Some(url) = ctx.link("compliance/data-access", &[("class", DataClass::Personal.name())]) {
                 div.actions { a.button href=(url) { "Open the access report" } }
             }
         }
     };
-    super::page(visit, "Answer a person who asks what you hold about them.")
+    super::page(ctx, "Answer a person who asks what you hold about them.")
         .add(
             Card::new("A user of the gateway")
                 .note("Users can also download it themselves, under My data.")

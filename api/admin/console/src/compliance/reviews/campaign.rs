@@ -13,6 +13,7 @@ use only1mcp_text::visible;
 use pb::decide_grants_request::Verdict;
 
 use super::{PATH, TITLE, path_of, status_badge};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::names::foreign_actor;
@@ -20,38 +21,37 @@ use crate::page::Page;
 use crate::params::{Params, segment};
 use crate::reply::{Outcome, Reply};
 use crate::time::last_use_of;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, ctl_command};
 
 const FILTERS: [&str; 3] = ["role", "unused", "mine"];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    page(visit, &visit.query, None).await?.reply()
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, &ctx.query, None).await?.reply()
 }
 
 /// `view` has the filters: it is the query, or the form that was rejected with `error`.
-async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Result<Page, ConsoleError> {
+async fn page(ctx: &Context, view: &Params, error: Option<&ConsoleError>) -> Result<Page, ConsoleError> {
     let request = pb::ListReviewItemsRequest {
         consistency: None,
-        tenant: visit.tenant.clone(),
-        campaign: visit.params.get("id").to_owned(),
+        tenant: ctx.tenant.clone(),
+        campaign: ctx.params.get("id").to_owned(),
         only_mine: !view.get("mine").is_empty(),
         role: view.get("role").to_owned(),
         unused_days: view.get("unused").parse().unwrap_or(0),
         page_size: WINDOW_ROWS,
         page_token: view.get(PAGE_PARAM).to_owned(),
     };
-    let found = visit.admin.access_reviews().list_review_items(request).await?.into_inner();
+    let found = ctx.admin.access_reviews().list_review_items(request).await?.into_inner();
     let info = found.campaign.clone().unwrap_or_default();
     let campaign = info.campaign.clone().unwrap_or_default();
     let path = path_of(&campaign.id);
     let mut page = Page::new(&campaign.title)
-        .parent(TITLE, visit.url(PATH))
+        .parent(TITLE, ctx.url(PATH))
         .badge(status_badge(&info))
         .description(html! {
             "Grants as of " (format::date(campaign.opened_at_ms)) ". Deadline: " (format::time(campaign.deadline_ms)) "."
         })
-        .action(visit.link_button(&format!("{path}/report"), "", "Report"));
+        .action(ctx.link_button(&format!("{path}/report"), "", "Report"));
     if let Some(error) = error {
         page = page.status(error.status()).add(error.callout());
     }
@@ -63,44 +63,37 @@ async fn page(visit: &Visit, view: &Params, error: Option<&ConsoleError>) -> Res
         p { "Pending grants stay, and are recorded as not reviewed. A campaign cannot be reopened." }
         (Field::text("reason", "Reason"))
     };
-    page = page.action(visit.confirm(
-        &format!("{path}/close"),
-        "",
-        "Close early",
-        "Close this campaign?",
-        effect,
-    ));
+    page =
+        page.action(ctx.confirm(&format!("{path}/close"), "", "Close early", "Close this campaign?", effect));
     if campaign.revoke_unreviewed {
         page = page.add(callout(Tone::Warning, "Grants that nobody reviews by the deadline are revoked."));
     }
     let periods =
         [("", "Any time"), ("30", "Not in 30 days"), ("90", "Not in 90 days"), ("365", "Not in a year")];
-    let filters = visit.filters(html! {
+    let filters = ctx.filters(html! {
         (Field::text("role", "Role").value(view.get("role")))
         (Field::select("unused", "Used", periods).value(view.get("unused")))
         @if info.pending_for_caller > 0 { (Field::checkbox("mine", "Only for me", !view.get("mine").is_empty())) }
     });
     Ok(page
-        .add(awaited(visit, &found.awaited))
+        .add(awaited(ctx, &found.awaited))
         .add(filters)
-        .add(visit.post_form(&path, form(visit, view, &campaign, &found))))
+        .add(ctx.post_form(&path, form(ctx, view, &campaign, &found))))
 }
 
-fn awaited(visit: &Visit, reviewers: &[pb::AwaitedReviewer]) -> Markup {
+fn awaited(ctx: &Context, reviewers: &[pb::AwaitedReviewer]) -> Markup {
     let mut table = Table::new("Reviewers").column("Reviewer").number("Undecided grants");
     for reviewer in reviewers {
         let name = match reviewer.principal.as_str() {
             "" => {
                 html! { (badge(Tone::Warning, "Nobody")) span.subtext { "Add a reviewer to the review. People cannot review their own grants." } }
             }
-            id => {
-                visit.anchor(&format!("people/{}", segment(id)), html! { bdi { (visible(&reviewer.name)) } })
-            }
+            id => ctx.anchor(&format!("people/{}", segment(id)), html! { bdi { (visible(&reviewer.name)) } }),
         };
         table.push([name, html! { (format::count(reviewer.pending)) }]);
     }
     let card = Card::new("Waiting for").note("Any one of a grant's reviewers can decide on it.");
-    html! { @if !reviewers.is_empty() { (card.flush(visit.list(table).named("reviewers"))) } }
+    html! { @if !reviewers.is_empty() { (card.flush(ctx.list(table).named("reviewers"))) } }
 }
 
 fn progress(info: &pb::CampaignInfo, campaign: &m::ReviewCampaign) -> Markup {
@@ -115,7 +108,7 @@ fn progress(info: &pb::CampaignInfo, campaign: &m::ReviewCampaign) -> Markup {
 }
 
 fn form(
-    visit: &Visit,
+    ctx: &Context,
     view: &Params,
     campaign: &m::ReviewCampaign,
     found: &pb::ListReviewItemsResponse,
@@ -136,19 +129,16 @@ fn form(
         let is_checked = view.iter().any(|field| field == (SELECTED_FIELD, item.grant.as_str()));
         let label = format!("{} of {}", item.role, item.principal_name);
         if item.may_decide {
-            table.push_selectable(
-                Selection { value: &item.grant, label: &label, is_checked },
-                row(visit, item),
-            );
+            table
+                .push_selectable(Selection { value: &item.grant, label: &label, is_checked }, row(ctx, item));
         } else {
-            table.push(row(visit, item));
+            table.push(row(ctx, item));
         }
     }
     let decides = found.items.iter().any(|item| item.may_decide);
-    let command =
-        ["compliance", "review", "pending", campaign.id.as_str(), "--tenant", visit.tenant.as_str()];
+    let command = ["compliance", "review", "pending", campaign.id.as_str(), "--tenant", ctx.tenant.as_str()];
     let mut card = Card::new("Pending grants")
-        .flush(visit.list(table).nouns("grant", "grants").next(&found.next_page_token));
+        .flush(ctx.list(table).nouns("grant", "grants").next(&found.next_page_token));
     if decides {
         card = card.body(decision_controls(view));
     }
@@ -182,7 +172,7 @@ fn decision_controls(view: &Params) -> Markup {
     }
 }
 
-fn row(visit: &Visit, item: &pb::ReviewItem) -> [Markup; 5] {
+fn row(ctx: &Context, item: &pb::ReviewItem) -> [Markup; 5] {
     let usage = item.usage.clone().unwrap_or_default();
     [
         html! {
@@ -200,27 +190,27 @@ fn row(visit: &Visit, item: &pb::ReviewItem) -> [Markup; 5] {
             @if item.role_in_rules { span.subtext { "A rule names this role, so it may matter without being used." } }
         },
         html! { bdi { (visible(&foreign_actor(&item.granted_by_name))) } span.subtext { (format::date(item.granted_at_ms)) } },
-        last_use_of(&usage, visit.now_ms),
+        last_use_of(&usage, ctx.now_ms),
         html! { @for permission in unused_permissions(&usage) { span.subtext { (visible(&permission)) } } },
     ]
 }
 
-pub(super) async fn decide(visit: &Visit) -> Outcome {
-    match Box::pin(send_decision(visit)).await {
+pub(super) async fn decide(ctx: &Context) -> Outcome {
+    match Box::pin(send_decision(ctx)).await {
         Ok(notice) => {
-            let filters = FILTERS.map(|name| (name, visit.form.get(name)));
-            Reply::redirect(visit.url_with(&visit.path, &filters), notice)
+            let filters = FILTERS.map(|name| (name, ctx.form.get(name)));
+            Reply::redirect(ctx.url_with(&ctx.path, &filters), notice)
         }
-        Err(error) => Box::pin(page(visit, &visit.form, Some(&error))).await?.reply(),
+        Err(error) => Box::pin(page(ctx, &ctx.form, Some(&error))).await?.reply(),
     }
 }
 
 /// Returns the confirmation.
-async fn send_decision(visit: &Visit) -> Result<String, ConsoleError> {
+async fn send_decision(ctx: &Context) -> Result<String, ConsoleError> {
     // During a rolling upgrade, the form may come from a node that calls the field `grant`.
-    let selected = visit.form.iter().filter(|(name, _)| [SELECTED_FIELD, "grant"].contains(name));
+    let selected = ctx.form.iter().filter(|(name, _)| [SELECTED_FIELD, "grant"].contains(name));
     let grants: Vec<String> = selected.map(|(_, id)| id.to_owned()).collect();
-    let (verdict, verb) = match visit.form.get("decision") {
+    let (verdict, verb) = match ctx.form.get("decision") {
         "keep" if !grants.is_empty() => (Verdict::Keep, "kept"),
         "revoke" if !grants.is_empty() => (Verdict::Revoke, "revoked"),
         _ => {
@@ -231,28 +221,28 @@ async fn send_decision(visit: &Visit) -> Result<String, ConsoleError> {
     };
     let mut notice = format!("You {verb} {}.", format::quantity(grants.len() as u64, "grant", "grants"));
     let request = pb::DecideGrantsRequest {
-        options: Some(pb::WriteOptions { wait: verdict == Verdict::Revoke, ..visit.write_options() }),
-        tenant: visit.tenant.clone(),
-        campaign: visit.params.get("id").to_owned(),
+        options: Some(pb::WriteOptions { wait: verdict == Verdict::Revoke, ..ctx.write_options() }),
+        tenant: ctx.tenant.clone(),
+        campaign: ctx.params.get("id").to_owned(),
         verdict: verdict.into(),
         grants,
-        reason: visit.form.get("reason").to_owned(),
+        reason: ctx.form.get("reason").to_owned(),
     };
-    let send = || async { visit.admin.access_reviews().decide_grants(request.clone()).await };
-    if !Box::pin(visit.admin.repeat(send)).await?.managed.is_empty() {
+    let send = || async { ctx.admin.access_reviews().decide_grants(request.clone()).await };
+    if !Box::pin(ctx.admin.repeat(send)).await?.managed.is_empty() {
         notice.push_str(" Roles from an identity provider or a file return unless an administrator removes them there too.");
     }
     Ok(notice)
 }
 
-pub(super) async fn close(visit: &Visit) -> Outcome {
+pub(super) async fn close(ctx: &Context) -> Outcome {
     let request = pb::CloseCampaignRequest {
-        options: Some(visit.write_options()),
-        tenant: visit.tenant.clone(),
-        campaign: visit.params.get("id").to_owned(),
-        reason: visit.form.get("reason").to_owned(),
+        options: Some(ctx.write_options()),
+        tenant: ctx.tenant.clone(),
+        campaign: ctx.params.get("id").to_owned(),
+        reason: ctx.form.get("reason").to_owned(),
     };
-    let send = || async { visit.admin.access_reviews().close_campaign(request.clone()).await };
-    Box::pin(visit.admin.repeat(send)).await?;
-    Reply::redirect(visit.url(&path_of(&request.campaign)), "The campaign has ended.")
+    let send = || async { ctx.admin.access_reviews().close_campaign(request.clone()).await };
+    Box::pin(ctx.admin.repeat(send)).await?;
+    Reply::redirect(ctx.url(&path_of(&request.campaign)), "The campaign has ended.")
 }

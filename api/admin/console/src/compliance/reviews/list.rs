@@ -6,15 +6,15 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
 use super::{PATH, TITLE, path_of, status_badge};
+use crate::context::Context;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::panel;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let request = pb::ListCampaignsRequest { consistency: None, tenant: visit.tenant.clone() };
-    let found = visit.admin.access_reviews().list_campaigns(request).await?.into_inner();
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let request = pb::ListCampaignsRequest { consistency: None, tenant: ctx.tenant.clone() };
+    let found = ctx.admin.access_reviews().list_campaigns(request).await?.into_inner();
     let empty = Empty::new(
         icons::LuUserCheck,
         "No campaigns yet",
@@ -33,30 +33,26 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         let Some(campaign) = &info.campaign else { continue };
         let path = path_of(&campaign.id);
         table.push([
-            html! { (visit.anchor(&path, &campaign.title)) span.subtext { (campaign.id) } },
+            html! { (ctx.anchor(&path, &campaign.title)) span.subtext { (campaign.id) } },
             status_badge(info),
-            format::relative(campaign.deadline_ms, visit.now_ms),
+            format::relative(campaign.deadline_ms, ctx.now_ms),
             html! { (format::count(campaign.grants)) },
             html! { (format::count(info.pending)) },
             html! { (format::count(info.pending_for_caller)) },
             html! {
-                @if info.pending_for_caller > 0 { (visit.link_button(&path, "small", "Review")) }
-                (visit.link_button(&format!("{path}/report"), "small", "Report"))
+                @if info.pending_for_caller > 0 { (ctx.link_button(&path, "small", "Review")) }
+                (ctx.link_button(&format!("{path}/report"), "small", "Report"))
             },
         ]);
     }
     let page = Page::new(TITLE)
         .description("Reviewers confirm or revoke each grant before a deadline.")
-        .action(visit.link_button("new/access_review", "", html! { (icon(icons::LuPlus)) "New review" }))
-        .add(panel(visit.list(table).nouns("campaign", "campaigns")));
-    if found.reviews.is_empty() {
-        page.reply()
-    } else {
-        page.add(reviews_card(visit, &found.reviews)).reply()
-    }
+        .action(ctx.link_button("new/access_review", "", html! { (icon(icons::LuPlus)) "New review" }))
+        .add(panel(ctx.list(table).nouns("campaign", "campaigns")));
+    if found.reviews.is_empty() { page.reply() } else { page.add(reviews_card(ctx, &found.reviews)).reply() }
 }
 
-fn reviews_card(visit: &Visit, reviews: &[m::AccessReview]) -> Card {
+fn reviews_card(ctx: &Context, reviews: &[m::AccessReview]) -> Card {
     let mut table = Table::new("Reviews").column("Review").column("Roles").column("Next campaign").actions();
     for review in reviews {
         let name = if review.title.is_empty() { &review.id } else { &review.title };
@@ -66,23 +62,23 @@ fn reviews_card(visit: &Visit, reviews: &[m::AccessReview]) -> Card {
             @if review.revoke_unreviewed { p { "Grants that nobody reviews by then are revoked." } }
         };
         table.push([
-            visit.anchor(&format!("records/access_review/{}", segment(&review.id)), name),
+            ctx.anchor(&format!("records/access_review/{}", segment(&review.id)), name),
             html! { @if review.roles.is_empty() { "All" } @else { (review.roles.join(", ")) } },
             html! { @if review.next_at_ms > 0 { (format::date(review.next_at_ms)) } @else { "On demand" } },
-            visit.confirm(PATH, "small", "Start now", &format!("Start a campaign of {name}?"), effect),
+            ctx.confirm(PATH, "small", "Start now", &format!("Start a campaign of {name}?"), effect),
         ]);
     }
-    Card::new("Reviews").flush(visit.list(table).nouns("review", "reviews").named("reviews"))
+    Card::new("Reviews").flush(ctx.list(table).nouns("review", "reviews").named("reviews"))
 }
 
-pub(super) async fn start(visit: &Visit) -> Outcome {
+pub(super) async fn start(ctx: &Context) -> Outcome {
     let request = pb::StartCampaignRequest {
-        options: Some(visit.write_options()),
-        tenant: visit.tenant.clone(),
-        review: visit.form.get("review").to_owned(),
+        options: Some(ctx.write_options()),
+        tenant: ctx.tenant.clone(),
+        review: ctx.form.get("review").to_owned(),
     };
-    let send = || async { visit.admin.access_reviews().start_campaign(request.clone()).await };
-    let campaign = Box::pin(visit.admin.repeat(send)).await?.campaign;
+    let send = || async { ctx.admin.access_reviews().start_campaign(request.clone()).await };
+    let campaign = Box::pin(ctx.admin.repeat(send)).await?.campaign;
     let path = campaign.map_or_else(|| PATH.to_owned(), |campaign| path_of(&campaign.id));
-    Reply::redirect(visit.url(&path), "The campaign has opened.")
+    Reply::redirect(ctx.url(&path), "The campaign has opened.")
 }

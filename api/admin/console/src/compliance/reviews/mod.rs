@@ -18,15 +18,15 @@ const TITLE: &str = "Access reviews";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(PATH, |visit| Box::pin(list::show(visit))).needs(&rpc::LIST_CAMPAIGNS),
-        Route::post(PATH, |visit| Box::pin(list::start(visit))).needs(&rpc::START_CAMPAIGN),
-        Route::get("compliance/reviews/{id}", |visit| Box::pin(campaign::show(visit)))
+        Route::get(PATH, |ctx| Box::pin(list::show(ctx))).needs(&rpc::LIST_CAMPAIGNS),
+        Route::post(PATH, |ctx| Box::pin(list::start(ctx))).needs(&rpc::START_CAMPAIGN),
+        Route::get("compliance/reviews/{id}", |ctx| Box::pin(campaign::show(ctx)))
             .needs(&rpc::LIST_REVIEW_ITEMS),
-        Route::post("compliance/reviews/{id}", |visit| Box::pin(campaign::decide(visit)))
+        Route::post("compliance/reviews/{id}", |ctx| Box::pin(campaign::decide(ctx)))
             .needs(&rpc::DECIDE_GRANTS),
-        Route::post("compliance/reviews/{id}/close", |visit| Box::pin(campaign::close(visit)))
+        Route::post("compliance/reviews/{id}/close", |ctx| Box::pin(campaign::close(ctx)))
             .needs(&rpc::CLOSE_CAMPAIGN),
-        Route::get("compliance/reviews/{id}/report", |visit| Box::pin(report::show(visit)))
+        Route::get("compliance/reviews/{id}/report", |ctx| Box::pin(report::show(ctx)))
             .needs(&rpc::REPORT_CAMPAIGN),
     ]
 }

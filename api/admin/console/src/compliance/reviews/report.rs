@@ -9,23 +9,23 @@ use only1mcp_reviews::{is_conclusive, outcome_label, remedy};
 use only1mcp_text::visible;
 
 use super::{PATH, TITLE, path_of};
+use crate::context::Context;
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// Each with its media type.
 const FORMATS: [(&str, &str); 3] =
     [("pdf", "application/pdf"), ("html", "text/html; charset=utf-8"), ("csv", "text/csv; charset=utf-8")];
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (id, wanted) = (visit.params.get("id"), visit.query.get("format"));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (id, wanted) = (ctx.params.get("id"), ctx.query.get("format"));
     let request = pb::ReportCampaignRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         campaign: id.to_owned(),
         format: wanted.to_owned(),
     };
-    let (report, file) = Box::pin(visit.admin.campaign_report(request, |_| ())).await?;
+    let (report, file) = Box::pin(ctx.admin.campaign_report(request, |_| ())).await?;
     if let Some((extension, content_type)) = FORMATS.into_iter().find(|(name, _)| *name == wanted) {
         return Ok(Reply::Download {
             file_name: format!("{id}.{extension}"),
@@ -44,22 +44,22 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     };
     let downloads = html! {
         @for (name, _) in FORMATS {
-            a.button href=(visit.here_with(&[("format", name)])) download { (icon(icons::LuDownload)) (name.to_uppercase()) }
+            a.button href=(ctx.here_with(&[("format", name)])) download { (icon(icons::LuDownload)) (name.to_uppercase()) }
         }
     };
     Page::new(if campaign.closed_at_ms > 0 { "Closing report" } else { "Interim report" })
-        .parent(TITLE, visit.url(PATH))
-        .parent(&campaign.title, visit.url(&path_of(id)))
+        .parent(TITLE, ctx.url(PATH))
+        .parent(&campaign.title, ctx.url(&path_of(id)))
         .description("The files list every grant with its use and its outcome.")
         .action(downloads)
         .add(callout(tone, html! { (report.finding) @for gap in &report.gaps { " " (gap) } }))
         .add(stats(std::iter::once(Stat::new("Grants", format::count(campaign.grants))).chain(figures)))
-        .add(revoked_card(visit, &report))
-        .add(ctl_command(&["compliance", "review", "report", id, "--tenant", &visit.tenant]))
+        .add(revoked_card(ctx, &report))
+        .add(ctl_command(&["compliance", "review", "report", id, "--tenant", &ctx.tenant]))
         .reply()
 }
 
-fn revoked_card(visit: &Visit, report: &pb::CampaignReport) -> Card {
+fn revoked_card(ctx: &Context, report: &pb::CampaignReport) -> Card {
     let mut table = Table::new("Revoked grants")
         .column("Holder")
         .column("Role")
@@ -77,7 +77,7 @@ fn revoked_card(visit: &Visit, report: &pb::CampaignReport) -> Card {
             html! { bdi title=(item.principal) { (visible(&item.principal_name)) } },
             html! { (item.role) },
             html! {
-                (visit.anchor(&format!("audit/events/{}", item.audit_index), format::time(item.decided_at_ms)))
+                (ctx.anchor(&format!("audit/events/{}", item.audit_index), format::time(item.decided_at_ms)))
                 span.subtext { bdi { (visible(by)) } }
                 @if !item.reason.is_empty() { span.subtext { (visible(&item.reason)) } }
             },

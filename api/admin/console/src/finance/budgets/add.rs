@@ -6,12 +6,12 @@ use only1mcp_design::{Card, Field};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{BudgetScope, Dimension, Measure, PeriodKind};
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::records::suggestions;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{self, Step, Task};
-use crate::visit::Visit;
 use crate::widgets::random_id;
 
 pub(super) const PATH: &str = "add-budget";
@@ -57,39 +57,39 @@ const API_FIELDS: [(&str, &str); 9] = [
     ("scope.cost_center", "cost_center"),
 ];
 
-fn select<T>(visit: &Visit, name: &str, label: &str, choices: &Choices<T>) -> Field {
+fn select<T>(ctx: &Context, name: &str, label: &str, choices: &Choices<T>) -> Field {
     Field::select(name, label, choices.iter().map(|(value, text, _)| (*value, *text)))
-        .value(visit.form.get(name))
+        .value(ctx.form.get(name))
 }
 
 fn chosen<T: Copy>(
-    visit: &Visit,
+    ctx: &Context,
     name: &'static str,
     choices: &Choices<T>,
 ) -> Result<(&'static str, T), Rejection> {
-    let typed = visit.form.get(name);
+    let typed = ctx.form.get(name);
     let found = choices.iter().find(|(value, ..)| typed.is_empty() || *value == typed);
     found
         .map(|(value, _, meaning)| (*value, *meaning))
         .ok_or_else(|| Rejection::at(name, "Choose one of the options."))
 }
 
-async fn fields(visit: &Visit, rejection: &Rejection) -> Markup {
+async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
     let text = |name: &str, label: &str| {
-        Field::text(name, label).value(visit.form.get(name)).error(rejection.error(name))
+        Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name))
     };
-    let lists = join_all(PICKERS.map(|(kind, _)| suggestions(visit, kind))).await;
+    let lists = join_all(PICKERS.map(|(kind, _)| suggestions(ctx, kind))).await;
     let is_scoped =
-        PICKERS.iter().map(|(name, _)| *name).chain(["person"]).any(|name| !visit.form.get(name).is_empty());
+        PICKERS.iter().map(|(name, _)| *name).chain(["person"]).any(|name| !ctx.form.get(name).is_empty());
     html! {
         (rejection.callout)
         input type="hidden" name=(SUFFIX_FIELD) value=(format!("{:.6}", random_id()));
         div.fields {
             (text("amount", "Amount").required())
-            (select(visit, "measure", "Unit", MEASURES).error(rejection.error("measure")))
-            (select(visit, "period", "Period", PERIODS).error(rejection.error("period")))
-            (select(visit, "per", "Applies to", SHARES).error(rejection.error("per")))
-            (select(visit, "mode", "When it is used up", IS_SOFT).error(rejection.error("mode")))
+            (select(ctx, "measure", "Unit", MEASURES).error(rejection.error("measure")))
+            (select(ctx, "period", "Period", PERIODS).error(rejection.error("period")))
+            (select(ctx, "per", "Applies to", SHARES).error(rejection.error("per")))
+            (select(ctx, "mode", "When it is used up", IS_SOFT).error(rejection.error("mode")))
             (text("name", "Name").hint("Optional."))
         }
         details open[is_scoped] {
@@ -101,19 +101,19 @@ async fn fields(visit: &Visit, rejection: &Rejection) -> Markup {
         }
         p.field-hint {
             "It counts from now on, in periods of UTC. For earlier usage, time zones and models, use the "
-            (visit.anchor("new/budget", "full editor")) "."
+            (ctx.anchor("new/budget", "full editor")) "."
         }
         div.actions {
             button.button.primary { "Create budget" }
-            (visit.link_button("budgets", "", "Cancel"))
+            (ctx.link_button("budgets", "", "Cancel"))
         }
     }
 }
 
-async fn page(visit: &Visit, rejection: Rejection) -> Outcome {
-    let form = visit.post_form(PATH, Box::pin(fields(visit, &rejection)).await);
+async fn page(ctx: &Context, rejection: Rejection) -> Outcome {
+    let form = ctx.post_form(PATH, Box::pin(fields(ctx, &rejection)).await);
     let mut page = Page::new("Add a budget").status(rejection.status);
-    if let Some(url) = visit.link("budgets", &[]) {
+    if let Some(url) = ctx.link("budgets", &[]) {
         page = page.parent("Budgets", url);
     }
     page.description("Limit what calls may cost in each period. If the budget would stop a tool right away, you are asked first.")
@@ -121,20 +121,20 @@ async fn page(visit: &Visit, rejection: Rejection) -> Outcome {
         .reply()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    page(visit, Rejection::default()).await
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, Rejection::default()).await
 }
 
 /// Returns the budget, with the words for its id as `id`.
-fn read_form(visit: &Visit) -> Result<pb::Budget, Rejection> {
-    let given = |name: &str| Some(visit.form.get(name).to_owned()).filter(|text| !text.is_empty());
-    let amount = task::amount(visit.form.get("amount")).map_err(|why| Rejection::at("amount", why))?;
+fn read_form(ctx: &Context) -> Result<pb::Budget, Rejection> {
+    let given = |name: &str| Some(ctx.form.get(name).to_owned()).filter(|text| !text.is_empty());
+    let amount = task::amount(ctx.form.get("amount")).map_err(|why| Rejection::at("amount", why))?;
     if amount.is_zero() {
         return Err(Rejection::at("amount", "Enter an amount above zero."));
     }
     let ((unit, measure), (every, period)) =
-        (chosen(visit, "measure", MEASURES)?, chosen(visit, "period", PERIODS)?);
-    let ((each, per), (_, soft)) = (chosen(visit, "per", SHARES)?, chosen(visit, "mode", IS_SOFT)?);
+        (chosen(ctx, "measure", MEASURES)?, chosen(ctx, "period", PERIODS)?);
+    let ((each, per), (_, soft)) = (chosen(ctx, "per", SHARES)?, chosen(ctx, "mode", IS_SOFT)?);
     // An id stays in the audit log, so it never contains the person.
     let subject = PICKERS.iter().find_map(|(name, _)| given(name)).unwrap_or_default();
     let scope = BudgetScope {
@@ -146,7 +146,7 @@ fn read_form(visit: &Visit) -> Result<pb::Budget, Rejection> {
         cost_center: given("cost_center"),
     };
     Ok(pb::Budget {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         id: given("name")
             .filter(|_| scope.principal.is_none())
             .unwrap_or_else(|| format!("{subject} {every} {unit} {each}").trim().to_owned()),
@@ -161,19 +161,20 @@ fn read_form(visit: &Visit) -> Result<pb::Budget, Rejection> {
     })
 }
 
-pub(super) async fn submit(visit: &Visit) -> Outcome {
-    let budget = match read_form(visit) {
+pub(super) async fn submit(ctx: &Context) -> Outcome {
+    let budget = match read_form(ctx) {
         Ok(budget) => budget,
-        Err(rejection) => return page(visit, rejection).await,
+        Err(rejection) => return page(ctx, rejection).await,
     };
-    let name = format!("{} {}", budget.id, visit.form.get(SUFFIX_FIELD));
-    let id = Box::pin(task::free_id(visit, "budget", &name)).await?;
-    let mut task = Task::new(visit, "Create the budget?");
+    let name = format!("{} {}", budget.id, ctx.form.get(SUFFIX_FIELD));
+    let id = Box::pin(task::free_id(ctx, "budget", &name)).await?;
+    let mut task = Task::new(ctx, "Create the budget?");
     task.create(pb::record::Kind::Budget(pb::Budget { id, ..budget }));
     match task.save(&API_FIELDS).await? {
-        Step::Saved(saved) => saved
-            .redirect(visit.link("budgets", &[]).unwrap_or_else(|| visit.url("")), "The budget was created."),
+        Step::Saved(saved) => {
+            saved.redirect(ctx.link("budgets", &[]).unwrap_or_else(|| ctx.url("")), "The budget was created.")
+        }
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => page(visit, rejection).await,
+        Step::Rejected(rejection) => page(ctx, rejection).await,
     }
 }

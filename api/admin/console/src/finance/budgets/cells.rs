@@ -7,23 +7,23 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Dimension, Measure, PeriodKind};
 use only1mcp_text::visible;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::money::share;
 use crate::names::Names;
 use crate::time::DAY_MS;
-use crate::visit::Visit;
 
 /// The most accounts that a forecast returns.
 const FORECASTS_MAX: u32 = 1_000;
 
 pub(super) async fn forecasts(
-    visit: &Visit,
+    ctx: &Context,
     request: pb::ForecastBudgetsRequest,
 ) -> Result<Vec<pb::BudgetForecast>, ConsoleError> {
     let request =
-        pb::ForecastBudgetsRequest { tenant: visit.tenant.clone(), accounts_max: FORECASTS_MAX, ..request };
-    let attempt = || async { visit.admin.forecasts().forecast_budgets(request.clone()).await };
-    Ok(Box::pin(visit.admin.repeat(attempt)).await?.accounts)
+        pb::ForecastBudgetsRequest { tenant: ctx.tenant.clone(), accounts_max: FORECASTS_MAX, ..request };
+    let attempt = || async { ctx.admin.forecasts().forecast_budgets(request.clone()).await };
+    Ok(Box::pin(ctx.admin.repeat(attempt)).await?.accounts)
 }
 
 /// A budget's name is stored as its description.

@@ -10,6 +10,7 @@ use only1mcp_text::period::ReportingCalendar;
 use pb::CostDimension as By;
 
 use super::cells::{self, amount_text};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::costs::{Period, Scope};
 use crate::finance::money::share;
@@ -18,27 +19,26 @@ use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::PAGE_PARAM;
 
-async fn budget(visit: &Visit) -> Result<pb::Budget, ConsoleError> {
-    let (tenant, budget) = (visit.tenant.clone(), visit.params.raw("id").to_owned());
+async fn budget(ctx: &Context) -> Result<pb::Budget, ConsoleError> {
+    let (tenant, budget) = (ctx.tenant.clone(), ctx.params.raw("id").to_owned());
     let found =
-        visit.admin.budgets().get_budget(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
+        ctx.admin.budgets().get_budget(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
     found.into_inner().record.and_then(|record| record.budget).ok_or(ConsoleError::NotFound)
 }
 
-async fn accounts(visit: &Visit) -> Result<pb::ListAccountsResponse, ConsoleError> {
+async fn accounts(ctx: &Context) -> Result<pb::ListAccountsResponse, ConsoleError> {
     let request = pb::ListAccountsRequest {
-        tenant: visit.tenant.clone(),
-        limit: format!("budget/{}", visit.params.raw("id")),
-        subject: visit.query.get("subject").to_owned(),
-        include_closed: !visit.query.get("past").is_empty(),
+        tenant: ctx.tenant.clone(),
+        limit: format!("budget/{}", ctx.params.raw("id")),
+        subject: ctx.query.get("subject").to_owned(),
+        include_closed: !ctx.query.get("past").is_empty(),
         page_size: WINDOW_ROWS,
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    Ok(visit.admin.budgets().list_accounts(request).await?.into_inner())
+    Ok(ctx.admin.budgets().list_accounts(request).await?.into_inner())
 }
 
 fn subject(account: &pb::Account) -> &str {
@@ -53,18 +53,18 @@ fn is_current(account: &pb::Account, forecast: &pb::BudgetForecast) -> bool {
     forecast.subject == subject(account) && forecast.period_end_ms == account.period_end_ms
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (budget, listed) = Box::pin(try_join(budget(visit), accounts(visit))).await?;
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (budget, listed) = Box::pin(try_join(budget(ctx), accounts(ctx))).await?;
     let subjects: Vec<String> = listed.accounts.iter().map(|account| subject(account).to_owned()).collect();
     let mut people: Vec<String> = budget.scope.iter().filter_map(|scope| scope.principal.clone()).collect();
     if budget.per() == Dimension::Principal {
         people.extend(subjects.iter().cloned());
     }
-    let names = Names::load(visit, people.into_iter().collect()).await;
+    let names = Names::load(ctx, people.into_iter().collect()).await;
     let request = pb::ForecastBudgetsRequest { budget: budget.id.clone(), subjects, ..Default::default() };
     let forecasts =
-        if cells::has_forecast(&budget) { cells::forecasts(visit, request).await? } else { Vec::new() };
-    let edit = visit.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
+        if cells::has_forecast(&budget) { cells::forecasts(ctx, request).await? } else { Vec::new() };
+    let edit = ctx.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
     let zone = Some(budget.zone.as_str()).filter(|zone| !["", "UTC"].contains(zone));
     let description = html! {
         (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
@@ -74,52 +74,52 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     };
     let name = cells::name(&budget);
     let mut page = Page::new(&name)
-        .parent("Budgets", visit.url("budgets"))
+        .parent("Budgets", ctx.url("budgets"))
         .badge(cells::enforcement(&budget))
         .description(description)
-        .action(html! { @if visit.may(&pb::budgets_methods::PUT_BUDGET) { (edit) } });
+        .action(html! { @if ctx.may(&pb::budgets_methods::PUT_BUDGET) { (edit) } });
     if let Some(forecast) = forecasts.first().filter(|_| budget.per.is_none()) {
         let current = listed.accounts.iter().find(|account| is_current(account, forecast));
-        page = page.add(figures(visit, &budget, forecast, current));
+        page = page.add(figures(ctx, &budget, forecast, current));
     }
-    let filters = visit.filters(html! {
+    let filters = ctx.filters(html! {
         @if let Some(label) = cells::subject_label(&budget) {
-            (Field::input("search", "subject", label).value(visit.query.get("subject")).placeholder("Exact id"))
+            (Field::input("search", "subject", label).value(ctx.query.get("subject")).placeholder("Exact id"))
         }
-        (Field::checkbox("past", "Include past periods", !visit.query.get("past").is_empty()))
+        (Field::checkbox("past", "Include past periods", !ctx.query.get("past").is_empty()))
     });
-    let table = table(visit, &budget, &listed.accounts, &forecasts, &names);
+    let table = table(ctx, &budget, &listed.accounts, &forecasts, &names);
     page.add(filters)
         .add(
             Card::new("Accounts")
-                .flush(visit.list(table).nouns("account", "accounts").next(&listed.next_page_token)),
+                .flush(ctx.list(table).nouns("account", "accounts").next(&listed.next_page_token)),
         )
         .reply()
 }
 
 /// Returns the URL of the costs that were posted on an account. Cost reports do not cover limits on tokens or calls.
-fn costs_url(visit: &Visit, budget: &pb::Budget, account: &pb::Account) -> Option<String> {
+fn costs_url(ctx: &Context, budget: &pb::Budget, account: &pb::Account) -> Option<String> {
     let scope =
-        Scope::new(Period::since(visit, start_ms(account), account.period_end_ms)).on_budget(&budget.id);
-    let of = |by: By| scope.with(by, subject(account)).report_url(visit, None);
+        Scope::new(Period::since(ctx, start_ms(account), account.period_end_ms)).on_budget(&budget.id);
+    let of = |by: By| scope.with(by, subject(account)).report_url(ctx, None);
     (budget.measure() == Measure::Cost).then(|| match budget.per() {
-        Dimension::Unspecified => scope.report_url(visit, None),
+        Dimension::Unspecified => scope.report_url(ctx, None),
         Dimension::Principal => {
-            scope.with(By::Principal, principal_of(subject(account))).report_url(visit, None)
+            scope.with(By::Principal, principal_of(subject(account))).report_url(ctx, None)
         }
         Dimension::Project => of(By::Project),
         // Cost records do not have the pseudonym of a URI.
-        Dimension::Tool if subject(account).contains("__#") => scope.report_url(visit, Some(By::Tool.into())),
+        Dimension::Tool if subject(account).contains("__#") => scope.report_url(ctx, Some(By::Tool.into())),
         Dimension::Tool => of(By::Tool),
         Dimension::Upstream => of(By::Upstream),
         Dimension::CostCenter => of(By::CostCenter),
         // An account names a model without its provider, and a report with it.
-        Dimension::Model => scope.report_url(visit, Some(By::Model.into())),
+        Dimension::Model => scope.report_url(ctx, Some(By::Model.into())),
     })
 }
 
 fn figures(
-    visit: &Visit,
+    ctx: &Context,
     budget: &pb::Budget,
     forecast: &pb::BudgetForecast,
     account: Option<&pb::Account>,
@@ -127,13 +127,13 @@ fn figures(
     let percent = share(&forecast.posted, &forecast.amount, 100).unwrap_or_default();
     let used = Stat::new("Used", amount_text(budget, &forecast.posted))
         .note(Tone::Neutral, format!("{percent}% of {}", amount_text(budget, &forecast.amount)))
-        .link(account.and_then(|account| costs_url(visit, budget, account)));
+        .link(account.and_then(|account| costs_url(ctx, budget, account)));
     let (expected, range) = cells::projection(budget, forecast);
-    let (tone, date, note) = cells::runs_out(forecast, visit.now_ms);
+    let (tone, date, note) = cells::runs_out(forecast, ctx.now_ms);
     let renewal = forecast.period_end_ms.map(|end_ms| {
         let left = format!(
             "In {}, at {}",
-            format::duration(end_ms.saturating_sub(visit.now_ms)),
+            format::duration(end_ms.saturating_sub(ctx.now_ms)),
             format::text(end_ms, "%H:%M %Z")
         );
         Stat::new("Starts again", format::text(end_ms, "%b %-d, %Y")).note(Tone::Neutral, left)
@@ -147,7 +147,7 @@ fn figures(
 }
 
 fn table(
-    visit: &Visit,
+    ctx: &Context,
     budget: &pb::Budget,
     accounts: &[pb::Account],
     forecasts: &[pb::BudgetForecast],
@@ -173,10 +173,10 @@ fn table(
         let forecast = forecasts.iter().find(|forecast| is_current(account, forecast));
         table.push(name.into_iter().chain([
             sort_value(start_ms(account), period.as_deref().unwrap_or("All time")),
-            html! { @if let Some(url) = costs_url(visit, budget, account) { a href=(url) { (used) } } @else { (used) } },
+            html! { @if let Some(url) = costs_url(ctx, budget, account) { a href=(url) { (used) } } @else { (used) } },
             cells::use_meter(&account.posted, &budget.amount),
             forecast.map(|forecast| cells::projection_cell(budget, forecast)).unwrap_or_default(),
-            forecast.map(|forecast| cells::runs_out_cell(forecast, visit.now_ms)).unwrap_or_default(),
+            forecast.map(|forecast| cells::runs_out_cell(forecast, ctx.now_ms)).unwrap_or_default(),
         ]));
     }
     table

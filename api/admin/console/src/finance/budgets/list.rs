@@ -7,24 +7,24 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::Dimension;
 
 use super::cells::{self, amount_text};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, panel};
 
-async fn list(visit: &Visit) -> Result<pb::ListBudgetsResponse, ConsoleError> {
-    let (tenant, page_token) = (visit.tenant.clone(), visit.query.get(PAGE_PARAM).to_owned());
+async fn list(ctx: &Context) -> Result<pb::ListBudgetsResponse, ConsoleError> {
+    let (tenant, page_token) = (ctx.tenant.clone(), ctx.query.get(PAGE_PARAM).to_owned());
     let request = pb::ListBudgetsRequest { consistency: None, tenant, page_size: WINDOW_ROWS, page_token };
-    Ok(visit.admin.budgets().list_budgets(request).await?.into_inner())
+    Ok(ctx.admin.budgets().list_budgets(request).await?.into_inner())
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let first = pb::ForecastBudgetsRequest { first_per_budget: true, ..Default::default() };
-    let (listed, forecasts) = Box::pin(try_join(list(visit), cells::forecasts(visit, first))).await?;
+    let (listed, forecasts) = Box::pin(try_join(list(ctx), cells::forecasts(ctx, first))).await?;
     let budgets = listed.records.iter().filter_map(|record| record.budget.as_ref());
     let rows: Vec<_> =
         budgets.map(|budget| (budget, forecasts.iter().find(|one| one.budget == budget.id))).collect();
@@ -34,7 +34,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         subject.into_iter().chain(budget.scope.as_ref().and_then(|scope| scope.principal.clone()))
     });
     let people = people.collect();
-    let names = Names::load(visit, people).await;
+    let names = Names::load(ctx, people).await;
     let text = "A budget limits the cost, tokens or calls of a period. It can refuse calls, or only report.";
     let mut table = Table::new("Budgets")
         .column("Budget")
@@ -44,31 +44,31 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .number("Forecast")
         .column("Runs out")
         .column("At the limit")
-        .empty(Empty::new(icons::LuWallet, "No budgets yet", text).action(new_button(visit, "")));
+        .empty(Empty::new(icons::LuWallet, "No budgets yet", text).action(new_button(ctx, "")));
     for (budget, forecast) in &rows {
-        table.push(row(visit, budget, *forecast, &names));
+        table.push(row(ctx, budget, *forecast, &names));
     }
     Page::new("Budgets")
         .description(
             "How much of each budget is used in its current period, and when it is expected to run out.",
         )
-        .action(html! { @if !rows.is_empty() { (new_button(visit, "primary")) } })
-        .add(panel(visit.list(table).nouns("budget", "budgets").next(&listed.next_page_token)))
+        .action(html! { @if !rows.is_empty() { (new_button(ctx, "primary")) } })
+        .add(panel(ctx.list(table).nouns("budget", "budgets").next(&listed.next_page_token)))
         .reply()
 }
 
-fn new_button(visit: &Visit, class: &str) -> Markup {
-    let url = visit.link(super::add::PATH, &[]).filter(|_| visit.may(&pb::budgets_methods::PUT_BUDGET));
+fn new_button(ctx: &Context, class: &str) -> Markup {
+    let url = ctx.link(super::add::PATH, &[]).filter(|_| ctx.may(&pb::budgets_methods::PUT_BUDGET));
     html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "Add budget" } } }
 }
 
 fn row(
-    visit: &Visit,
+    ctx: &Context,
     budget: &pb::Budget,
     forecast: Option<&pb::BudgetForecast>,
     names: &Names,
 ) -> [Markup; 7] {
-    let url = visit.url(&format!("budgets/{}", segment(&budget.id)));
+    let url = ctx.url(&format!("budgets/{}", segment(&budget.id)));
     let name = html! {
         a href=(url) { bdi { (cells::name(budget)) } }
         span.subtext {
@@ -97,7 +97,7 @@ fn row(
         used,
         cells::use_meter(&forecast.posted, &forecast.amount),
         cells::projection_cell(budget, forecast),
-        cells::runs_out_cell(forecast, visit.now_ms),
+        cells::runs_out_cell(forecast, ctx.now_ms),
         cells::enforcement(budget),
     ]
 }

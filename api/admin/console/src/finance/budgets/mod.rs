@@ -11,9 +11,9 @@ use crate::route::Route;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(add::PATH, |visit| Box::pin(add::show(visit))).needs(&PUT_BUDGET),
-        Route::post(add::PATH, |visit| Box::pin(add::submit(visit))).needs(&PUT_BUDGET),
-        Route::get("budgets", |visit| Box::pin(list::show(visit))).needs(&LIST_BUDGETS),
-        Route::get("budgets/{id}", |visit| Box::pin(detail::show(visit))).needs(&GET_BUDGET),
+        Route::get(add::PATH, |ctx| Box::pin(add::show(ctx))).needs(&PUT_BUDGET),
+        Route::post(add::PATH, |ctx| Box::pin(add::submit(ctx))).needs(&PUT_BUDGET),
+        Route::get("budgets", |ctx| Box::pin(list::show(ctx))).needs(&LIST_BUDGETS),
+        Route::get("budgets/{id}", |ctx| Box::pin(detail::show(ctx))).needs(&GET_BUDGET),
     ]
 }

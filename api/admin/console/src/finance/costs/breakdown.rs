@@ -12,9 +12,9 @@ use pb::CostDimension as By;
 use super::chart::slot;
 use super::dimension::Dimension;
 use super::scope::Scope;
+use crate::context::Context;
 use crate::finance::money::{above_caveat, amount, is_unknown, pico, share};
 use crate::names::Names;
-use crate::visit::Visit;
 
 /// The most groups that a report returns.
 pub(super) const GROUPS_MAX: u32 = 1_000;
@@ -36,33 +36,33 @@ pub(super) fn change_text(group: &pb::CostGroup) -> Option<String> {
     }
 }
 
-pub(super) async fn names(visit: &Visit, by: &Dimension, report: &pb::ReportCostsResponse) -> Names {
+pub(super) async fn names(ctx: &Context, by: &Dimension, report: &pb::ReportCostsResponse) -> Names {
     let people = report.groups.iter().filter_map(|group| by.person(&group.key));
-    Names::load(visit, people.map(str::to_owned).collect()).await
+    Names::load(ctx, people.map(str::to_owned).collect()).await
 }
 
 /// Returns the scope of one group, and the URL of its breakdown. After the last dimension come the records.
-fn open(visit: &Visit, scope: &Scope, by: &Dimension, key: &str) -> (Scope, String) {
-    if let Some(slot) = key.parse().ok().filter(|_| by.is_calendar()).and_then(|ms| slot(visit, by, ms)) {
+fn open(ctx: &Context, scope: &Scope, by: &Dimension, key: &str) -> (Scope, String) {
+    if let Some(slot) = key.parse().ok().filter(|_| by.is_calendar()).and_then(|ms| slot(ctx, by, ms)) {
         let part = scope.during(scope.period.within(slot));
-        let url = part.report_url(visit, None);
+        let url = part.report_url(ctx, None);
         return (part, url);
     }
     let part = scope.with(by.clone(), key);
     let url = match part.first_open(by.finer()) {
-        Some(next) => part.report_url(visit, Some(next)),
-        None => part.records_url(visit),
+        Some(next) => part.report_url(ctx, Some(next)),
+        None => part.records_url(ctx),
     };
     (part, url)
 }
 
 pub(super) async fn card(
-    visit: &Visit,
+    ctx: &Context,
     scope: &Scope,
     by: &Dimension,
     report: &pb::ReportCostsResponse,
 ) -> Card {
-    let names = names(visit, by, report).await;
+    let names = names(ctx, by, report).await;
     let total = report.total.clone().unwrap_or_default();
     let is_compared = !total.previous_cost.is_empty() && report.expired_before_ms == 0;
     let money = MoneyColumn::of(report.groups.iter().chain([&total]).map(|group| group.cost.as_str()));
@@ -73,12 +73,12 @@ pub(super) async fn card(
         let link = |url: Option<String>, content: Markup| {
             html! { @if let Some(url) = url { a.figure href=(url) { (content) } } @else { (content) } }
         };
-        let records = part.map(|part| part.records_url(visit));
+        let records = part.map(|part| part.records_url(ctx));
         let count = html! {
             (link(records.clone(), html! { (format::count(group.records)) }))
             @if group.unpriced_calls > 0 {
                 @let text = html! { (format::count(group.unpriced_calls)) " unpriced" };
-                span.subtext.toned.warning { (link(part.map(|part| part.unpriced_url(visit)), text)) }
+                span.subtext.toned.warning { (link(part.map(|part| part.unpriced_url(ctx)), text)) }
             }
         };
         let change =
@@ -92,13 +92,13 @@ pub(super) async fn card(
     for group in report.groups.iter().filter(|group| group.records > 0) {
         // No filter selects an id such as `[erased]`.
         if by.by == By::Session && group.key.ends_with(']') {
-            push(html! { bdi { (by.value_text(visit, &group.key, &names)) } }, group, None);
+            push(html! { bdi { (by.value_text(ctx, &group.key, &names)) } }, group, None);
             continue;
         }
-        let (part, url) = open(visit, scope, by, &group.key);
+        let (part, url) = open(ctx, scope, by, &group.key);
         let id = (by.by == By::Principal).then_some(&group.key);
         push(
-            html! { a href=(url) title=[id] { bdi { (by.value_text(visit, &group.key, &names)) } } },
+            html! { a href=(url) title=[id] { bdi { (by.value_text(ctx, &group.key, &names)) } } },
             group,
             Some(&part),
         );
@@ -106,7 +106,7 @@ pub(super) async fn card(
     if let Some(rest) = report.rest.as_ref().filter(|rest| rest.records > 0) {
         let name = html! {
             @if report.groups.len() < GROUPS_MAX as usize {
-                a href=(visit.here_with(&[("all", "true")])) { "All others" }
+                a href=(ctx.here_with(&[("all", "true")])) { "All others" }
             } @else {
                 "All others" span.subtext { "Narrow the report with a filter to list them." }
             }
@@ -114,10 +114,10 @@ pub(super) async fn card(
         push(name, rest, None);
     }
     let note = if report.rest_groups > 0 { "All others are sorted as one row" } else { "" };
-    let url = scope.url(visit, "costs/breakdown.csv", &[("by", &by.name())]);
+    let url = scope.url(ctx, "costs/breakdown.csv", &[("by", &by.name())]);
     Card::new(&format!("By {}", by.noun()))
         .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
-        .flush(html! { div.cost-breakdown { (visit.list(table).unpaged().note(note)) } })
+        .flush(html! { div.cost-breakdown { (ctx.list(table).unpaged().note(note)) } })
 }
 
 fn share_bar(group: &pb::CostGroup, total: &pb::CostGroup) -> Markup {

@@ -12,9 +12,9 @@ use pb::CostDimension as By;
 use super::breakdown::GROUPS_MAX;
 use super::dimension::Dimension;
 use super::scope::Scope;
+use crate::context::Context;
 use crate::finance::money::total_text;
 use crate::time::DAY_MS;
-use crate::visit::Visit;
 
 /// A longer period is shown by month.
 const DAYS_MAX: u64 = 100;
@@ -27,13 +27,13 @@ pub(super) fn unit(scope: &Scope) -> Dimension {
 }
 
 /// Returns the day or month that contains a time.
-pub(super) fn slot(visit: &Visit, unit: &Dimension, ms: u64) -> Option<TimeRange> {
-    visit.calendar.containing(if unit.by == By::Day { CalendarUnit::Day } else { CalendarUnit::Month }, ms)
+pub(super) fn slot(ctx: &Context, unit: &Dimension, ms: u64) -> Option<TimeRange> {
+    ctx.calendar.containing(if unit.by == By::Day { CalendarUnit::Day } else { CalendarUnit::Month }, ms)
 }
 
 /// Returns nothing for a period of one day or month.
 pub(super) fn card(
-    visit: &Visit,
+    ctx: &Context,
     scope: &Scope,
     unit: &Dimension,
     report: &pb::ReportCostsResponse,
@@ -45,15 +45,15 @@ pub(super) fn card(
         from_ms = groups.keys().next().copied().unwrap_or(from_ms);
         to_ms = groups.keys().next_back().map_or(to_ms, |last| last + 1);
     }
-    let slots = std::iter::successors(slot(visit, unit, from_ms), |before| slot(visit, unit, before.to_ms));
-    let by = Dimension::parse(visit.query.get("by")).filter(|by| !by.is_calendar());
+    let slots = std::iter::successors(slot(ctx, unit, from_ms), |before| slot(ctx, unit, before.to_ms));
+    let by = Dimension::parse(ctx.query.get("by")).filter(|by| !by.is_calendar());
     let column = |slot: TimeRange| {
         let group = groups.get(&slot.from_ms);
         CostColumn {
-            label: visit.calendar.format(slot.from_ms, if unit.by == By::Day { "%b %-d" } else { "%b %Y" }),
+            label: ctx.calendar.format(slot.from_ms, if unit.by == By::Day { "%b %-d" } else { "%b %Y" }),
             usd: group.map(|group| group.cost.clone()).unwrap_or_default(),
             text: group.map(|group| total_text(&group.cost, group.unpriced_calls)).unwrap_or_default(),
-            url: group.map(|_| scope.during(scope.period.within(slot)).report_url(visit, by.clone())),
+            url: group.map(|_| scope.during(scope.period.within(slot)).report_url(ctx, by.clone())),
         }
     };
     let columns: Vec<CostColumn> =

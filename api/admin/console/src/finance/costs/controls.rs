@@ -7,58 +7,55 @@ use only1mcp_design::{Field, format, icon, icons, tabs};
 use super::period::{CUSTOM, PRESETS, Period, THIS_MONTH, month_of};
 use super::scope::Scope;
 use super::{OVERVIEW, RECORDS, REPAIR};
+use crate::context::Context;
 use crate::names::Names;
 use crate::page::Page;
 use crate::reply::Outcome;
 use crate::time::{covered_days, fiscal_periods};
-use crate::visit::Visit;
 
 /// The months before the last one that the list of periods offers.
 const EARLIER_MONTHS: usize = 11;
 
 /// Returns a page with the tabs. Their links keep the scope.
-pub(crate) fn page(visit: &Visit, scope: Option<&Scope>) -> Page {
-    let url = |path: &str| scope.map_or_else(|| visit.url(path), |scope| scope.url(visit, path, &[]));
+pub(crate) fn page(ctx: &Context, scope: Option<&Scope>) -> Page {
+    let url = |path: &str| scope.map_or_else(|| ctx.url(path), |scope| scope.url(ctx, path, &[]));
     let views = [
-        ("Overview", url(OVERVIEW), visit.path == OVERVIEW),
-        ("Records", url(RECORDS), visit.path == RECORDS),
-        ("Dashboards", visit.url("dashboards"), visit.path == "dashboards"),
+        ("Overview", url(OVERVIEW), ctx.path == OVERVIEW),
+        ("Records", url(RECORDS), ctx.path == RECORDS),
+        ("Dashboards", ctx.url("dashboards"), ctx.path == "dashboards"),
     ];
-    let repair = visit.link(REPAIR, &[]).map(|_| ("Corrections", url(REPAIR), visit.path == REPAIR));
+    let repair = ctx.link(REPAIR, &[]).map(|_| ("Corrections", url(REPAIR), ctx.path == REPAIR));
     let views = views.into_iter().chain(repair);
     let description = "What calls cost, in US dollars. Select a figure to see what it consists of.";
     Page::new("Costs").menu(OVERVIEW).description(description).add(tabs("Views of costs", views))
 }
 
 /// The page for a request whose period is invalid. `error` says why.
-pub(super) fn invalid_period(visit: &Visit, error: &str) -> Outcome {
-    let scope = Scope::filtered_as(visit, Period::since(visit, visit.now_ms, None));
-    page(visit, None)
-        .status(StatusCode::BAD_REQUEST)
-        .add(form(visit, &scope, error, Markup::default()))
-        .reply()
+pub(super) fn invalid_period(ctx: &Context, error: &str) -> Outcome {
+    let scope = Scope::filtered_as(ctx, Period::since(ctx, ctx.now_ms, None));
+    page(ctx, None).status(StatusCode::BAD_REQUEST).add(form(ctx, &scope, error, Markup::default())).reply()
 }
 
 /// The form with the period and `more` fields, and below it the filters.
-pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Markup {
+pub(super) async fn controls(ctx: &Context, scope: &Scope, more: Markup) -> Markup {
     let people = scope.filter.iter().filter_map(|(dimension, key)| dimension.person(key));
-    let names = Names::load(visit, people.map(str::to_owned).collect()).await;
+    let names = Names::load(ctx, people.map(str::to_owned).collect()).await;
     let chip = |text: String, rest: Scope| {
-        let kept = ["by", "tag", "unpriced", "repair"].map(|name| (name, visit.query.get(name)));
+        let kept = ["by", "tag", "unpriced", "repair"].map(|name| (name, ctx.query.get(name)));
         html! {
-            a.cost-filter href=(rest.url(visit, &visit.path, &kept)) aria-label={ "Remove filter " (text) } {
+            a.cost-filter href=(rest.url(ctx, &ctx.path, &kept)) aria-label={ "Remove filter " (text) } {
                 bdi { (text) } (icon(icons::LuX))
             }
         }
     };
     html! {
-        (form(visit, scope, "", more))
-        p.muted { (covered_days(visit, &scope.period.text)) }
+        (form(ctx, scope, "", more))
+        p.muted { (covered_days(ctx, &scope.period.text)) }
         @if !scope.filter_params().is_empty() {
             div.actions role="group" aria-label="Filters" {
                 @if !scope.budget.is_empty() { (chip(format!("Budget: {}", scope.budget), scope.on_budget(""))) }
                 @for (dimension, value) in &scope.filter {
-                    @let text = dimension.value_text(visit, value, &names);
+                    @let text = dimension.value_text(ctx, value, &names);
                     (chip(if value.is_empty() { text } else { format!("{}: {text}", dimension.label()) }, scope.without(dimension)))
                 }
             }
@@ -66,34 +63,33 @@ pub(super) async fn controls(visit: &Visit, scope: &Scope, more: Markup) -> Mark
     }
 }
 
-fn form(visit: &Visit, scope: &Scope, error: &str, more: Markup) -> Markup {
-    let (query, range) = (&visit.query, scope.period.range);
+fn form(ctx: &Context, scope: &Scope, error: &str, more: Markup) -> Markup {
+    let (query, range) = (&ctx.query, scope.period.range);
     let chosen = if query.get("period").is_empty() { THIS_MONTH } else { query.get("period") };
     let mut options: Vec<(String, String)> = PRESETS
         .iter()
-        .chain(fiscal_periods(visit))
+        .chain(fiscal_periods(ctx))
         .map(|&(value, text)| (value.to_owned(), text.to_owned()))
         .collect();
-    let months = std::iter::successors(month_of(visit, visit.now_ms), |month| {
-        month_of(visit, month.from_ms.checked_sub(1)?)
+    let months = std::iter::successors(month_of(ctx, ctx.now_ms), |month| {
+        month_of(ctx, month.from_ms.checked_sub(1)?)
     });
     let months = months
         .skip(2)
         .take(EARLIER_MONTHS)
-        .map(|month| Period::between(&visit.calendar, month.from_ms, month.to_ms));
+        .map(|month| Period::between(&ctx.calendar, month.from_ms, month.to_ms));
     options.extend(months.map(|month| (month.text.clone(), month.label())));
     options.push((CUSTOM.to_owned(), "Custom range…".to_owned()));
     if error.is_empty() && options.iter().all(|(value, _)| value != chosen) {
         options.insert(0, (chosen.to_owned(), scope.period.label()));
     }
     let day = |name: &str, label: &str, ms: u64| {
-        let value =
-            if error.is_empty() { visit.calendar.format(ms, "%F") } else { query.get(name).to_owned() };
+        let value = if error.is_empty() { ctx.calendar.format(ms, "%F") } else { query.get(name).to_owned() };
         Field::input("date", name, label).value(&value)
     };
-    let label = format!("Period ({})", visit.calendar.zone_name());
+    let label = format!("Period ({})", ctx.calendar.zone_name());
     let is_custom = chosen == CUSTOM;
-    visit.filters(html! {
+    ctx.filters(html! {
         (Field::select("period", &label, options).value(chosen).error(if is_custom { "" } else { error }))
         @if is_custom {
             (day("from", "First day", range.from_ms))

@@ -17,32 +17,32 @@ use super::breakdown::{GROUPS_MAX, names};
 use super::overview::dimension;
 use super::records::is_unpriced_only;
 use super::scope::{Scope, report};
+use crate::context::Context;
 use crate::finance::download::{self, CSV};
 use crate::finance::money::{is_unknown, pico};
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
 const CHUNK_BYTES: usize = 64 << 10;
 /// The number of columns before `unpriced`. Released columns keep their positions.
 const UNPRICED_POSITION: usize = 24;
 
-fn file_name(visit: &Visit, scope: &Scope, content: &str) -> String {
-    format!("{}-{content}-{}.csv", visit.tenant, visit.calendar.days(scope.period.range).join("_"))
+fn file_name(ctx: &Context, scope: &Scope, content: &str) -> String {
+    format!("{}-{content}-{}.csv", ctx.tenant, ctx.calendar.days(scope.period.range).join("_"))
 }
 
 /// The rows add up to the total. The cost of a group without any price is empty.
-pub(super) async fn breakdown(visit: &Visit) -> Outcome {
-    let scope = Scope::of_request(visit)?;
-    let by = dimension(visit, &scope);
-    let report = report(visit, scope.request(visit, &by, GROUPS_MAX)).await?;
-    let names = names(visit, &by, &report).await;
+pub(super) async fn breakdown(ctx: &Context) -> Outcome {
+    let scope = Scope::of_request(ctx)?;
+    let by = dimension(ctx, &scope);
+    let report = report(ctx, scope.request(ctx, &by, GROUPS_MAX)).await?;
+    let names = names(ctx, &by, &report).await;
     let groups = report.groups.iter().map(|group| {
         let key = match by.by {
-            By::Day => visit.calendar.format(group.key.parse().unwrap_or_default(), "%F"),
-            By::Month => visit.calendar.format(group.key.parse().unwrap_or_default(), "%Y-%m"),
+            By::Day => ctx.calendar.format(group.key.parse().unwrap_or_default(), "%F"),
+            By::Month => ctx.calendar.format(group.key.parse().unwrap_or_default(), "%Y-%m"),
             _ => group.key.clone(),
         };
-        (key, by.value_text(visit, &group.key, &names), group)
+        (key, by.value_text(ctx, &group.key, &names), group)
     });
     let rest = report.rest.iter().map(|rest| (String::new(), "All others".to_owned(), rest));
     let bases = Shares::COLUMNS.map(|(_, cost, _)| cost).join(",");
@@ -57,7 +57,7 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
             csv_field(&name)
         );
     }
-    let file_name = file_name(visit, &scope, &format!("costs-by-{}", by.name()));
+    let file_name = file_name(ctx, &scope, &format!("costs-by-{}", by.name()));
     Ok(Reply::Download {
         file_name,
         content_type: CSV,
@@ -66,21 +66,21 @@ pub(super) async fn breakdown(visit: &Visit) -> Outcome {
 }
 
 /// The columns are those of `ctl cost export`, with `unpriced` before `basis`.
-pub(super) async fn records(visit: &Visit) -> Outcome {
-    let scope = Scope::of_request(visit)?;
+pub(super) async fn records(ctx: &Context) -> Outcome {
+    let scope = Scope::of_request(ctx)?;
     let TimeRange { from_ms, to_ms } = scope.period.range;
-    let (tenant, filter) = (visit.tenant.clone(), scope.conditions());
+    let (tenant, filter) = (ctx.tenant.clone(), scope.conditions());
     let request = pb::ExportCostsRequest { tenant, from_ms, to_ms, filter, own: false };
-    let attempt = || async { visit.admin.costs().export_costs(request.clone()).await };
+    let attempt = || async { ctx.admin.costs().export_costs(request.clone()).await };
     let export = Box::new(Export {
-        parts: Box::pin(visit.admin.repeat(attempt)).await?,
+        parts: Box::pin(ctx.admin.repeat(attempt)).await?,
         writer: ExportWriter::new(
             ExportFormat::Csv,
-            visit.calendar.zone(),
+            ctx.calendar.zone(),
             only1mcp_reports::Period { from_ms, to_ms },
         ),
         limit: scope.limit(),
-        unpriced_only: is_unpriced_only(visit),
+        unpriced_only: is_unpriced_only(ctx),
         has_ended: false,
     });
     let chunks = stream::try_unfold(export, |mut export| async move {
@@ -89,7 +89,7 @@ pub(super) async fn records(visit: &Visit) -> Outcome {
         }
         export.next_chunk().await.map(|chunk| Some((chunk, export)))
     });
-    download::csv(file_name(visit, &scope, "cost-records"), chunks)
+    download::csv(file_name(ctx, &scope, "cost-records"), chunks)
 }
 
 struct Export {

@@ -6,8 +6,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::CostDimension as By;
 
+use crate::context::Context;
 use crate::names::Names;
-use crate::visit::Visit;
 
 /// All but tags, with the name and the label of each.
 pub(super) const NAMED: [(By, &str, &str); 15] = [
@@ -96,11 +96,11 @@ impl Dimension {
     }
 
     /// Returns what people read for the key of a group.
-    pub(super) fn value_text(&self, visit: &Visit, key: &str, names: &Names) -> String {
+    pub(super) fn value_text(&self, ctx: &Context, key: &str, names: &Names) -> String {
         match self.by {
             _ if key.is_empty() => format!("No {}", self.noun()),
-            By::Day => visit.calendar.format(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
-            By::Month => visit.calendar.format(key.parse().unwrap_or_default(), "%B %Y"),
+            By::Day => ctx.calendar.format(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
+            By::Month => ctx.calendar.format(key.parse().unwrap_or_default(), "%B %Y"),
             By::Principal => visible(names.text(key)),
             By::Session => {
                 let (person, id) = key.rsplit_once('/').unwrap_or(("", key));

@@ -25,14 +25,14 @@ const REPAIR: &str = "costs/corrections";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get(OVERVIEW, |visit| Box::pin(overview::show(visit))).needs(&REPORT_COSTS),
-        Route::get(RECORDS, |visit| Box::pin(records::show(visit))).needs(&LIST_COST_RECORDS),
-        Route::get(REPAIR, |visit| Box::pin(repair::show(visit))).needs(&REPAIR_COSTS),
-        Route::post(REPAIR, |visit| Box::pin(repair::post(visit))).needs(&REPAIR_COSTS),
-        Route::get("costs/breakdown.csv", |visit| Box::pin(csv::breakdown(visit)))
+        Route::get(OVERVIEW, |ctx| Box::pin(overview::show(ctx))).needs(&REPORT_COSTS),
+        Route::get(RECORDS, |ctx| Box::pin(records::show(ctx))).needs(&LIST_COST_RECORDS),
+        Route::get(REPAIR, |ctx| Box::pin(repair::show(ctx))).needs(&REPAIR_COSTS),
+        Route::post(REPAIR, |ctx| Box::pin(repair::post(ctx))).needs(&REPAIR_COSTS),
+        Route::get("costs/breakdown.csv", |ctx| Box::pin(csv::breakdown(ctx)))
             .shows_progress(false)
             .needs(&REPORT_COSTS),
-        Route::get("costs/records.csv", |visit| Box::pin(csv::records(visit)))
+        Route::get("costs/records.csv", |ctx| Box::pin(csv::records(ctx)))
             .shows_progress(false)
             .needs(&EXPORT_COSTS),
     ]

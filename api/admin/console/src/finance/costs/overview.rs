@@ -16,51 +16,51 @@ use super::controls::{controls, expiry_note, invalid_period, page};
 use super::dimension::{Dimension, NAMED};
 use super::period::{Period, month_of};
 use super::scope::{Scope, report};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::finance::money::{pico, total_text};
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{deferred, panel};
 
 /// The groups of a breakdown, until the viewer asks for all.
 const GROUPS_SHOWN: u32 = 25;
 
 /// Returns the dimension that the request names. The form sends a tag's key in a parameter of its own.
-fn chosen_dimension(visit: &Visit) -> Option<Dimension> {
-    match visit.query.get("by") {
-        "tag" => Dimension::parse(&format!("tag:{}", visit.query.get("tag"))),
+fn chosen_dimension(ctx: &Context) -> Option<Dimension> {
+    match ctx.query.get("by") {
+        "tag" => Dimension::parse(&format!("tag:{}", ctx.query.get("tag"))),
         name => Dimension::parse(name),
     }
 }
 
-pub(super) fn dimension(visit: &Visit, scope: &Scope) -> Dimension {
+pub(super) fn dimension(ctx: &Context, scope: &Scope) -> Dimension {
     let has_tool = scope.first_open(&[By::Tool]).is_none();
     let usual: &[By] = if has_tool { &[By::Principal] } else { &[By::Upstream, By::Tool] };
-    chosen_dimension(visit).or_else(|| scope.first_open(usual)).unwrap_or(By::Day.into())
+    chosen_dimension(ctx).or_else(|| scope.first_open(usual)).unwrap_or(By::Day.into())
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let scope = match Period::of_request(visit) {
-        Ok(period) => Scope::filtered_as(visit, period),
-        Err(error) => return invalid_period(visit, &error),
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let scope = match Period::of_request(ctx) {
+        Ok(period) => Scope::filtered_as(ctx, period),
+        Err(error) => return invalid_period(ctx, &error),
     };
-    let by = dimension(visit, &scope);
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(content(visit, &scope, &by)).await?));
+    let by = dimension(ctx, &scope);
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(content(ctx, &scope, &by)).await?));
     }
     // A filter needs the totals of every combination of values, which take longer to read.
     let content = match scope.filter.is_empty() {
-        true => Box::pin(content(visit, &scope, &by)).await?,
-        false => deferred("costs", &visit.here_with(&[(FRAGMENT_PARAM, "report")])),
+        true => Box::pin(content(ctx, &scope, &by)).await?,
+        false => deferred("costs", &ctx.here_with(&[(FRAGMENT_PARAM, "report")])),
     };
-    let controls = controls(visit, &scope, dimension_fields(visit, &by)).await;
-    page(visit, Some(&scope)).add(controls).add(content).reply()
+    let controls = controls(ctx, &scope, dimension_fields(ctx, &by)).await;
+    page(ctx, Some(&scope)).add(controls).add(content).reply()
 }
 
-fn dimension_fields(visit: &Visit, by: &Dimension) -> Markup {
-    let is_tag = by.by == By::Tag || visit.query.get("by") == "tag";
+fn dimension_fields(ctx: &Context, by: &Dimension) -> Markup {
+    let is_tag = by.by == By::Tag || ctx.query.get("by") == "tag";
     let options = NAMED.iter().map(|(_, name, label)| (*name, *label)).chain([("tag", "Tag…")]);
-    let key = if by.by == By::Tag { by.tag.as_str() } else { visit.query.get("tag") };
+    let key = if by.by == By::Tag { by.tag.as_str() } else { ctx.query.get("tag") };
     let error = if key.is_empty() || by.by == By::Tag { "" } else { "This is not the key of a tag." };
     let chosen = if is_tag { "tag".to_owned() } else { by.name() };
     html! {
@@ -69,9 +69,9 @@ fn dimension_fields(visit: &Visit, by: &Dimension) -> Markup {
     }
 }
 
-async fn content(visit: &Visit, scope: &Scope, by: &Dimension) -> Result<Markup, ConsoleError> {
-    let previous = scope.period.previous(visit.now_ms);
-    let groups_max = if visit.query.get("all").is_empty() { GROUPS_SHOWN } else { GROUPS_MAX };
+async fn content(ctx: &Context, scope: &Scope, by: &Dimension) -> Result<Markup, ConsoleError> {
+    let previous = scope.period.previous(ctx.now_ms);
+    let groups_max = if ctx.query.get("all").is_empty() { GROUPS_SHOWN } else { GROUPS_MAX };
     // A report by time cannot be compared, so the chart's report is then the breakdown too.
     let (grouping, unit) = match by.is_calendar() {
         true => (Dimension::from(By::Unspecified), by.clone()),
@@ -81,37 +81,37 @@ async fn content(visit: &Visit, scope: &Scope, by: &Dimension) -> Result<Markup,
         .as_ref()
         .map(|other| pb::CostPeriod { from_ms: other.range.from_ms, to_ms: other.range.to_ms });
     let (grouped, over_time, forecast) = try_join3(
-        report(visit, pb::ReportCostsRequest { compare_with, ..scope.request(visit, &grouping, groups_max) }),
-        report(visit, scope.request(visit, &unit, GROUPS_MAX)),
-        forecast(visit, scope),
+        report(ctx, pb::ReportCostsRequest { compare_with, ..scope.request(ctx, &grouping, groups_max) }),
+        report(ctx, scope.request(ctx, &unit, GROUPS_MAX)),
+        forecast(ctx, scope),
     )
     .await?;
     let total = grouped.total.clone().unwrap_or_default();
     let details = match total.records {
-        0 => html! { (panel(no_costs(visit, scope))) },
+        0 => html! { (panel(no_costs(ctx, scope))) },
         _ => html! {
-            (chart::card(visit, scope, &unit, &over_time))
-            (breakdown::card(visit, scope, by, if by.is_calendar() { &over_time } else { &grouped }).await)
+            (chart::card(ctx, scope, &unit, &over_time))
+            (breakdown::card(ctx, scope, by, if by.is_calendar() { &over_time } else { &grouped }).await)
         },
     };
     let is_comparable = grouped.expired_before_ms == 0;
-    let figures = figures(visit, scope, &total, previous.filter(|_| is_comparable), forecast);
+    let figures = figures(ctx, scope, &total, previous.filter(|_| is_comparable), forecast);
     Ok(html! { (stats(figures)) (details) (expiry_note(over_time.expired_before_ms)) })
 }
 
 /// Returns the forecast, if the scope is the current month.
-async fn forecast(visit: &Visit, scope: &Scope) -> Result<Option<Stat>, ConsoleError> {
-    if month_of(visit, visit.now_ms) != Some(scope.period.range) || !scope.budget.is_empty() {
+async fn forecast(ctx: &Context, scope: &Scope) -> Result<Option<Stat>, ConsoleError> {
+    if month_of(ctx, ctx.now_ms) != Some(scope.period.range) || !scope.budget.is_empty() {
         return Ok(None);
     }
     let request = pb::ForecastCostsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         filter: scope.conditions(),
-        zone: visit.calendar.zone_name().to_owned(),
+        zone: ctx.calendar.zone_name().to_owned(),
         ..Default::default()
     };
-    let attempt = || async { visit.admin.forecasts().forecast_costs(request.clone()).await };
-    let forecast = Box::pin(visit.admin.repeat(attempt)).await?;
+    let attempt = || async { ctx.admin.forecasts().forecast_costs(request.clone()).await };
+    let forecast = Box::pin(ctx.admin.repeat(attempt)).await?;
     let (value, mut note) = match forecast.projection {
         Some(pb::Projection { expected, low, high }) => {
             (money_text(&expected), format!("Between {} and {}", money_text(&low), money_text(&high)))
@@ -125,7 +125,7 @@ async fn forecast(visit: &Visit, scope: &Scope) -> Result<Option<Stat>, ConsoleE
 }
 
 fn figures(
-    visit: &Visit,
+    ctx: &Context,
     scope: &Scope,
     total: &pb::CostGroup,
     previous: Option<Period>,
@@ -134,7 +134,7 @@ fn figures(
     let note = format!("{} · {}", scope.period.label(), format::quantity(total.records, "record", "records"));
     let cost =
         Stat::new("Total cost", total_text(&total.cost, total.unpriced_calls)).note(Tone::Neutral, note);
-    let mut figures = vec![cost.link(Some(scope.records_url(visit)))];
+    let mut figures = vec![cost.link(Some(scope.records_url(ctx)))];
     if let Some(previous) = previous {
         let change = change_text(total).unwrap_or_else(|| "–".to_owned());
         let note = format!(
@@ -142,29 +142,29 @@ fn figures(
             Shares(&total.previous_shares).mark(&money_text(&total.previous_cost)),
             previous.short_label()
         );
-        let url = scope.during(previous).report_url(visit, chosen_dimension(visit));
+        let url = scope.during(previous).report_url(ctx, chosen_dimension(ctx));
         figures.push(Stat::new("Change", change).note(Tone::Neutral, note).link(Some(url)));
     }
     figures.extend(forecast);
-    figures.extend(share_figures(visit, scope, Shares(&total.shares)));
+    figures.extend(share_figures(ctx, scope, Shares(&total.shares)));
     if total.unpriced_calls > 0 {
         let calls = Stat::new("Unpriced calls", format::count(total.unpriced_calls));
         figures.push(
             calls
                 .note(Tone::Warning, "Their true cost is not in the total")
-                .link(Some(scope.unpriced_url(visit))),
+                .link(Some(scope.unpriced_url(ctx))),
         );
     }
     if pico(&total.corrected) != PicoUsd::ZERO {
         let corrections = Stat::new("Corrections", money_text(&total.corrected))
             .note(Tone::Neutral, "Included in the total");
-        figures.push(corrections.link(Some(scope.with(By::Kind, "correction").records_url(visit))));
+        figures.push(corrections.link(Some(scope.with(By::Kind, "correction").records_url(ctx))));
     }
     figures
 }
 
 /// Returns the priced shares of a total, unless all of it is reported.
-fn share_figures(visit: &Visit, scope: &Scope, shares: Shares<'_>) -> Vec<Stat> {
+fn share_figures(ctx: &Context, scope: &Scope, shares: Shares<'_>) -> Vec<Stat> {
     let bases = [
         (CostBasis::Reported, "Reported", Tone::Neutral),
         (CostBasis::Estimated, "Estimated", Tone::Neutral),
@@ -175,16 +175,16 @@ fn share_figures(visit: &Visit, scope: &Scope, shares: Shares<'_>) -> Vec<Stat> 
     let figures = shown.map(|(basis, label, tone)| {
         Stat::new(label, money_text(shares.cost(basis)))
             .note(tone, format::quantity(shares.calls(basis), "call", "calls"))
-            .link(Some(scope.with(By::Basis, basis.code()).records_url(visit)))
+            .link(Some(scope.with(By::Basis, basis.code()).records_url(ctx)))
     });
     figures.collect()
 }
 
-pub(super) fn no_costs(visit: &Visit, scope: &Scope) -> Empty {
+pub(super) fn no_costs(ctx: &Context, scope: &Scope) -> Empty {
     if !scope.filter_params().is_empty() {
         return Empty::new(icons::LuSearchX, "No costs match", "Remove a filter, or choose another period.");
     }
     let text = "Costs appear when a tool that has a price or a metering is called.";
-    let prices = visit.link_button("records/price", "", "View prices");
+    let prices = ctx.link_button("records/price", "", "View prices");
     Empty::new(icons::LuCoins, "No costs in this period", text).action(prices)
 }

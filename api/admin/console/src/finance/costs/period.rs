@@ -2,8 +2,8 @@
 
 use only1mcp_text::period::{CalendarUnit, ReportingCalendar, TimeRange};
 
+use crate::context::Context;
 use crate::time::{DAY_MS, MINUTE_MS};
-use crate::visit::Visit;
 
 pub(super) const THIS_MONTH: &str = "this-month";
 /// Stands for the days from the parameter `from` up to and including `to`.
@@ -32,18 +32,18 @@ pub(crate) struct Period {
 }
 
 /// Returns the month that contains a time.
-pub(super) fn month_of(visit: &Visit, ms: u64) -> Option<TimeRange> {
-    visit.calendar.containing(CalendarUnit::Month, ms)
+pub(super) fn month_of(ctx: &Context, ms: u64) -> Option<TimeRange> {
+    ctx.calendar.containing(CalendarUnit::Month, ms)
 }
 
 impl Period {
     /// Errors: what to enter instead.
-    pub(super) fn of_request(visit: &Visit) -> Result<Self, String> {
-        let (query, calendar) = (&visit.query, &visit.calendar);
+    pub(super) fn of_request(ctx: &Context) -> Result<Self, String> {
+        let (query, calendar) = (&ctx.query, &ctx.calendar);
         match (query.get("period"), query.get("from"), query.get("to")) {
-            ("", ..) | (CUSTOM, "", "") => Self::parse(calendar, THIS_MONTH, visit.now_ms),
+            ("", ..) | (CUSTOM, "", "") => Self::parse(calendar, THIS_MONTH, ctx.now_ms),
             (CUSTOM, from, to) => {
-                let day = |text: &str| calendar.parse(text, visit.now_ms).ok();
+                let day = |text: &str| calendar.parse(text, ctx.now_ms).ok();
                 match day(from).zip(day(to)) {
                     Some((first, last)) if first.from_ms < last.to_ms => {
                         Ok(Self::between(calendar, first.from_ms, last.to_ms))
@@ -52,7 +52,7 @@ impl Period {
                     None => Err("Enter the first and the last day.".to_owned()),
                 }
             }
-            (text, ..) => Self::parse(calendar, text, visit.now_ms),
+            (text, ..) => Self::parse(calendar, text, ctx.now_ms),
         }
     }
 
@@ -70,9 +70,9 @@ impl Period {
     }
 
     /// Like [`Period::between`]. Without an end, it includes today.
-    pub(crate) fn since(visit: &Visit, from_ms: u64, to_ms: Option<u64>) -> Self {
-        let today = visit.calendar.containing(CalendarUnit::Day, visit.now_ms.max(from_ms));
-        Self::between(&visit.calendar, from_ms, to_ms.or(today.map(|day| day.to_ms)).unwrap_or(u64::MAX))
+    pub(crate) fn since(ctx: &Context, from_ms: u64, to_ms: Option<u64>) -> Self {
+        let today = ctx.calendar.containing(CalendarUnit::Day, ctx.now_ms.max(from_ms));
+        Self::between(&ctx.calendar, from_ms, to_ms.or(today.map(|day| day.to_ms)).unwrap_or(u64::MAX))
     }
 
     /// Returns the part of this period that lies in another one.

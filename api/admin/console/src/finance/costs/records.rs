@@ -13,61 +13,61 @@ use super::controls::{controls, expiry_note, invalid_period, page};
 use super::overview::no_costs;
 use super::period::Period;
 use super::scope::{Scope, report};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::finance::money::{amount, is_unknown, pico, with_caveat};
 use crate::list::{SORT_PARAM, WINDOW_ROWS};
 use crate::names::Names;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
-pub(super) fn is_unpriced_only(visit: &Visit) -> bool {
-    !visit.query.get("unpriced").is_empty()
+pub(super) fn is_unpriced_only(ctx: &Context) -> bool {
+    !ctx.query.get("unpriced").is_empty()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let scope = match Period::of_request(visit) {
-        Ok(period) => Scope::filtered_as(visit, period),
-        Err(error) => return invalid_period(visit, &error),
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let scope = match Period::of_request(ctx) {
+        Ok(period) => Scope::filtered_as(ctx, period),
+        Err(error) => return invalid_period(ctx, &error),
     };
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(content(visit, &scope)).await?));
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(content(ctx, &scope)).await?));
     }
     // Records that match a filter may be far apart.
-    let content = match scope.filter_params().is_empty() && !is_unpriced_only(visit) {
-        true => Box::pin(content(visit, &scope)).await?,
-        false => deferred("cost records", &visit.here_with(&[(FRAGMENT_PARAM, "records")])),
+    let content = match scope.filter_params().is_empty() && !is_unpriced_only(ctx) {
+        true => Box::pin(content(ctx, &scope)).await?,
+        false => deferred("cost records", &ctx.here_with(&[(FRAGMENT_PARAM, "records")])),
     };
-    let unpriced = html! { (Field::checkbox("unpriced", "Only unpriced calls", is_unpriced_only(visit))) };
-    let controls = controls(visit, &scope, unpriced).await;
-    page(visit, Some(&scope)).add(controls).add(content).reply()
+    let unpriced = html! { (Field::checkbox("unpriced", "Only unpriced calls", is_unpriced_only(ctx))) };
+    let controls = controls(ctx, &scope, unpriced).await;
+    page(ctx, Some(&scope)).add(controls).add(content).reply()
 }
 
-async fn list(visit: &Visit, scope: &Scope) -> Result<pb::ListCostRecordsResponse, ConsoleError> {
+async fn list(ctx: &Context, scope: &Scope) -> Result<pb::ListCostRecordsResponse, ConsoleError> {
     let request = pb::ListCostRecordsRequest {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         from_ms: scope.period.range.from_ms,
         to_ms: scope.period.range.to_ms,
         filter: scope.conditions(),
         limit: scope.limit(),
-        unpriced_only: is_unpriced_only(visit),
-        page_size: if visit.query.get(SORT_PARAM).is_empty() { visit.page_rows() } else { WINDOW_ROWS },
-        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        unpriced_only: is_unpriced_only(ctx),
+        page_size: if ctx.query.get(SORT_PARAM).is_empty() { ctx.page_rows() } else { WINDOW_ROWS },
+        page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let attempt = || async { visit.admin.costs().list_cost_records(request.clone()).await };
-    Ok(Box::pin(visit.admin.repeat(attempt)).await?)
+    let attempt = || async { ctx.admin.costs().list_cost_records(request.clone()).await };
+    Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
 }
 
-async fn content(visit: &Visit, scope: &Scope) -> Result<Markup, ConsoleError> {
-    let sums = scope.request(visit, &pb::CostDimension::Unspecified.into(), 1);
-    let (sums, listed) = try_join(report(visit, sums), list(visit, scope)).await?;
+async fn content(ctx: &Context, scope: &Scope) -> Result<Markup, ConsoleError> {
+    let sums = scope.request(ctx, &pb::CostDimension::Unspecified.into(), 1);
+    let (sums, listed) = try_join(report(ctx, sums), list(ctx, scope)).await?;
     let total = sums.total.unwrap_or_default();
     let exact = |usd: &str| MoneyColumn::exact([usd]).text(usd);
     let (count, unpriced) = (format::quantity(total.records, "record", "records"), total.unpriced_calls);
-    let title = match (is_unpriced_only(visit), total.records) {
-        (_, 0) => return Ok(html! { (panel(no_costs(visit, scope))) (expiry_note(sums.expired_before_ms)) }),
+    let title = match (is_unpriced_only(ctx), total.records) {
+        (_, 0) => return Ok(html! { (panel(no_costs(ctx, scope))) (expiry_note(sums.expired_before_ms)) }),
         (true, _) if unpriced == 0 => {
             let text = "All usage in this selection had a price.";
             return Ok(html! { (panel(Empty::new(icons::LuCircleCheck, "No unpriced calls", text))) });
@@ -78,20 +78,19 @@ async fn content(visit: &Visit, scope: &Scope) -> Result<Markup, ConsoleError> {
     };
     let on_page =
         PicoUsd(listed.records.iter().fold(0_i128, |sum, one| sum.saturating_add(pico(&one.cost).0)));
-    let has_sum = on_page != PicoUsd::ZERO && listed.records.len() <= visit.page_rows() as usize;
+    let has_sum = on_page != PicoUsd::ZERO && listed.records.len() <= ctx.page_rows() as usize;
     let note = if has_sum { format!("{} on this page", exact(&on_page.to_string())) } else { String::new() };
-    let count_of_list = if visit.query.get("unpriced").is_empty() { total.records } else { unpriced };
-    let url = scope.url(visit, "costs/records.csv", &[("unpriced", visit.query.get("unpriced"))]);
-    let table = table(visit, &listed.records).await;
+    let count_of_list = if ctx.query.get("unpriced").is_empty() { total.records } else { unpriced };
+    let url = scope.url(ctx, "costs/records.csv", &[("unpriced", ctx.query.get("unpriced"))]);
+    let table = table(ctx, &listed.records).await;
     let card = Card::new(&title)
         .note(&with_caveat(
-            &format!("{} ({})", scope.period.label(), visit.calendar.zone_name()),
+            &format!("{} ({})", scope.period.label(), ctx.calendar.zone_name()),
             &total.shares,
         ))
         .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
         .flush(
-            visit
-                .list(table)
+            ctx.list(table)
                 .nouns("record", "records")
                 .total(Some(count_of_list))
                 .note(&note)
@@ -105,9 +104,9 @@ fn call_of(record: &pb::CostRecord) -> &pb::CostRecord {
     record.corrected.as_deref().unwrap_or(record)
 }
 
-async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
-    let people = records.iter().map(call_of).filter(|call| call.caller_tenant == visit.tenant);
-    let names = Names::load(visit, people.map(|call| call.principal.clone()).collect()).await;
+async fn table(ctx: &Context, records: &[pb::CostRecord]) -> Table {
+    let people = records.iter().map(call_of).filter(|call| call.caller_tenant == ctx.tenant);
+    let names = Names::load(ctx, people.map(|call| call.principal.clone()).collect()).await;
     let money = MoneyColumn::exact(records.iter().map(|record| record.cost.as_str()));
     let searching = "The search of this period is not finished. The next page continues it.";
     let mut table = Table::new("Cost records")
@@ -121,14 +120,14 @@ async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
         .empty(Empty::new(icons::LuSearch, "No records on this page", searching));
     for record in records {
         let call = call_of(record);
-        let story = visit.link(&format!("audit/calls/{}", segment(&call.call)), &[]);
-        let time = zone::within(visit.calendar.zone(), || format::time(record.at_ms));
+        let story = ctx.link(&format!("audit/calls/{}", segment(&call.call)), &[]);
+        let time = zone::within(ctx.calendar.zone(), || format::time(record.at_ms));
         let is_tokens = |line: &&pb::CostLine| Meter::parse(&line.meter).is_some_and(Meter::is_token);
         let tokens =
             record.lines.iter().filter(is_tokens).fold(0_u64, |sum, line| sum.saturating_add(line.units));
         let person = match call.caller_tenant.as_str() {
             "" => Markup::default(),
-            tenant if tenant == visit.tenant => names.link(visit, &call.principal),
+            tenant if tenant == ctx.tenant => names.link(ctx, &call.principal),
             tenant => html! { (tenant) "/" (call.principal) },
         };
         table.push([

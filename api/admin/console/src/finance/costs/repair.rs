@@ -12,9 +12,9 @@ use super::controls::{controls, expiry_note, invalid_period, page};
 use super::dimension::Dimension;
 use super::period::Period;
 use super::scope::Scope;
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{deferred, panel};
 
 /// Each with its name in URLs and its label.
@@ -30,31 +30,31 @@ fn action_named(name: &str) -> CostRepair {
     ACTIONS.iter().find(|(known, ..)| *known == name).map_or(CostRepair::Unspecified, |(.., action)| *action)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let scope = match Period::of_request(visit) {
-        Ok(period) => Scope::filtered_as(visit, period),
-        Err(error) => return invalid_period(visit, &error),
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let scope = match Period::of_request(ctx) {
+        Ok(period) => Scope::filtered_as(ctx, period),
+        Err(error) => return invalid_period(ctx, &error),
     };
-    let name = Some(visit.query.get("repair"))
+    let name = Some(ctx.query.get("repair"))
         .filter(|name| action_named(name) != CostRepair::Unspecified)
         .unwrap_or("reprice");
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(preview(visit, &scope, name)).await?));
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(preview(ctx, &scope, name)).await?));
     }
     let choice =
         Field::select("repair", "Correction", ACTIONS.map(|(name, label, _)| (name, label))).value(name);
-    let controls = controls(visit, &scope, html! { (choice) }).await;
-    let preview = deferred("the preview", &visit.here_with(&[(FRAGMENT_PARAM, "preview")]));
-    page(visit, Some(&scope)).add(controls).add(preview).reply()
+    let controls = controls(ctx, &scope, html! { (choice) }).await;
+    let preview = deferred("the preview", &ctx.here_with(&[(FRAGMENT_PARAM, "preview")]));
+    page(ctx, Some(&scope)).add(controls).add(preview).reply()
 }
 
 async fn send(
-    visit: &Visit,
+    ctx: &Context,
     request: pb::RepairCostsRequest,
 ) -> Result<pb::RepairCostsResponse, ConsoleError> {
-    let request = pb::RepairCostsRequest { tenant: visit.tenant.clone(), ..request };
-    let attempt = || async { visit.admin.costs().repair_costs(request.clone()).await };
-    let mut parts = Box::pin(visit.admin.repeat(attempt)).await?;
+    let request = pb::RepairCostsRequest { tenant: ctx.tenant.clone(), ..request };
+    let attempt = || async { ctx.admin.costs().repair_costs(request.clone()).await };
+    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
     while let Some(part) = parts.message().await? {
         if part.done {
             return Ok(part);
@@ -67,7 +67,7 @@ fn exact(usd: &str) -> String {
     MoneyColumn::exact([usd]).text(usd)
 }
 
-async fn preview(visit: &Visit, scope: &Scope, name: &str) -> Result<Markup, ConsoleError> {
+async fn preview(ctx: &Context, scope: &Scope, name: &str) -> Result<Markup, ConsoleError> {
     if !scope.budget.is_empty() {
         let text = "Corrections apply to calls, whichever budgets counted them. Remove the budget filter.";
         return Ok(html! { (panel(Empty::new(icons::LuSearch, "Choose other filters", text))) });
@@ -75,7 +75,7 @@ async fn preview(visit: &Visit, scope: &Scope, name: &str) -> Result<Markup, Con
     let (from_ms, to_ms) = (scope.period.range.from_ms, scope.period.range.to_ms);
     let (action, filter) = (action_named(name).into(), scope.conditions());
     let response =
-        send(visit, pb::RepairCostsRequest { action, from_ms, to_ms, filter, ..Default::default() }).await?;
+        send(ctx, pb::RepairCostsRequest { action, from_ms, to_ms, filter, ..Default::default() }).await?;
     let summary = response.preview.unwrap_or_default();
     let records = format::quantity(summary.records, "record", "records");
     let fields = html! {
@@ -109,7 +109,7 @@ async fn preview(visit: &Visit, scope: &Scope, name: &str) -> Result<Markup, Con
             } @else {
                 (figures)
                 p.muted { "Preview for " (scope.period.label()) ". " (hint) }
-                div.actions { (visit.confirm(REPAIR, "danger", "Post corrections", &format!("Correct {records}?"), fields)) }
+                div.actions { (ctx.confirm(REPAIR, "danger", "Post corrections", &format!("Correct {records}?"), fields)) }
             }
             @if !summary.skipped.is_empty() { (Card::new("Skipped").flush(skipped)) }
             (expiry_note(response.expired_before_ms))
@@ -118,8 +118,8 @@ async fn preview(visit: &Visit, scope: &Scope, name: &str) -> Result<Markup, Con
 }
 
 /// A preview can be posted only once, so this needs no command id.
-pub(super) async fn post(visit: &Visit) -> Outcome {
-    let form = &visit.form;
+pub(super) async fn post(ctx: &Context) -> Outcome {
+    let form = &ctx.form;
     let (Ok(from_ms), Ok(to_ms), false) = (
         form.get("from_ms").parse::<u64>(),
         form.get("to_ms").parse::<u64>(),
@@ -145,11 +145,11 @@ pub(super) async fn post(visit: &Visit) -> Outcome {
         reason: form.get("reason").to_owned(),
         ..Default::default()
     };
-    let posted = Box::pin(send(visit, request)).await?.posted.unwrap_or_default();
+    let posted = Box::pin(send(ctx, request)).await?.posted.unwrap_or_default();
     let notice = format!(
         "Corrected {}, by {}.",
         format::quantity(posted.records, "record", "records"),
         exact(&posted.difference)
     );
-    Reply::redirect(visit.url_with(super::RECORDS, &[("kind", "correction")]), notice)
+    Reply::redirect(ctx.url_with(super::RECORDS, &[("kind", "correction")]), notice)
 }

@@ -10,9 +10,9 @@ use pb::CostDimension as By;
 use super::dimension::Dimension;
 use super::period::Period;
 use super::{OVERVIEW, RECORDS};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::with_query;
-use crate::visit::Visit;
 
 #[derive(Clone)]
 pub(crate) struct Scope {
@@ -28,15 +28,15 @@ impl Scope {
         Self { period, filter: Vec::new(), budget: String::new() }
     }
 
-    pub(super) fn of_request(visit: &Visit) -> Result<Self, ConsoleError> {
-        Ok(Self::filtered_as(visit, Period::of_request(visit).map_err(ConsoleError::Invalid)?))
+    pub(super) fn of_request(ctx: &Context) -> Result<Self, ConsoleError> {
+        Ok(Self::filtered_as(ctx, Period::of_request(ctx).map_err(ConsoleError::Invalid)?))
     }
 
     /// Returns the scope with the filters of the request, in any period.
-    pub(super) fn filtered_as(visit: &Visit, period: Period) -> Self {
-        let given = visit.query.iter().filter(|(_, value)| !value.is_empty());
+    pub(super) fn filtered_as(ctx: &Context, period: Period) -> Self {
+        let given = ctx.query.iter().filter(|(_, value)| !value.is_empty());
         let conditions = given.map(|(name, value)| if name == "no" { (value, "") } else { (name, value) });
-        let mut scope = Self::new(period).on_budget(visit.query.get("budget"));
+        let mut scope = Self::new(period).on_budget(ctx.query.get("budget"));
         for (name, value) in conditions {
             if let Some(dimension) = Dimension::parse(name).filter(|dimension| !dimension.is_calendar()) {
                 scope = scope.with(dimension, value);
@@ -82,25 +82,25 @@ impl Scope {
         conditions.chain(budget).collect()
     }
 
-    pub(super) fn url(&self, visit: &Visit, path: &str, more: &[(&str, &str)]) -> String {
+    pub(super) fn url(&self, ctx: &Context, path: &str, more: &[(&str, &str)]) -> String {
         let filter = self.filter_params();
         let filter = filter.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let period = [("period", self.period.text.as_str())];
-        with_query(&visit.url(path), period.into_iter().chain(filter).chain(more.iter().copied()))
+        with_query(&ctx.url(path), period.into_iter().chain(filter).chain(more.iter().copied()))
     }
 
     /// Returns the URL of the report. Without a dimension, the page chooses one.
-    pub(crate) fn report_url(&self, visit: &Visit, by: Option<Dimension>) -> String {
-        self.url(visit, OVERVIEW, &[("by", &by.map(|by| by.name()).unwrap_or_default())])
+    pub(crate) fn report_url(&self, ctx: &Context, by: Option<Dimension>) -> String {
+        self.url(ctx, OVERVIEW, &[("by", &by.map(|by| by.name()).unwrap_or_default())])
     }
 
-    pub(crate) fn records_url(&self, visit: &Visit) -> String {
-        self.url(visit, RECORDS, &[])
+    pub(crate) fn records_url(&self, ctx: &Context) -> String {
+        self.url(ctx, RECORDS, &[])
     }
 
     /// Returns the URL of those records that had usage without a price.
-    pub(crate) fn unpriced_url(&self, visit: &Visit) -> String {
-        self.url(visit, RECORDS, &[("unpriced", "true")])
+    pub(crate) fn unpriced_url(&self, ctx: &Context) -> String {
+        self.url(ctx, RECORDS, &[("unpriced", "true")])
     }
 
     pub(super) fn conditions(&self) -> Vec<pb::CostCondition> {
@@ -116,16 +116,16 @@ impl Scope {
         if self.budget.is_empty() { String::new() } else { format!("budget/{}", self.budget) }
     }
 
-    pub(crate) fn request(&self, visit: &Visit, by: &Dimension, groups_max: u32) -> pb::ReportCostsRequest {
+    pub(crate) fn request(&self, ctx: &Context, by: &Dimension, groups_max: u32) -> pb::ReportCostsRequest {
         let TimeRange { from_ms, to_ms } = self.period.range;
         pb::ReportCostsRequest {
-            tenant: visit.tenant.clone(),
+            tenant: ctx.tenant.clone(),
             from_ms,
             to_ms,
             by: by.by.into(),
             tag: by.tag.clone(),
             groups_max,
-            zone: visit.calendar.zone_name().to_owned(),
+            zone: ctx.calendar.zone_name().to_owned(),
             limit: self.limit(),
             filter: self.conditions(),
             ..Default::default()
@@ -135,9 +135,9 @@ impl Scope {
 
 /// A node computes only a few reports at once, so the request is repeated while it is busy.
 pub(crate) async fn report(
-    visit: &Visit,
+    ctx: &Context,
     request: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, ConsoleError> {
-    let attempt = || async { visit.admin.costs().report_costs(request.clone()).await };
-    Ok(Box::pin(visit.admin.repeat(attempt)).await?)
+    let attempt = || async { ctx.admin.costs().report_costs(request.clone()).await };
+    Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
 }

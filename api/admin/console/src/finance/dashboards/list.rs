@@ -9,45 +9,45 @@ use only1mcp_design::{Table, icon, icons};
 use only1mcp_domain::model::{Dashboard, Permission};
 use only1mcp_proto::admin as pb;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::{costs, sql};
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
 /// A dashboard may have 64 KiB, so this many fit into a response.
 const PAGE_SIZE: u32 = 250;
 
 /// Returns the tenant's dashboards and saved queries. It has at most 1,000.
-pub(crate) async fn all(visit: &Visit) -> Result<Vec<Dashboard>, ConsoleError> {
+pub(crate) async fn all(ctx: &Context) -> Result<Vec<Dashboard>, ConsoleError> {
     let fetch = |page_token: String| async move {
-        let (kind, tenant) = ("dashboard".to_owned(), visit.tenant.clone());
+        let (kind, tenant) = ("dashboard".to_owned(), ctx.tenant.clone());
         let request =
             pb::ListRecordsRequest { kind, tenant, page_size: PAGE_SIZE, page_token, ..Default::default() };
-        visit.admin.records().list_records(request).await
+        ctx.admin.records().list_records(request).await
     };
-    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    let records = Box::pin(ctx.admin.pages(fetch)).await?;
     Ok(records.into_iter().map(decode_dashboard).collect::<Result<_, _>>()?)
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let dashboards = with_built_in(&visit.tenant, all(visit).await?);
-    let new = visit
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let dashboards = with_built_in(&ctx.tenant, all(ctx).await?);
+    let new = ctx
         .link("new/dashboard", &[("return", "dashboards")])
-        .filter(|_| visit.has(&Permission::CostBudgetSet));
+        .filter(|_| ctx.has(&Permission::CostBudgetSet));
     let mut table = Table::new("Dashboards").column("Dashboard").column("Widgets");
     for dashboard in dashboards.iter().filter(|dashboard| !sql::is_saved_query(dashboard)) {
-        let title = DashboardView::new(dashboard, &BTreeMap::new(), visit.now_ms).title;
+        let title = DashboardView::new(dashboard, &BTreeMap::new(), ctx.now_ms).title;
         let widgets =
             dashboard.widgets.iter().map(|widget| WidgetView::new(widget, Ok(QueryResult::default())).title);
         table.push([
-            visit.anchor(&format!("dashboards/{}", segment(dashboard.id.as_str())), title),
+            ctx.anchor(&format!("dashboards/{}", segment(dashboard.id.as_str())), title),
             html! { span.muted.clamp { (widgets.collect::<Vec<_>>().join(" · ")) } },
         ]);
     }
-    costs::page(visit, None)
+    costs::page(ctx, None)
         .action(html! { @if let Some(url) = new { a.button.primary href=(url) { (icon(icons::LuPlus)) "New dashboard" } } })
-        .add(panel(visit.list(table).nouns("dashboard", "dashboards")))
+        .add(panel(ctx.list(table).nouns("dashboard", "dashboards")))
         .reply()
 }

@@ -11,9 +11,9 @@ use crate::route::Route;
 /// Reading dashboards needs the same permission as cost reports.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("dashboards", |visit| Box::pin(list::show(visit))).needs(&REPORT_COSTS),
-        Route::get("dashboards/{id}", |visit| Box::pin(show::page(visit))).needs(&REPORT_COSTS),
-        Route::get("dashboards/{id}/widgets/{widget}", |visit| Box::pin(show::widget(visit)))
+        Route::get("dashboards", |ctx| Box::pin(list::show(ctx))).needs(&REPORT_COSTS),
+        Route::get("dashboards/{id}", |ctx| Box::pin(show::page(ctx))).needs(&REPORT_COSTS),
+        Route::get("dashboards/{id}/widgets/{widget}", |ctx| Box::pin(show::widget(ctx)))
             .needs(&REPORT_COSTS),
     ]
 }

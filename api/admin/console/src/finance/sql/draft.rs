@@ -9,9 +9,9 @@ use only1mcp_domain::limits::SQL_QUERY_BYTES_MAX;
 use only1mcp_proto::admin as pb;
 
 use super::saved::is_saved_query;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::{Params, with_query};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 /// In forms and URLs, the value of `$name` is `param.name`.
@@ -40,24 +40,24 @@ impl Draft {
     }
 
     /// Errors: the query is far beyond the server's limit, so it is neither parsed nor shown again.
-    pub(super) fn of_form(visit: &Visit) -> Result<Self, ConsoleError> {
-        let query = visit.form.get("query");
+    pub(super) fn of_form(ctx: &Context) -> Result<Self, ConsoleError> {
+        let query = ctx.form.get("query");
         // Browsers send two bytes for a line break.
         if query.len() > 2 * SQL_QUERY_BYTES_MAX {
             return Err(ConsoleError::Invalid(format!(
                 "The query has more than {SQL_QUERY_BYTES_MAX} bytes. Shorten it."
             )));
         }
-        Ok(Self::new(query, parameters_in(&visit.form), visit.form.get("saved")))
+        Ok(Self::new(query, parameters_in(&ctx.form), ctx.form.get("saved")))
     }
 
     /// Reads `query`, or else the query of `dashboard` and `widget`.
-    pub(super) async fn of_link(visit: &Visit) -> Result<Self, ConsoleError> {
-        let (link, given) = (&visit.query, parameters_in(&visit.query));
+    pub(super) async fn of_link(ctx: &Context) -> Result<Self, ConsoleError> {
+        let (link, given) = (&ctx.query, parameters_in(&ctx.query));
         if link.get("dashboard").is_empty() {
             return Ok(Self::new(link.get("query"), given, ""));
         }
-        let dashboard = visit.admin.dashboard(&visit.tenant, link.get("dashboard")).await?;
+        let dashboard = ctx.admin.dashboard(&ctx.tenant, link.get("dashboard")).await?;
         let wanted = link.raw("widget");
         let widget = dashboard.widgets.iter().find(|widget| wanted.is_empty() || widget.id == wanted);
         let params = dashboard.params.clone().into_iter().chain(given).collect();
@@ -70,25 +70,25 @@ impl Draft {
         parameter_names(&self.query).len() > self.params.len()
     }
 
-    pub(super) fn request(&self, visit: &Visit, time_limit_ms: u64) -> tonic::Request<pb::RunQueryRequest> {
-        let (tenant, query, parameters) = (visit.tenant.clone(), self.query.clone(), self.params.clone());
+    pub(super) fn request(&self, ctx: &Context, time_limit_ms: u64) -> tonic::Request<pb::RunQueryRequest> {
+        let (tenant, query, parameters) = (ctx.tenant.clone(), self.query.clone(), self.params.clone());
         tonic::Request::new(pb::RunQueryRequest { tenant, query, parameters, time_limit_ms })
     }
 
     /// Returns the URL that opens it in the editor, unless it is too long for one.
-    pub(super) fn link(&self, visit: &Visit) -> Option<String> {
+    pub(super) fn link(&self, ctx: &Context) -> Option<String> {
         let names: Vec<String> = self.params.keys().map(|name| format!("{PARAMETER_PREFIX}{name}")).collect();
         let params =
             names.iter().zip(self.params.values()).map(|(name, value)| (name.as_str(), value.as_str()));
-        let url = with_query(&visit.url("sql"), [("query", self.query.as_str())].into_iter().chain(params));
+        let url = with_query(&ctx.url("sql"), [("query", self.query.as_str())].into_iter().chain(params));
         Some(url).filter(|url| url.len() <= LINK_BYTES_MAX)
     }
 
-    pub(super) fn command(&self, visit: &Visit) -> Markup {
+    pub(super) fn command(&self, ctx: &Context) -> Markup {
         let params: Vec<String> =
             self.params.iter().map(|(name, value)| format!("--param={name}={value}")).collect();
         let options =
-            ["sql", "--tenant", visit.tenant.as_str()].into_iter().chain(params.iter().map(String::as_str));
+            ["sql", "--tenant", ctx.tenant.as_str()].into_iter().chain(params.iter().map(String::as_str));
         ctl_command(&options.chain(["--", self.query.as_str()]).collect::<Vec<_>>())
     }
 

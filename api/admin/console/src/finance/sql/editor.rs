@@ -7,52 +7,52 @@ use only1mcp_design::{Card, icon, icons};
 
 use super::draft::Draft;
 use super::{reference, saved};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::dashboards;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let draft = Draft::of_link(visit).await?;
-    page(visit, &draft, "", Markup::default()).await?.reply()
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let draft = Draft::of_link(ctx).await?;
+    page(ctx, &draft, "", Markup::default()).await?.reply()
 }
 
 /// Returns the page with `draft` in the editor, `error` beside it, and `result` below it.
 pub(super) async fn page(
-    visit: &Visit,
+    ctx: &Context,
     draft: &Draft,
     error: &str,
     result: Markup,
 ) -> Result<Page, ConsoleError> {
-    let (mut queries, tables) = Box::pin(try_join(dashboards::all(visit), reference::tables(visit))).await?;
+    let (mut queries, tables) = Box::pin(try_join(dashboards::all(ctx), reference::tables(ctx))).await?;
     queries.retain(saved::is_saved_query);
     let opened = queries.iter().find(|query| query.id.as_str() == draft.saved);
-    let form = visit.post_form(
+    let form = ctx.post_form(
         "sql",
         html! {
             (draft.fields(error))
             div.actions {
                 button.button.primary { (icon(icons::LuPlay)) "Run" }
-                button.button formaction=(visit.url("sql/csv")) data-download { (icon(icons::LuDownload)) "Download CSV" }
-                @if visit.may_request(&Method::POST, "sql/save") {
-                    button.button formaction=(visit.url("sql/save")) { (icon(icons::LuBookmark)) "Save…" }
+                button.button formaction=(ctx.url("sql/csv")) data-download { (icon(icons::LuDownload)) "Download CSV" }
+                @if ctx.may_request(&Method::POST, "sql/save") {
+                    button.button formaction=(ctx.url("sql/save")) { (icon(icons::LuBookmark)) "Save…" }
                 }
                 span.sql-shortcut.muted { kbd { "Ctrl" } " " kbd { "Enter" } " runs the query" }
             }
         },
     );
     let editor = match opened {
-        Some(query) => Card::new(saved::title(query)).action(saved::delete_button(visit, query)),
+        Some(query) => Card::new(saved::title(query)).action(saved::delete_button(ctx, query)),
         None => Card::new(""),
     };
     let content = html! {
         div.with-aside {
             div.stack { (editor.body(form)) (result) }
             div.stack {
-                (saved::card(visit, &queries, &draft.saved))
-                (reference::tables_card(visit, &tables))
-                (reference::examples_card(visit, &tables))
+                (saved::card(ctx, &queries, &draft.saved))
+                (reference::tables_card(ctx, &tables))
+                (reference::examples_card(ctx, &tables))
             }
         }
     };

@@ -18,11 +18,11 @@ use crate::route::Route;
 /// Saved queries are dashboards. Reading those needs the permission of cost reports, and changing them that of budgets.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("sql", |visit| Box::pin(editor::show(visit))).needs(&REPORT_COSTS),
-        Route::post("sql", |visit| Box::pin(run::show(visit))).shows_progress(true).needs(&REPORT_COSTS),
-        Route::post("sql/csv", |visit| Box::pin(run::download(visit))).needs(&REPORT_COSTS),
-        Route::post("sql/save", |visit| Box::pin(saved::save(visit))).needs(&REPORT_COSTS).needs(&PUT_BUDGET),
-        Route::post("sql/saved/{id}/delete", |visit| Box::pin(saved::delete(visit)))
+        Route::get("sql", |ctx| Box::pin(editor::show(ctx))).needs(&REPORT_COSTS),
+        Route::post("sql", |ctx| Box::pin(run::show(ctx))).shows_progress(true).needs(&REPORT_COSTS),
+        Route::post("sql/csv", |ctx| Box::pin(run::download(ctx))).needs(&REPORT_COSTS),
+        Route::post("sql/save", |ctx| Box::pin(saved::save(ctx))).needs(&REPORT_COSTS).needs(&PUT_BUDGET),
+        Route::post("sql/saved/{id}/delete", |ctx| Box::pin(saved::delete(ctx)))
             .needs(&REPORT_COSTS)
             .needs(&PUT_BUDGET),
     ]

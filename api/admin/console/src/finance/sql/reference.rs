@@ -5,8 +5,8 @@ use only1mcp_dashboards::table_names;
 use only1mcp_design::Card;
 use only1mcp_proto::admin as pb;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
-use crate::visit::Visit;
 
 const EXAMPLES: [(&str, &str); 6] = [
     (
@@ -41,35 +41,35 @@ const EXAMPLES: [(&str, &str); 6] = [
     ),
 ];
 
-pub(super) async fn tables(visit: &Visit) -> Result<Vec<pb::SqlTable>, ConsoleError> {
-    Ok(visit.admin.sql().describe_tables(pb::DescribeTablesRequest {}).await?.into_inner().tables)
+pub(super) async fn tables(ctx: &Context) -> Result<Vec<pb::SqlTable>, ConsoleError> {
+    Ok(ctx.admin.sql().describe_tables(pb::DescribeTablesRequest {}).await?.into_inner().tables)
 }
 
-fn may_read(visit: &Visit, table: &pb::SqlTable) -> bool {
-    table.permissions.iter().all(|permission| visit.caller.permissions.contains(permission))
+fn may_read(ctx: &Context, table: &pb::SqlTable) -> bool {
+    table.permissions.iter().all(|permission| ctx.caller.permissions.contains(permission))
 }
 
-fn first_forbidden(visit: &Visit, tables: &[pb::SqlTable], query: &str) -> Option<String> {
+fn first_forbidden(ctx: &Context, tables: &[pb::SqlTable], query: &str) -> Option<String> {
     let names = table_names(query);
     tables
         .iter()
-        .find(|table| names.contains(&table.name) && !may_read(visit, table))
+        .find(|table| names.contains(&table.name) && !may_read(ctx, table))
         .map(|table| table.name.clone())
 }
 
 /// Returns a table that the query names and the viewer may not read. This only spares the audit trail a refusal: the
 /// node authorizes what a query reads.
-pub(crate) async fn forbidden_table(visit: &Visit, query: &str) -> Result<Option<String>, ConsoleError> {
-    Ok(first_forbidden(visit, &Box::pin(tables(visit)).await?, query))
+pub(crate) async fn forbidden_table(ctx: &Context, query: &str) -> Result<Option<String>, ConsoleError> {
+    Ok(first_forbidden(ctx, &Box::pin(tables(ctx)).await?, query))
 }
 
-pub(super) fn tables_card(visit: &Visit, tables: &[pb::SqlTable]) -> Card {
+pub(super) fn tables_card(ctx: &Context, tables: &[pb::SqlTable]) -> Card {
     let is_readable = |column: &&pb::sql_table::Column| {
-        column.permission.is_empty() || visit.caller.permissions.contains(&column.permission)
+        column.permission.is_empty() || ctx.caller.permissions.contains(&column.permission)
     };
     Card::new("Tables").flush(html! {
         div.sql-list {
-            @for table in tables.iter().filter(|table| may_read(visit, table)) {
+            @for table in tables.iter().filter(|table| may_read(ctx, table)) {
                 details {
                     summary { code { (table.name) } }
                     p.subtext { (table.description) }
@@ -85,9 +85,9 @@ pub(super) fn tables_card(visit: &Visit, tables: &[pb::SqlTable]) -> Card {
     })
 }
 
-pub(super) fn examples_card(visit: &Visit, tables: &[pb::SqlTable]) -> Card {
-    let allowed = EXAMPLES.into_iter().filter(|(_, query)| first_forbidden(visit, tables, query).is_none());
+pub(super) fn examples_card(ctx: &Context, tables: &[pb::SqlTable]) -> Card {
+    let allowed = EXAMPLES.into_iter().filter(|(_, query)| first_forbidden(ctx, tables, query).is_none());
     Card::new("Examples").flush(html! {
-        div.sql-list { @for (title, query) in allowed { a href=(visit.url_with("sql", &[("query", query)])) { (title) } } }
+        div.sql-list { @for (title, query) in allowed { a href=(ctx.url_with("sql", &[("query", query)])) { (title) } } }
     })
 }

@@ -12,53 +12,53 @@ use tonic::Status;
 
 use super::draft::Draft;
 use super::{editor, reference};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::download;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 
 /// What the page shows of a result. A download has all of it.
 const ROWS_MAX: usize = 500;
 const CELL_CHARS_MAX: usize = 500;
 
-async fn start(visit: &Visit, draft: &Draft, time_limit_ms: u64) -> Result<Box<QueryRows>, ConsoleError> {
+async fn start(ctx: &Context, draft: &Draft, time_limit_ms: u64) -> Result<Box<QueryRows>, ConsoleError> {
     if draft.lacks_parameter() {
         return Err(ConsoleError::Invalid(
             "Enter the values of the parameters below, and try again".to_owned(),
         ));
     }
-    if let Some(table) = reference::forbidden_table(visit, &draft.query).await? {
+    if let Some(table) = reference::forbidden_table(ctx, &draft.query).await? {
         return Err(ConsoleError::Invalid(format!("Your roles do not allow reading the table {table}")));
     }
-    Ok(Box::new(Box::pin(visit.admin.query(draft.request(visit, time_limit_ms))).await?))
+    Ok(Box::new(Box::pin(ctx.admin.query(draft.request(ctx, time_limit_ms))).await?))
 }
 
 /// Returns the editor with the error of its query.
-async fn failed(visit: &Visit, draft: &Draft, error: ConsoleError) -> Outcome {
+async fn failed(ctx: &Context, draft: &Draft, error: ConsoleError) -> Outcome {
     let text = match &error {
         ConsoleError::Api(_) => format!("{} ({})", error.sentence(), error.code()),
         _ => error.sentence(),
     };
     let status = if error.status().is_server_error() { error.status() } else { StatusCode::BAD_REQUEST };
-    editor::page(visit, draft, &text, Markup::default()).await?.status(status).reply()
+    editor::page(ctx, draft, &text, Markup::default()).await?.status(status).reply()
 }
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let draft = Draft::of_form(visit)?;
-    match Box::pin(result(visit, &draft)).await {
-        Ok(result) => editor::page(visit, &draft, "", result).await?.reply(),
-        Err(error) => failed(visit, &draft, error).await,
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let draft = Draft::of_form(ctx)?;
+    match Box::pin(result(ctx, &draft)).await {
+        Ok(result) => editor::page(ctx, &draft, "", result).await?.reply(),
+        Err(error) => failed(ctx, &draft, error).await,
     }
 }
 
-async fn result(visit: &Visit, draft: &Draft) -> Result<Markup, ConsoleError> {
-    let card = result_card(start(visit, draft, 0).await?).await?;
+async fn result(ctx: &Context, draft: &Draft) -> Result<Markup, ConsoleError> {
+    let card = result_card(start(ctx, draft, 0).await?).await?;
     let link = html! {
-        @if let Some(url) = draft.link(visit) {
+        @if let Some(url) = draft.link(ctx) {
             a.button.small href=(url) title="Opens the query without running it" { (icon(icons::LuLink)) "Link to this query" }
         }
     };
-    Ok(html! { (card.action(link)) (draft.command(visit)) })
+    Ok(html! { (card.action(link)) (draft.command(ctx)) })
 }
 
 /// Reads the first rows of a result, and returns them as a table.
@@ -118,13 +118,13 @@ fn csv_chunk(rows: &[pb::SqlRow]) -> Vec<u8> {
     rows.iter().map(csv_row).collect::<String>().into_bytes()
 }
 
-pub(super) async fn download(visit: &Visit) -> Outcome {
-    let draft = Draft::of_form(visit)?;
+pub(super) async fn download(ctx: &Context) -> Outcome {
+    let draft = Draft::of_form(ctx)?;
     let name = if draft.saved.is_empty() { "query" } else { draft.saved.as_str() };
-    let begun = async { result_csv(start(visit, &draft, SQL_TIME_MS_MAX).await?, name).await };
+    let begun = async { result_csv(start(ctx, &draft, SQL_TIME_MS_MAX).await?, name).await };
     match Box::pin(begun).await {
         Ok(reply) => Ok(reply),
-        Err(error) => failed(visit, &draft, error).await,
+        Err(error) => failed(ctx, &draft, error).await,
     }
 }
 

@@ -8,12 +8,12 @@ use only1mcp_proto::{admin as pb, model as m};
 use sha2::{Digest as _, Sha256};
 
 use super::draft::Draft;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::dashboards;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 use crate::widgets::ctl_command;
 
 const SLUG_BYTES_MAX: usize = 60;
@@ -37,15 +37,15 @@ fn id_of(name: &str) -> String {
     format!("{}-{digest}", slug.get(..SLUG_BYTES_MAX).unwrap_or(&slug))
 }
 
-fn url(visit: &Visit, id: &str) -> String {
-    visit.url_with("sql", &[("dashboard", id)])
+fn url(ctx: &Context, id: &str) -> String {
+    ctx.url_with("sql", &[("dashboard", id)])
 }
 
-pub(super) fn card(visit: &Visit, queries: &[Dashboard], opened: &str) -> Card {
+pub(super) fn card(ctx: &Context, queries: &[Dashboard], opened: &str) -> Card {
     Card::new("Saved queries").flush(html! {
         div.sql-list {
             @for query in queries {
-                a href=(url(visit, query.id.as_str())) aria-current=[(query.id.as_str() == opened).then_some("true")] {
+                a href=(url(ctx, query.id.as_str())) aria-current=[(query.id.as_str() == opened).then_some("true")] {
                     bdi { (title(query)) }
                 }
             }
@@ -54,23 +54,23 @@ pub(super) fn card(visit: &Visit, queries: &[Dashboard], opened: &str) -> Card {
     })
 }
 
-pub(super) fn delete_button(visit: &Visit, query: &Dashboard) -> Markup {
+pub(super) fn delete_button(ctx: &Context, query: &Dashboard) -> Markup {
     let path = format!("sql/saved/{}/delete", segment(query.id.as_str()));
     let explanation = html! {
         p { "The saved query " strong { (title(query)) } " is deleted for everyone." }
-        (ctl_command(&["delete", "dashboard", query.id.as_str(), "--tenant", &visit.tenant]))
+        (ctl_command(&["delete", "dashboard", query.id.as_str(), "--tenant", &ctx.tenant]))
     };
-    visit.confirm(&path, "small danger", "Delete", "Delete this query?", explanation)
+    ctx.confirm(&path, "small danger", "Delete", "Delete this query?", explanation)
 }
 
 /// The editor's form has no name, so it first leads to a form that asks for one.
-pub(super) async fn save(visit: &Visit) -> Outcome {
-    let (draft, all) = (Draft::of_form(visit)?, dashboards::all(visit).await?);
+pub(super) async fn save(ctx: &Context) -> Outcome {
+    let (draft, all) = (Draft::of_form(ctx)?, dashboards::all(ctx).await?);
     let opened = all.iter().find(|query| query.id.as_str() == draft.saved && is_saved_query(query));
-    if visit.form.iter().all(|(field, _)| field != "name") {
-        return form(visit, &draft, opened.map_or("", title), "", "").reply();
+    if ctx.form.iter().all(|(field, _)| field != "name") {
+        return form(ctx, &draft, opened.map_or("", title), "", "").reply();
     }
-    let name = visit.form.get("name");
+    let name = ctx.form.get("name");
     let replaced = opened.filter(|query| title(query) == name);
     let id = replaced.map_or_else(|| id_of(name), |query| query.id.to_string());
     // A form that is submitted again finds its own record.
@@ -87,16 +87,16 @@ pub(super) async fn save(visit: &Visit) -> Outcome {
         _ if draft.query.len() > SAVED_QUERY_BYTES_MAX => {
             (String::new(), format!("A saved query can have at most {} KiB.", SAVED_QUERY_BYTES_MAX >> 10))
         }
-        _ => match Box::pin(store(visit, &draft, &id, name, replaced.is_none())).await {
-            Ok(()) => return Reply::redirect(url(visit, &id), format!("The query {name} is saved.")),
+        _ => match Box::pin(store(ctx, &draft, &id, name, replaced.is_none())).await {
+            Ok(()) => return Reply::redirect(url(ctx, &id), format!("The query {name} is saved.")),
             Err(error) => (String::new(), error.sentence()),
         },
     };
-    form(visit, &draft, name, &name_error, &query_error).status(http::StatusCode::BAD_REQUEST).reply()
+    form(ctx, &draft, name, &name_error, &query_error).status(http::StatusCode::BAD_REQUEST).reply()
 }
 
 async fn store(
-    visit: &Visit,
+    ctx: &Context,
     draft: &Draft,
     id: &str,
     name: &str,
@@ -109,7 +109,7 @@ async fn store(
         query: draft.query.clone(),
     };
     let dashboard = m::Dashboard {
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         id: id.to_owned(),
         title: name.to_owned(),
         params: draft.params.clone(),
@@ -118,12 +118,12 @@ async fn store(
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Dashboard(dashboard)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing }];
-    let request = pb::ApplyRequest { options: Some(visit.write_options()), records, ..Default::default() };
-    visit.admin.records().apply(request).await?;
+    let request = pb::ApplyRequest { options: Some(ctx.write_options()), records, ..Default::default() };
+    ctx.admin.records().apply(request).await?;
     Ok(())
 }
 
-fn form(visit: &Visit, draft: &Draft, name: &str, name_error: &str, query_error: &str) -> Page {
+fn form(ctx: &Context, draft: &Draft, name: &str, name_error: &str, query_error: &str) -> Page {
     let hint = if draft.saved.is_empty() {
         ""
     } else {
@@ -134,30 +134,30 @@ fn form(visit: &Visit, draft: &Draft, name: &str, name_error: &str, query_error:
         (draft.fields(query_error))
         div.actions {
             button.button.primary { "Save query" }
-            a.button href=(draft.link(visit).unwrap_or_else(|| visit.url("sql"))) { "Cancel" }
+            a.button href=(draft.link(ctx).unwrap_or_else(|| ctx.url("sql"))) { "Cancel" }
         }
     };
     Page::new("Save query")
-        .parent("SQL", visit.url("sql"))
+        .parent("SQL", ctx.url("sql"))
         .description(
             "Everyone who can view costs can open it. It runs with the permissions of whoever runs it.",
         )
-        .add(html! { div.narrow { (Card::new("").body(visit.post_form("sql/save", fields))) } })
+        .add(html! { div.narrow { (Card::new("").body(ctx.post_form("sql/save", fields))) } })
 }
 
-pub(super) async fn delete(visit: &Visit) -> Outcome {
-    let query = visit.admin.dashboard(&visit.tenant, visit.params.raw("id")).await?;
+pub(super) async fn delete(ctx: &Context) -> Outcome {
+    let query = ctx.admin.dashboard(&ctx.tenant, ctx.params.raw("id")).await?;
     if !is_saved_query(&query) {
         return Err(ConsoleError::NotFound);
     }
     let name = pb::RecordName {
         kind: "dashboard".to_owned(),
-        tenant: visit.tenant.clone(),
+        tenant: ctx.tenant.clone(),
         name: query.id.to_string(),
     };
-    let request = pb::DeleteRecordRequest { options: Some(visit.write_options()), name: Some(name) };
-    visit.admin.records().delete_record(request).await?;
-    Reply::redirect(visit.url("sql"), format!("The query {} is deleted.", title(&query)))
+    let request = pb::DeleteRecordRequest { options: Some(ctx.write_options()), name: Some(name) };
+    ctx.admin.records().delete_record(request).await?;
+    Reply::redirect(ctx.url("sql"), format!("The query {} is deleted.", title(&query)))
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@ use pb::statements_response::Part;
 use tonic::Status;
 
 use super::ledger::{Ledger, month_of_request};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::download::CSV;
 use crate::reply::{Outcome, Reply};
-use crate::visit::Visit;
 
 /// What can be downloaded: its name in URLs, its label, and the format to request. A proof comes with any document.
 pub(super) const DOCUMENTS: [(&str, &str, StatementFormat); 4] = [
@@ -20,15 +20,15 @@ pub(super) const DOCUMENTS: [(&str, &str, StatementFormat); 4] = [
     ("proof", "Proof", StatementFormat::Csv),
 ];
 
-pub(super) async fn download(visit: &Visit) -> Outcome {
-    let month = month_of_request(visit)?;
-    let document = DOCUMENTS.iter().find(|(name, ..)| *name == visit.query.get("format"));
+pub(super) async fn download(ctx: &Context) -> Outcome {
+    let month = month_of_request(ctx)?;
+    let document = DOCUMENTS.iter().find(|(name, ..)| *name == ctx.query.get("format"));
     let &(name, _, format) = document.ok_or(ConsoleError::NotFound)?;
-    let cost_center = Some(visit.query.raw("cost_center").to_owned());
+    let cost_center = Some(ctx.query.raw("cost_center").to_owned());
     let request =
         pb::GetStatementsRequest { cost_center, formats: vec![format.into()], ..Default::default() };
-    let ledger = Box::pin(Ledger::load(visit)).await?;
-    let mut parts = ledger.statements(visit, month, request).await?;
+    let ledger = Box::pin(Ledger::load(ctx)).await?;
+    let mut parts = ledger.statements(ctx, month, request).await?;
     while let Some(response) = parts.message().await? {
         let Some(Part::Statement(statement)) = response.part else { continue };
         let file =
@@ -46,16 +46,16 @@ pub(super) async fn download(visit: &Visit) -> Outcome {
 }
 
 /// Closing is idempotent, so it needs no command id.
-pub(super) async fn close(visit: &Visit) -> Outcome {
-    let month = month_of_request(visit)?;
-    let request = pb::CloseMonthRequest { tenant: visit.tenant.clone(), month: month.to_string() };
-    let attempt = || async { visit.admin.statements().close_month(request.clone()).await };
-    let mut parts = Box::pin(visit.admin.repeat(attempt)).await?;
+pub(super) async fn close(ctx: &Context) -> Outcome {
+    let month = month_of_request(ctx)?;
+    let request = pb::CloseMonthRequest { tenant: ctx.tenant.clone(), month: month.to_string() };
+    let attempt = || async { ctx.admin.statements().close_month(request.clone()).await };
+    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
     while let Some(response) = parts.message().await? {
         if let Some(Part::Month(closed)) = response.part {
             let issued = format::quantity(closed.statements.into(), "statement", "statements");
             let notice = format!("{} is closed, with {issued}.", month.name());
-            return Reply::redirect(visit.url(&format!("statements/{month}")), notice);
+            return Reply::redirect(ctx.url(&format!("statements/{month}")), notice);
         }
     }
     Err(Status::unavailable("closing the month was interrupted, and repeating it is safe").into())

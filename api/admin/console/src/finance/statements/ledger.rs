@@ -9,9 +9,9 @@ use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::grouped;
 use tonic::Streaming;
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::costs::{Period, Scope, report};
-use crate::visit::Visit;
 
 /// The most open months that are listed.
 const MONTHS_MAX: u32 = 1_000;
@@ -39,20 +39,19 @@ pub(super) fn currency_text(currency: &str, amount: &str) -> String {
     if currency == "USD" { money_text(amount) } else { format!("{currency} {}", grouped(amount)) }
 }
 
-pub(super) fn month_of_request(visit: &Visit) -> Result<Month, ConsoleError> {
-    Month::parse(visit.params.get("month")).map_err(|_| ConsoleError::NotFound)
+pub(super) fn month_of_request(ctx: &Context) -> Result<Month, ConsoleError> {
+    Month::parse(ctx.params.get("month")).map_err(|_| ConsoleError::NotFound)
 }
 
-async fn records(visit: &Visit, kind: &str) -> Result<Vec<Kind>, ConsoleError> {
+async fn records(ctx: &Context, kind: &str) -> Result<Vec<Kind>, ConsoleError> {
     let fetch = |page_token: String| async move {
-        let (kind, tenant) = (kind.to_owned(), visit.tenant.clone());
-        visit
-            .admin
+        let (kind, tenant) = (kind.to_owned(), ctx.tenant.clone());
+        ctx.admin
             .records()
             .list_records(pb::ListRecordsRequest { kind, tenant, page_token, ..Default::default() })
             .await
     };
-    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    let records = Box::pin(ctx.admin.pages(fetch)).await?;
     let plain = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(plain) => plain.kind,
         _ => None,
@@ -61,11 +60,11 @@ async fn records(visit: &Visit, kind: &str) -> Result<Vec<Kind>, ConsoleError> {
 }
 
 impl Ledger {
-    pub(super) async fn load(visit: &Visit) -> Result<Self, ConsoleError> {
+    pub(super) async fn load(ctx: &Context) -> Result<Self, ConsoleError> {
         let (months, policies) =
-            try_join(records(visit, "closed_month"), records(visit, "statement_policy")).await?;
+            try_join(records(ctx, "closed_month"), records(ctx, "statement_policy")).await?;
         let mut ledger =
-            Self { closed: Vec::new(), policy: None, reporting_zone: visit.calendar.zone_name().to_owned() };
+            Self { closed: Vec::new(), policy: None, reporting_zone: ctx.calendar.zone_name().to_owned() };
         for record in months.into_iter().chain(policies) {
             match record {
                 Kind::ClosedMonth(month) => ledger.closed.push(month),
@@ -91,26 +90,25 @@ impl Ledger {
 
     /// Returns the months after the last closed one, or else from the first one with costs, up to the current one.
     /// Those with expired records are left out, because they cannot be closed.
-    pub(super) async fn open_months(&self, visit: &Visit) -> Result<Vec<OpenMonth>, ConsoleError> {
+    pub(super) async fn open_months(&self, ctx: &Context) -> Result<Vec<OpenMonth>, ConsoleError> {
         let calendar = ReportingCalendar::new(self.zone(), 0)
             .map_err(|error| ConsoleError::Invalid(error.to_string()))?;
         let last = self.closed.last();
-        let scope = Scope::new(Period::since(visit, last.map_or(0, |last| last.ends_at_ms), None));
-        let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
-        let report =
-            report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await?;
+        let scope = Scope::new(Period::since(ctx, last.map_or(0, |last| last.ends_at_ms), None));
+        let request = scope.request(ctx, &pb::CostDimension::Month.into(), MONTHS_MAX);
+        let report = report(ctx, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await?;
         let month_at = |ms: u64| Month::parse(&calendar.format(ms, "%Y-%m")).ok();
         let first = match last {
             Some(last) => Month::parse(&last.id).ok().map(Month::next),
-            None => month_at(
-                report.groups.first().and_then(|group| group.key.parse().ok()).unwrap_or(visit.now_ms),
-            ),
+            None => {
+                month_at(report.groups.first().and_then(|group| group.key.parse().ok()).unwrap_or(ctx.now_ms))
+            }
         };
         let months = std::iter::successors(first, |month| Some(month.next())).map_while(|month| {
-            let range = calendar.parse(&month.to_string(), visit.now_ms).ok()?;
+            let range = calendar.parse(&month.to_string(), ctx.now_ms).ok()?;
             let costs = report.groups.iter().find(|group| group.key == range.from_ms.to_string());
             let none = || pb::CostGroup { cost: "0".to_owned(), ..Default::default() };
-            (range.from_ms <= visit.now_ms).then(|| OpenMonth {
+            (range.from_ms <= ctx.now_ms).then(|| OpenMonth {
                 month,
                 range,
                 costs: costs.cloned().unwrap_or_else(none),
@@ -120,32 +118,32 @@ impl Ledger {
     }
 
     /// Returns the costs of the latest closed months, or none if their records cannot be read now.
-    pub(super) async fn closed_costs(&self, visit: &Visit) -> Vec<pb::CostGroup> {
+    pub(super) async fn closed_costs(&self, ctx: &Context) -> Vec<pb::CostGroup> {
         let first = self.closed.get(self.closed.len().saturating_sub(RECENT_MONTHS));
         let Some((first, last)) = first.zip(self.closed.last()) else { return Vec::new() };
-        let scope = Scope::new(Period::between(&visit.calendar, first.starts_at_ms, last.ends_at_ms));
-        let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
-        let report = report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await;
+        let scope = Scope::new(Period::between(&ctx.calendar, first.starts_at_ms, last.ends_at_ms));
+        let request = scope.request(ctx, &pb::CostDimension::Month.into(), MONTHS_MAX);
+        let report = report(ctx, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await;
         report.map(|report| report.groups).unwrap_or_default()
     }
 
     /// Requests the statements of a month: those that were issued, or else drafts.
     pub(super) async fn statements(
         &self,
-        visit: &Visit,
+        ctx: &Context,
         month: Month,
         request: pb::GetStatementsRequest,
     ) -> Result<Streaming<pb::StatementsResponse>, ConsoleError> {
         let request =
-            pb::GetStatementsRequest { tenant: visit.tenant.clone(), month: month.to_string(), ..request };
+            pb::GetStatementsRequest { tenant: ctx.tenant.clone(), month: month.to_string(), ..request };
         let is_closed = self.find(month).is_some();
         let attempt = || async {
-            let mut client = visit.admin.statements();
+            let mut client = ctx.admin.statements();
             match is_closed {
                 true => client.get_statements(request.clone()).await,
                 false => client.preview_month(request.clone()).await,
             }
         };
-        Ok(Box::pin(visit.admin.repeat(attempt)).await?)
+        Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
     }
 }

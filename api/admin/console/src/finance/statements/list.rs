@@ -8,22 +8,22 @@ use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin::{CostDimension, CostGroup};
 
 use super::ledger::{Ledger, currency_text, is_complete};
+use crate::context::Context;
 use crate::finance::costs::{Period, Scope};
 use crate::finance::money::{above_caveat, amount};
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
-use crate::visit::Visit;
 use crate::widgets::panel;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let ledger = Box::pin(Ledger::load(visit)).await?;
-    let open = ledger.open_months(visit).await?;
-    let recent = Box::pin(ledger.closed_costs(visit)).await;
-    let name = |month: Month| visit.anchor(&format!("statements/{month}"), month.name());
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let ledger = Box::pin(Ledger::load(ctx)).await?;
+    let open = ledger.open_months(ctx).await?;
+    let recent = Box::pin(ledger.closed_costs(ctx)).await;
+    let name = |month: Month| ctx.anchor(&format!("statements/{month}"), month.name());
     let cost = |from_ms: u64, to_ms: u64, usd: &str, unpriced_calls: u64| {
-        let url = Scope::new(Period::between(&visit.calendar, from_ms, to_ms))
-            .report_url(visit, Some(CostDimension::CostCenter.into()));
+        let url = Scope::new(Period::between(&ctx.calendar, from_ms, to_ms))
+            .report_url(ctx, Some(CostDimension::CostCenter.into()));
         html! { a.figure href=(url) { (amount(usd, unpriced_calls, &money_text(usd))) } }
     };
     let mut table = Table::new("Months")
@@ -34,7 +34,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .number("Charged")
         .actions();
     for open in open.iter().rev() {
-        let has_ended = open.range.to_ms <= visit.now_ms;
+        let has_ended = open.range.to_ms <= ctx.now_ms;
         table.push([
             sort_value(open.range.from_ms, name(open.month)),
             if has_ended {
@@ -48,7 +48,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
                 &open.costs.shares,
             ),
             html! { span.muted { "–" } },
-            visit.link_button(&format!("statements/{}", open.month), "small", "Preview"),
+            ctx.link_button(&format!("statements/{}", open.month), "small", "Preview"),
         ]);
     }
     for closed in ledger.closed.iter().rev() {
@@ -67,15 +67,14 @@ sort_value(closed.starts_at_ms, name(month)),
             html! { (format::count(closed.statements)) },
             above_caveat(&cost(closed.starts_at_ms, closed.ends_at_ms, &closed.cost_usd, costs.unpriced_calls), &costs.shares),
             html! { (currency_text(&closed.currency, &closed.total)) },
-            visit.link_button(&format!("statements/{month}"), "small", "View"),
+            ctx.link_button(&format!("statements/{month}"), "small", "View"),
         ]);
     }
     let terms = match &ledger.policy {
         Some(policy) => format!("records/statement_policy/{}/edit", segment(&policy.id)),
         None => "new/statement_policy".to_owned(),
     };
-    let terms =
-        visit.link(&terms, &[("return", "statements")]).filter(|_| visit.has(&Permission::CostBudgetSet));
+    let terms = ctx.link(&terms, &[("return", "statements")]).filter(|_| ctx.has(&Permission::CostBudgetSet));
     let description = format!(
         "Closing a month issues a chargeback statement for each cost center. Months are in {}.",
         ledger.zone()
@@ -83,6 +82,6 @@ sort_value(closed.starts_at_ms, name(month)),
     Page::new("Statements")
         .description(description)
         .action(html! { @if let Some(url) = terms { a.button href=(url) { "Currency and markup" } } })
-        .add(panel(visit.list(table).nouns("month", "months")))
+        .add(panel(ctx.list(table).nouns("month", "months")))
         .reply()
 }

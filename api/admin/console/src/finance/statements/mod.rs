@@ -11,12 +11,12 @@ use crate::route::Route;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::get("statements", |visit| Box::pin(list::show(visit))).needs(&GET_STATEMENTS),
-        Route::get("statements/{month}", |visit| Box::pin(month::show(visit))).needs(&GET_STATEMENTS),
-        Route::get("statements/{month}/download", |visit| Box::pin(actions::download(visit)))
+        Route::get("statements", |ctx| Box::pin(list::show(ctx))).needs(&GET_STATEMENTS),
+        Route::get("statements/{month}", |ctx| Box::pin(month::show(ctx))).needs(&GET_STATEMENTS),
+        Route::get("statements/{month}/download", |ctx| Box::pin(actions::download(ctx)))
             .shows_progress(false)
             .needs(&GET_STATEMENTS),
-        Route::post("statements/{month}/close", |visit| Box::pin(actions::close(visit)))
+        Route::post("statements/{month}/close", |ctx| Box::pin(actions::close(ctx)))
             .needs(&GET_STATEMENTS)
             .needs(&CLOSE_MONTH),
     ]

@@ -13,24 +13,24 @@ use tonic::Status;
 
 use super::actions::DOCUMENTS;
 use super::ledger::{Ledger, currency_text, is_complete, month_of_request};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::finance::costs::{Period, Scope};
 use crate::finance::money::{above_caveat, amount, with_caveat};
 use crate::page::Page;
 use crate::reply::{Outcome, Reply};
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, ctl_command, deferred, panel};
 
 /// Each page of drafts computes all of them, so pages are long.
 const PAGE_STATEMENTS: usize = 200;
 
-pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (month, ledger) = (month_of_request(visit)?, Box::pin(Ledger::load(visit)).await?);
-    if visit.is_fragment() {
-        return Ok(Reply::Fragment(Box::pin(content(visit, &ledger, month)).await?));
+pub(super) async fn show(ctx: &Context) -> Outcome {
+    let (month, ledger) = (month_of_request(ctx)?, Box::pin(Ledger::load(ctx)).await?);
+    if ctx.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(content(ctx, &ledger, month)).await?));
     }
-    let page = || Page::new(&month.name()).parent("Statements", visit.url("statements"));
-    let statements = deferred("statements", &visit.here_with(&[(FRAGMENT_PARAM, "statements")]));
+    let page = || Page::new(&month.name()).parent("Statements", ctx.url("statements"));
+    let statements = deferred("statements", &ctx.here_with(&[(FRAGMENT_PARAM, "statements")]));
     let open = match ledger.find(month) {
         Some(closed) if is_complete(closed) => {
             let description = html! {
@@ -44,14 +44,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         }
         Some(_) => {
             let text = "Not all statements of this month are issued yet. If closing was interrupted, close it again.";
-            return page()
-                .action(close_button(visit, month, false))
-                .add(callout(Tone::Warning, text))
-                .reply();
+            return page().action(close_button(ctx, month, false)).add(callout(Tone::Warning, text)).reply();
         }
-        None => ledger.open_months(visit).await?,
+        None => ledger.open_months(ctx).await?,
     };
-    let has_ended = open.iter().any(|one| one.month == month && one.range.to_ms <= visit.now_ms);
+    let has_ended = open.iter().any(|one| one.month == month && one.range.to_ms <= ctx.now_ms);
     let earlier = open.first().map(|first| first.month).filter(|first| *first < month);
     let (note, action) = match earlier {
         _ if open.iter().all(|one| one.month != month) => {
@@ -61,7 +58,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Some(first) if !ledger.closed.is_empty() => {
             (format!("Months are closed in order, and {} comes first.", first.name()), Markup::default())
         }
-        _ => (String::new(), close_button(visit, month, earlier.is_some())),
+        _ => (String::new(), close_button(ctx, month, earlier.is_some())),
     };
     page()
         .badge(badge(Tone::Info, "Preview"))
@@ -71,7 +68,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .reply()
 }
 
-fn close_button(visit: &Visit, month: Month, skips_earlier: bool) -> Markup {
+fn close_button(ctx: &Context, month: Month, skips_earlier: bool) -> Markup {
     let explanation = html! {
         p {
             strong { "This is final. " }
@@ -79,15 +76,15 @@ fn close_button(visit: &Visit, month: Month, skips_earlier: bool) -> Markup {
             "Later refunds appear in the month in which they are made."
         }
         @if skips_earlier { (callout(Tone::Warning, "Earlier months have costs too. They cannot be closed after this one.")) }
-        (ctl_command(&["statement", "close", &month.to_string(), "--tenant", &visit.tenant]))
+        (ctl_command(&["statement", "close", &month.to_string(), "--tenant", &ctx.tenant]))
     };
     let question = format!("Close {}?", month.name());
-    visit.confirm(&format!("statements/{month}/close"), "primary", "Close month", &question, explanation)
+    ctx.confirm(&format!("statements/{month}/close"), "primary", "Close month", &question, explanation)
 }
 
-async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup, ConsoleError> {
-    let skipped: usize = visit.query.get(PAGE_PARAM).parse().unwrap_or_default();
-    let mut parts = ledger.statements(visit, month, pb::GetStatementsRequest::default()).await?;
+async fn content(ctx: &Context, ledger: &Ledger, month: Month) -> Result<Markup, ConsoleError> {
+    let skipped: usize = ctx.query.get(PAGE_PARAM).parse().unwrap_or_default();
+    let mut parts = ledger.statements(ctx, month, pb::GetStatementsRequest::default()).await?;
     let (mut summary, mut statements, mut position) = (m::ClosedMonth::default(), Vec::new(), 0);
     while statements.len() < PAGE_STATEMENTS
         && let Some(response) = parts.message().await?
@@ -111,7 +108,7 @@ async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup,
         return Ok(html! { (panel(Empty::new(icons::LuReceiptText, "No costs in this month", text))) });
     }
     let next = if position < summary.statements as usize { position.to_string() } else { String::new() };
-    let scope = Scope::new(Period::between(&visit.calendar, summary.starts_at_ms, summary.ends_at_ms));
+    let scope = Scope::new(Period::between(&ctx.calendar, summary.starts_at_ms, summary.ends_at_ms));
     let zone = statements.first().map_or(ledger.zone(), |first| first.terms.zone.as_str());
     let range = TimeRange { from_ms: summary.starts_at_ms, to_ms: summary.ends_at_ms };
     let days = ReportingCalendar::new(zone, 0).unwrap_or(ReportingCalendar::UTC).describe(range);
@@ -119,10 +116,10 @@ async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup,
         statements.len() == summary.statements as usize && statements.iter().all(Statement::is_unpriced);
     let all = statements.iter().filter(|_| statements.len() == summary.statements as usize);
     let shares = to_wire(&sum_shares(all).map_err(|error| Status::internal(error.to_string()))?);
-    let figures = figures(visit, &scope, &summary, is_unpriced, &shares);
-    let table = table(visit, month, &scope, &statements, ledger.find(month).is_some());
+    let figures = figures(ctx, &scope, &summary, is_unpriced, &shares);
+    let table = table(ctx, month, &scope, &statements, ledger.find(month).is_some());
     Ok(
-        html! { p.muted { (days) } (figures) (panel(visit.list(table).nouns("statement", "statements").total(Some(summary.statements.into())).next(&next))) },
+        html! { p.muted { (days) } (figures) (panel(ctx.list(table).nouns("statement", "statements").total(Some(summary.statements.into())).next(&next))) },
     )
 }
 
@@ -132,7 +129,7 @@ fn to_wire(shares: &[StatementShare]) -> Vec<pb::CostShare> {
 }
 
 fn figures(
-    visit: &Visit,
+    ctx: &Context,
     scope: &Scope,
     summary: &m::ClosedMonth,
     is_unpriced: bool,
@@ -149,7 +146,7 @@ fn figures(
     stats([
         Stat::new("Cost", known(money_text(&summary.cost_usd)))
             .note(Tone::Neutral, with_caveat("The sum of the cost records", shares))
-            .link(Some(scope.report_url(visit, Some(By::CostCenter.into())))),
+            .link(Some(scope.report_url(ctx, Some(By::CostCenter.into())))),
         Stat::new("Charged", known(currency_text(&summary.currency, &summary.total)))
             .note(Tone::Neutral, terms),
         Stat::new("Statements", format::count(summary.statements))
@@ -157,7 +154,7 @@ fn figures(
     ])
 }
 
-fn table(visit: &Visit, month: Month, scope: &Scope, statements: &[Statement], is_closed: bool) -> Table {
+fn table(ctx: &Context, month: Month, scope: &Scope, statements: &[Statement], is_closed: bool) -> Table {
     let mut table = Table::new("Statements")
         .column("Cost center")
         .column("Number")
@@ -177,21 +174,21 @@ fn table(visit: &Visit, month: Month, scope: &Scope, statements: &[Statement], i
         let documents = DOCUMENTS.iter().filter(|(format, ..)| is_closed || *format != "proof");
         table.push([
             html! {
-                a href=(part.report_url(visit, None)) { bdi { (name) } }
+                a href=(part.report_url(ctx, None)) { bdi { (name) } }
                 span.subtext {
-                    a href=(part.report_url(visit, Some(By::Principal.into()))) { "By person" } " · "
-                    a href=(part.report_url(visit, Some(By::Session.into()))) { "By session" }
+                    a href=(part.report_url(ctx, Some(By::Principal.into()))) { "By person" } " · "
+                    a href=(part.report_url(ctx, Some(By::Session.into()))) { "By session" }
                 }
             },
             html! { @if is_closed { span.nowrap { (statement.number) } } @else { span.muted { "Draft" } } },
-            html! { @if unpriced > 0 { a.figure href=(part.unpriced_url(visit)) { (format::count(unpriced)) } } },
-            above_caveat(&html! { a.figure href=(part.records_url(visit)) { (cost) } }, &to_wire(&statement.shares)),
+            html! { @if unpriced > 0 { a.figure href=(part.unpriced_url(ctx)) { (format::count(unpriced)) } } },
+            above_caveat(&html! { a.figure href=(part.records_url(ctx)) { (cost) } }, &to_wire(&statement.shares)),
             charged(&statement.markup),
             charged(&statement.total),
             html! {
                 @for (format, label, _) in documents {
                     @let query = [("cost_center", cost_center.as_str()), ("format", *format)];
-                    a.button.small href=(visit.url_with(&format!("statements/{month}/download"), &query))
+                    a.button.small href=(ctx.url_with(&format!("statements/{month}/download"), &query))
                         aria-label={ "Download " (label) " for " (name) } { (label) }
                 }
             },

@@ -5,12 +5,12 @@ use only1mcp_design::{Card, Field};
 use only1mcp_proto::admin::{principals_methods, records_methods, roles_methods};
 use only1mcp_proto::model as m;
 
+use crate::context::Context;
 use crate::page::Page;
 use crate::people::role_name;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::sso::{self, Roles};
-use crate::visit::Visit;
 
 /// No id begins with `-`.
 pub(super) const NO_ROLE: &str = "-";
@@ -28,8 +28,8 @@ pub(super) enum LoginMethod<'p> {
 
 impl<'p> LoginMethod<'p> {
     /// Returns those on offer, the default first.
-    pub(super) fn offered(visit: &Visit, providers: &'p [(m::Provider, u64)]) -> Vec<Self> {
-        let may_configure = visit.may(&records_methods::TRY_PROVIDER);
+    pub(super) fn offered(ctx: &Context, providers: &'p [(m::Provider, u64)]) -> Vec<Self> {
+        let may_configure = ctx.may(&records_methods::TRY_PROVIDER);
         // A provider with SCIM admits only the people whom it has provisioned.
         let company = providers.iter().filter(|(one, _)| {
             one.enabled
@@ -41,9 +41,9 @@ impl<'p> LoginMethod<'p> {
             company.map(|(one, revision)| Self::SingleSignOn(one, *revision)).collect();
         let passwords = providers.iter().filter(|(one, _)| one.r#type == "password");
         match passwords.map(|(one, _)| one.enabled).max() {
-            _ if !visit.may(&principals_methods::RESET_CREDENTIAL) => {}
+            _ if !ctx.may(&principals_methods::RESET_CREDENTIAL) => {}
             Some(true) => methods.push(Self::Password { needs_provider: false }),
-            None if may_configure || !sso::may_read(visit) => {
+            None if may_configure || !sso::may_read(ctx) => {
                 methods.push(Self::Password { needs_provider: may_configure })
             }
             Some(false) | None => {}
@@ -90,9 +90,9 @@ impl<'p> LoginMethod<'p> {
     }
 }
 
-async fn role_field(visit: &Visit, roles: &Roles) -> Field {
+async fn role_field(ctx: &Context, roles: &Roles) -> Field {
     let mut shown: Vec<_> = roles.choices().into_iter().cloned().collect();
-    crate::people::roles::name_owners(visit, shown.iter_mut().collect()).await;
+    crate::people::roles::name_owners(ctx, shown.iter_mut().collect()).await;
     let choices = shown.iter().map(|role| (role.id.as_str(), role_name(role)));
     let options = [("", "Choose a role".to_owned())]
         .into_iter()
@@ -103,32 +103,32 @@ async fn role_field(visit: &Visit, roles: &Roles) -> Field {
         .required()
 }
 
-pub(in crate::people) async fn show(visit: &Visit) -> Outcome {
-    page(visit, &Rejection::default()).await
+pub(in crate::people) async fn show(ctx: &Context) -> Outcome {
+    page(ctx, &Rejection::default()).await
 }
 
-pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
-    let role = match (visit.may(&roles_methods::CREATE_GRANT), visit.may(&roles_methods::LIST_ROLES)) {
+pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
+    let role = match (ctx.may(&roles_methods::CREATE_GRANT), ctx.may(&roles_methods::LIST_ROLES)) {
         (true, true) => {
-            let roles = Roles::load(visit).await?;
-            Some(role_field(visit, &roles).await)
+            let roles = Roles::load(ctx).await?;
+            Some(role_field(ctx, &roles).await)
         }
         (true, false) => Some(
             Field::text("role", "Role").hint("Such as developer. Your roles do not allow you to list them."),
         ),
         (false, _) => None,
     };
-    let providers = sso::providers(visit).await?;
-    let methods = LoginMethod::offered(visit, &providers);
-    let chosen = methods.iter().position(|method| method.value() == visit.form.get("method")).unwrap_or(0);
+    let providers = sso::providers(ctx).await?;
+    let methods = LoginMethod::offered(ctx, &providers);
+    let chosen = methods.iter().position(|method| method.value() == ctx.form.get("method")).unwrap_or(0);
     let needs_address =
         methods.iter().any(|method| matches!(method, LoginMethod::Password { needs_provider: true }));
-    let address = Some(visit.form.get("address").to_owned())
+    let address = Some(ctx.form.get("address").to_owned())
         .filter(|text| !text.is_empty())
-        .unwrap_or_else(|| sso::default_address(visit));
+        .unwrap_or_else(|| sso::default_address(ctx));
     let is_open = (needs_address && address.is_empty())
         || ["address", "projects"].iter().any(|name| !rejection.error(name).is_empty());
-    let filled = |field: Field, name: &str| field.value(visit.form.get(name)).error(rejection.error(name));
+    let filled = |field: Field, name: &str| field.value(ctx.form.get(name)).error(rejection.error(name));
     let fields = html! {
         (rejection.callout)
         div.fields {
@@ -152,18 +152,18 @@ pub(super) async fn page(visit: &Visit, rejection: &Rejection) -> Outcome {
         }
         div.actions {
             button.button.primary { @if methods.len() > 1 { "Send invitation" } @else { "Add person" } }
-            (visit.link_button("people", "", "Cancel"))
+            (ctx.link_button("people", "", "Cancel"))
         }
     };
-    frame(visit, "Invite a person")
+    frame(ctx, "Invite a person")
         .status(rejection.status)
         .description(
             "You get a link to pass on. If a mail server is set up, the person also gets it by email.",
         )
-        .add(html! { div.narrow { (Card::new("").body(visit.post_form("invite", fields))) } })
+        .add(html! { div.narrow { (Card::new("").body(ctx.post_form("invite", fields))) } })
         .reply()
 }
 
-pub(super) fn frame(visit: &Visit, title: &str) -> Page {
-    visit.link("people", &[]).into_iter().fold(Page::new(title), |page, url| page.parent("People", url))
+pub(super) fn frame(ctx: &Context, title: &str) -> Page {
+    ctx.link("people", &[]).into_iter().fold(Page::new(title), |page, url| page.parent("People", url))
 }

@@ -8,13 +8,13 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::form::{LoginMethod, NO_ROLE, frame, page};
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::people::{add, person};
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::sso;
 use crate::task::{Step, Task};
-use crate::visit::Visit;
 
 /// Login pages list providers by id, so this one follows the company's.
 const PASSWORD_PROVIDER: &str = "with-password";
@@ -28,8 +28,8 @@ const FIELDS: [(&str, &str); 7] = [
     ("address", "address"),
 ];
 
-fn plan<'v>(visit: &'v Visit, method: LoginMethod<'_>) -> Result<Task<'v>, Rejection> {
-    let (tenant, email, role) = (&visit.tenant, visit.form.get("email"), visit.form.get("role"));
+fn plan<'v>(ctx: &'v Context, method: LoginMethod<'_>) -> Result<Task<'v>, Rejection> {
+    let (tenant, email, role) = (&ctx.tenant, ctx.form.get("email"), ctx.form.get("role"));
     let parts = email.split_once('@').filter(|(local, domain)| {
         !local.is_empty()
             && !domain.is_empty()
@@ -39,12 +39,12 @@ fn plan<'v>(visit: &'v Visit, method: LoginMethod<'_>) -> Result<Task<'v>, Rejec
     let (_, domain) =
         parts.ok_or_else(|| Rejection::at("email", "Enter one email address, such as ann@example.com."))?;
     let domain = domain.to_lowercase();
-    let mut task = Task::new(visit, "Invite this person?");
+    let mut task = Task::new(ctx, "Invite this person?");
     // The server replaces the address with a generated id.
     let person = m::Principal {
         id: email.to_owned(),
         email: email.to_owned(),
-        ..add::read_account(visit, m::PrincipalKind::Person)?
+        ..add::read_account(ctx, m::PrincipalKind::Person)?
     };
     task.create(pb::record::Kind::Principal(person));
     if !["", NO_ROLE].contains(&role) {
@@ -60,7 +60,7 @@ fn plan<'v>(visit: &'v Visit, method: LoginMethod<'_>) -> Result<Task<'v>, Rejec
         LoginMethod::SingleSignOn(provider, revision) if !provider.mail_domains.contains(&domain) => {
             let trusted =
                 format!("{} is trusted only for {}.", sso::title(provider), provider.mail_domains.join(", "));
-            if !visit.may(&pb::records_methods::TRY_PROVIDER) {
+            if !ctx.may(&pb::records_methods::TRY_PROVIDER) {
                 return Err(Rejection::at("email", format!("{trusted} Choose another way to log in.")));
             }
             if !provider.mail_domains.is_empty() {
@@ -75,7 +75,7 @@ fn plan<'v>(visit: &'v Visit, method: LoginMethod<'_>) -> Result<Task<'v>, Rejec
                 tenant: tenant.clone(),
                 id: PASSWORD_PROVIDER.to_owned(),
                 r#type: "password".to_owned(),
-                address: sso::read_address(visit)?,
+                address: sso::read_address(ctx)?,
                 enabled: true,
                 ..Default::default()
             }));
@@ -86,28 +86,28 @@ fn plan<'v>(visit: &'v Visit, method: LoginMethod<'_>) -> Result<Task<'v>, Rejec
 }
 
 /// Leads to the account that has the address, if the caller may see one.
-async fn existing(visit: &Visit) -> Option<Rejection> {
-    let email = Some(visit.form.get("email"))
-        .filter(|email| email.contains('@') && visit.may(&pb::principals_methods::GET_PRINCIPAL))?;
-    let id = crate::task::get(visit, "principal", email).await.ok()??.name?.name;
+async fn existing(ctx: &Context) -> Option<Rejection> {
+    let email = Some(ctx.form.get("email"))
+        .filter(|email| email.contains('@') && ctx.may(&pb::principals_methods::GET_PRINCIPAL))?;
+    let id = crate::task::get(ctx, "principal", email).await.ok()??.name?.name;
     let mut rejection = Rejection::at("email", "This person already has an account.");
     rejection.status = StatusCode::CONFLICT;
     rejection.callout = callout(
         Tone::Info,
-        html! { "Grant roles or invite them again on " (visit.anchor(&person::path(&id), "their page")) "." },
+        html! { "Grant roles or invite them again on " (ctx.anchor(&person::path(&id), "their page")) "." },
     );
     Some(rejection)
 }
 
-pub(in crate::people) async fn submit(visit: &Visit) -> Outcome {
-    let providers = sso::providers(visit).await?;
-    let method = LoginMethod::offered(visit, &providers)
+pub(in crate::people) async fn submit(ctx: &Context) -> Outcome {
+    let providers = sso::providers(ctx).await?;
+    let method = LoginMethod::offered(ctx, &providers)
         .into_iter()
-        .find(|method| method.value() == visit.form.get("method"));
+        .find(|method| method.value() == ctx.form.get("method"));
     let gone = || {
         Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, "Choose one of the ways to log in."))
     };
-    let rejection = match method.ok_or_else(gone).and_then(|method| Ok((method, plan(visit, method)?))) {
+    let rejection = match method.ok_or_else(gone).and_then(|method| Ok((method, plan(ctx, method)?))) {
         Err(rejection) => rejection,
         Ok((method, task)) => match task.save(&FIELDS).await? {
             Step::Confirm(page) => return page.reply(),
@@ -119,44 +119,41 @@ pub(in crate::people) async fn submit(visit: &Visit) -> Outcome {
                     saved.response.differences.iter().filter_map(|difference| difference.name.clone());
                 let id =
                     names.find(|name| name.kind == "principal").map(|name| name.name).unwrap_or_default();
-                return Box::pin(invite(visit, &id, method)).await;
+                return Box::pin(invite(ctx, &id, method)).await;
             }
         },
     };
-    let rejection = Box::pin(existing(visit)).await.unwrap_or(rejection);
-    Box::pin(page(visit, &rejection)).await
+    let rejection = Box::pin(existing(ctx)).await.unwrap_or(rejection);
+    Box::pin(page(ctx, &rejection)).await
 }
 
-async fn invite(visit: &Visit, id: &str, method: LoginMethod<'_>) -> Outcome {
+async fn invite(ctx: &Context, id: &str, method: LoginMethod<'_>) -> Outcome {
     let mut request = pb::ResetCredentialRequest {
-        options: Some(pb::WriteOptions { wait: true, ..visit.write_options() }),
-        tenant: visit.tenant.clone(),
+        options: Some(pb::WriteOptions { wait: true, ..ctx.write_options() }),
+        tenant: ctx.tenant.clone(),
         principal: id.to_owned(),
         ..Default::default()
     };
     match method {
-        LoginMethod::SingleSignOn(provider, _) if visit.may(&pb::principals_methods::RESET_CREDENTIAL) => {
+        LoginMethod::SingleSignOn(provider, _) if ctx.may(&pb::principals_methods::RESET_CREDENTIAL) => {
             request.invite_to_provider.clone_from(&provider.id);
         }
         LoginMethod::Password { .. } => request.invite = true,
         LoginMethod::SingleSignOn(..) | LoginMethod::Later => {
-            let url = visit.link(&person::path(id), &[]).unwrap_or_else(|| visit.url("invite"));
+            let url = ctx.link(&person::path(id), &[]).unwrap_or_else(|| ctx.url("invite"));
             return Reply::redirect(url, "The person was added. No invitation was sent.");
         }
     }
-    let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
-    let (title, content) = match Box::pin(visit.admin.repeat(send)).await {
+    let send = || async { ctx.admin.principals().reset_credential(request.clone()).await };
+    let (title, content) = match Box::pin(ctx.admin.repeat(send)).await {
         Ok(issued) => ("Invitation created", link(&issued, request.invite)),
         Err(status) => ("Added, but not invited", ConsoleError::from(status).callout()),
     };
     let card = Card::new("").body(html! {
         (content)
-        div.actions { (visit.link_button("invite", "primary", "Invite another person")) (visit.link_button(&person::path(id), "", "Open their page")) }
+        div.actions { (ctx.link_button("invite", "primary", "Invite another person")) (ctx.link_button(&person::path(id), "", "Open their page")) }
     });
-    frame(visit, title)
-        .description(visible(visit.form.get("email")))
-        .add(html! { div.narrow { (card) } })
-        .reply()
+    frame(ctx, title).description(visible(ctx.form.get("email"))).add(html! { div.narrow { (card) } }).reply()
 }
 
 /// An invitation's link, and whether it was mailed.

@@ -6,10 +6,10 @@ use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Duration, Instant};
 
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::rejection::Rejection;
 use crate::upstreams::trial;
-use crate::visit::Visit;
 
 /// Present once the person has seen the servers, so that an absent checkbox means "no".
 pub(super) const LISTED_FIELD: &str = "listed";
@@ -33,7 +33,7 @@ pub(super) enum Test {
 }
 
 pub(super) struct Candidate<'a> {
-    pub(super) visit: &'a Visit,
+    pub(super) ctx: &'a Context,
     pub(super) position: usize,
     pub(super) server: &'a PastedServer,
     pub(super) name: String,
@@ -43,8 +43,8 @@ pub(super) struct Candidate<'a> {
     pub(super) test: Test,
 }
 
-pub(super) fn is_operator(visit: &Visit) -> bool {
-    visit.may(&pb::tenants_methods::CREATE_TENANT)
+pub(super) fn is_operator(ctx: &Context) -> bool {
+    ctx.may(&pb::tenants_methods::CREATE_TENANT)
 }
 
 impl Candidate<'_> {
@@ -54,15 +54,15 @@ impl Candidate<'_> {
     }
 
     pub(super) fn entered(&self, name: &str) -> &str {
-        self.visit.form.secret(&self.field(name))
+        self.ctx.form.secret(&self.field(name))
     }
 
     fn is_ticked(&self, name: &str, default: bool) -> bool {
-        if self.visit.form.get(LISTED_FIELD).is_empty() { default } else { !self.entered(name).is_empty() }
+        if self.ctx.form.get(LISTED_FIELD).is_empty() { default } else { !self.entered(name).is_empty() }
     }
 
     pub(super) fn needs_operator(&self) -> bool {
-        self.server.is_process() && !is_operator(self.visit)
+        self.server.is_process() && !is_operator(self.ctx)
     }
 
     pub(super) fn is_selected(&self) -> bool {
@@ -88,7 +88,7 @@ impl Candidate<'_> {
 
     pub(super) fn upstream(&self) -> m::Upstream {
         let mut upstream = self.server.upstream(&self.answers());
-        (upstream.tenant, upstream.id) = (self.visit.tenant.clone(), self.id.clone());
+        (upstream.tenant, upstream.id) = (self.ctx.tenant.clone(), self.id.clone());
         if upstream.description.is_empty() && self.name != self.id {
             upstream.description.clone_from(&self.name);
         }
@@ -137,7 +137,7 @@ impl Candidate<'_> {
         } else if time >= TEST_TIME_MIN {
             // Nobody has logged in yet, but the server's refusal shows that it is there.
             let anonymous = m::Upstream { oauth: None, ..self.upstream() };
-            self.test = match Box::pin(trial::run(self.visit, &anonymous, time)).await {
+            self.test = match Box::pin(trial::run(self.ctx, &anonymous, time)).await {
                 Ok(result) if self.has_login() && result.advice.starts_with("it requires credentials") => {
                     Test::AsksForLogin
                 }

@@ -7,51 +7,51 @@ use only1mcp_text::visible;
 
 use super::candidate::{Candidate, LISTED_FIELD, Test, is_operator};
 use super::steps::{ACTION_FIELD, ADD, ADD_ANYWAY, SOURCE_FIELD};
+use crate::context::{Context, FRAGMENT_PARAM};
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::task::slug;
 use crate::text::capitalized;
 use crate::upstreams::trial;
-use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::PAGE_ROWS;
 
 const NEEDS_OPERATOR: &str =
     "A local process (stdio) runs on the gateway's nodes, so only an operator can add one.";
 
-fn frame(visit: &Visit, description: &str, content: Markup) -> Page {
+fn frame(ctx: &Context, description: &str, content: Markup) -> Page {
     Page::new("Add server")
         .description(description)
-        .add(html! { div.narrow { (visit.post_form(&visit.path, content)) } })
+        .add(html! { div.narrow { (ctx.post_form(&ctx.path, content)) } })
 }
 
-pub(super) fn source(visit: &Visit, problem: &str) -> Page {
+pub(super) fn source(ctx: &Context, problem: &str) -> Page {
     let text = Field::text_area(SOURCE_FIELD, "Server URL or mcp.json", 8)
         .placeholder("https://mcp.example.com/mcp")
         .hint("Paste a URL, or the configuration from a README, Claude, Cursor or VS Code. You are asked for missing tokens.");
     let name = Field::text("name", "Name")
         .hint("Optional, for a single server. By default it is taken from the text.");
     let fields = html! {
-        div data-precheck=(visit.here_with(&[(FRAGMENT_PARAM, "check")])) { (text.code().sensitive().required().focus(true).error(problem)) }
-        (name.value(visit.form.get("name")))
+        div data-precheck=(ctx.here_with(&[(FRAGMENT_PARAM, "check")])) { (text.code().sensitive().required().focus(true).error(problem)) }
+        (name.value(ctx.form.get("name")))
     };
     let content = html! {
         (Card::new("").body(fields))
         div.actions {
             button.button.primary { (icon(icons::LuPlugZap)) "Test connection" }
-            (visit.link_button("upstreams", "", "Cancel"))
+            (ctx.link_button("upstreams", "", "Cancel"))
         }
         p.muted {
-            @if is_operator(visit) { "The test runs pasted commands on this node, in a sandbox." } @else { (NEEDS_OPERATOR) }
-            " For replicas, OAuth clients and other settings, use the " (visit.anchor("new/upstream", "full form")) "."
+            @if is_operator(ctx) { "The test runs pasted commands on this node, in a sandbox." } @else { (NEEDS_OPERATOR) }
+            " For replicas, OAuth clients and other settings, use the " (ctx.anchor("new/upstream", "full form")) "."
         }
     };
-    frame(visit, "Connect an MCP server, and see its tools before you save it.", content)
+    frame(ctx, "Connect an MCP server, and see its tools before you save it.", content)
 }
 
-pub(super) fn servers(visit: &Visit, pasted: &Pasted, all: &[Candidate<'_>], rejection: &Rejection) -> Page {
+pub(super) fn servers(ctx: &Context, pasted: &Pasted, all: &[Candidate<'_>], rejection: &Rejection) -> Page {
     let has_failure = all.iter().any(|one| one.is_selected() && one.is_complete() && !one.has_passed());
     let content = html! {
-        (visit.carry(SOURCE_FIELD, visit.form.raw(SOURCE_FIELD)))
+        (ctx.carry(SOURCE_FIELD, ctx.form.raw(SOURCE_FIELD)))
         input type="hidden" name=(LISTED_FIELD) value="true";
         (rejection.callout)
         // These fields belong to the text, which no draft has.
@@ -66,10 +66,10 @@ pub(super) fn servers(visit: &Visit, pasted: &Pasted, all: &[Candidate<'_>], rej
                 button.button { (icon(icons::LuPlugZap)) "Test again" }
             }
             @if has_failure { button.button name=(ACTION_FIELD) value=(ADD_ANYWAY) { "Add without a test" } }
-            (visit.link_button(&visit.path, "", "Start over"))
+            (ctx.link_button(&ctx.path, "", "Start over"))
         }
     };
-    frame(visit, "Nothing is saved yet. What you change here is tested before it is added.", content)
+    frame(ctx, "Nothing is saved yet. What you change here is tested before it is added.", content)
         .status(rejection.status)
 }
 
@@ -84,7 +84,7 @@ fn places(all: &[(String, String)]) -> Markup {
 }
 
 fn card(one: &Candidate<'_>, is_alone: bool) -> Card {
-    let (visit, server, title) = (one.visit, one.server, visible(&one.name));
+    let (ctx, server, title) = (one.ctx, one.server, visible(&one.name));
     let target =
         if one.entered("url").is_empty() { server.target() } else { masked_address(one.entered("url")) };
     let target = html! { p.server-target { code { (visible(&target)) } } };
@@ -105,9 +105,9 @@ fn card(one: &Candidate<'_>, is_alone: bool) -> Card {
             }))
         }
         (result(one))
-        @if one.has_passed() { (visit.carry(&one.field("passed"), &one.fingerprint())) }
+        @if one.has_passed() { (ctx.carry(&one.field("passed"), &one.fingerprint())) }
         @for (number, question) in server.questions.iter().enumerate() {
-            (visit.secret_field(&one.field(&format!("value{number}")), &capitalized(&visible(question.trim_start_matches("the input ")))))
+            (ctx.secret_field(&one.field(&format!("value{number}")), &capitalized(&visible(question.trim_start_matches("the input ")))))
         }
         (Field::text(&one.field("name"), "Name").value(&one.name).rich_hint(naming).error(error(one, "name")))
         @if !server.is_process() { (connection(one)) }
@@ -128,7 +128,7 @@ fn result(one: &Candidate<'_>) -> Markup {
         "headers" | "oauth" | "tls.certificate_authority" => {
             html! { a href={ "#" (one.field(path)) } { (label) } }
         }
-        _ => html! { (label) " in the " (one.visit.anchor("new/upstream", "full form")) },
+        _ => html! { (label) " in the " (one.ctx.anchor("new/upstream", "full form")) },
     };
     match &one.test {
         Test::NotRun if one.has_passed() => callout(Tone::Success, "It has passed the test."),
@@ -141,14 +141,14 @@ fn result(one: &Candidate<'_>) -> Markup {
             Tone::Info,
             "The server responds and asks for a login. Each person sees its tools after logging in to it.",
         ),
-        Test::Done(result) => trial::report(one.visit, &one.id, result, &field),
+        Test::Done(result) => trial::report(one.ctx, &one.id, result, &field),
     }
 }
 
 fn connection(one: &Candidate<'_>) -> Markup {
     let has_failed = matches!(one.test, Test::Done(_) | Test::Rejected(_)) && !one.has_passed();
     let token = one
-        .visit
+        .ctx
         .secret_field(&one.field("token"), "Token")
         .hint("An API key or token that all callers share.");
     let header = Field::text(&one.field("header"), "Header")
@@ -172,7 +172,7 @@ fn connection(one: &Candidate<'_>) -> Markup {
                     (address.value(one.address()))
                 }
                 (url.sensitive().error(error(one, "url")))
-                (one.visit.carry(&one.field("url"), one.entered("url")))
+                (one.ctx.carry(&one.field("url"), one.entered("url")))
                 div id=(one.field("tls.certificate_authority")) { (authority.code().value(one.entered("ca")).error(error(one, "ca"))) }
             }
         }

@@ -11,12 +11,12 @@ use tokio::time::{Duration, Instant};
 
 use super::candidate::{Candidate, Test};
 use super::pages;
+use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::task::{self, Step, Task};
 use crate::upstreams::path;
-use crate::visit::Visit;
 
 pub(super) const SOURCE_FIELD: &str = "source";
 /// The name of the buttons that save, and their values.
@@ -30,8 +30,8 @@ const PARALLEL_TESTS: usize = 6;
 /// For all tests together. Load balancers usually wait a minute.
 const TEST_TIMEOUT: Duration = Duration::from_secs(40);
 
-pub(crate) async fn open(visit: &Visit) -> Outcome {
-    pages::source(visit, "").reply()
+pub(crate) async fn open(ctx: &Context) -> Outcome {
+    pages::source(ctx, "").reply()
 }
 
 /// Errors: sentences that quote no value.
@@ -48,55 +48,55 @@ fn read(text: &str) -> Result<Pasted, String> {
     }
 }
 
-pub(crate) async fn submit(visit: &Visit) -> Outcome {
-    let pasted = match read(visit.form.raw(SOURCE_FIELD)) {
+pub(crate) async fn submit(ctx: &Context) -> Outcome {
+    let pasted = match read(ctx.form.raw(SOURCE_FIELD)) {
         // The script asks first, so that a text with an error stays in its field.
-        read if visit.is_fragment() => {
+        read if ctx.is_fragment() => {
             return Ok(Reply::Fragment(html! { (read.err().unwrap_or_default()) }));
         }
-        Err(problem) => return pages::source(visit, &problem).status(StatusCode::BAD_REQUEST).reply(),
+        Err(problem) => return pages::source(ctx, &problem).status(StatusCode::BAD_REQUEST).reply(),
         Ok(pasted) => pasted,
     };
-    let gateway_url = Box::pin(gateway_url(visit)).await;
-    let mut all = Box::pin(candidates(visit, &pasted, &gateway_url)).await?;
-    let action = visit.form.get(ACTION_FIELD);
+    let gateway_url = Box::pin(gateway_url(ctx)).await;
+    let mut all = Box::pin(candidates(ctx, &pasted, &gateway_url)).await?;
+    let action = ctx.form.get(ACTION_FIELD);
     let is_ready = |all: &[Candidate<'_>]| {
         let mut selected = all.iter().filter(|one| one.is_selected());
-        let needs_no_test = action == ADD_ANYWAY || task::is_continued(visit);
+        let needs_no_test = action == ADD_ANYWAY || task::is_continued(ctx);
         !action.is_empty() && selected.all(|one| one.is_complete() && (needs_no_test || one.has_passed()))
     };
     if !is_ready(&all) {
         Box::pin(test(&mut all)).await;
     }
     if !is_ready(&all) {
-        return pages::servers(visit, &pasted, &all, &Rejection::default()).reply();
+        return pages::servers(ctx, &pasted, &all, &Rejection::default()).reply();
     }
-    Box::pin(save(visit, &pasted, &all)).await
+    Box::pin(save(ctx, &pasted, &all)).await
 }
 
 /// It only fills a field that the person sees.
-async fn gateway_url(visit: &Visit) -> String {
-    let known = visit.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await;
+async fn gateway_url(ctx: &Context) -> String {
+    let known = ctx.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await;
     let configured = known.ok().map(|known| known.into_inner().address).filter(|url| !url.is_empty());
-    configured.or_else(|| visit.gateway_origin.clone()).unwrap_or_default()
+    configured.or_else(|| ctx.gateway_origin.clone()).unwrap_or_default()
 }
 
 async fn candidates<'a>(
-    visit: &'a Visit,
+    ctx: &'a Context,
     pasted: &'a Pasted,
     gateway_url: &'a str,
 ) -> Result<Vec<Candidate<'a>>, ConsoleError> {
     let mut all: Vec<Candidate<'a>> = Vec::new();
     for (position, server) in pasted.servers.iter().enumerate() {
-        let first = if pasted.servers.len() == 1 { visit.form.get("name") } else { "" };
-        let names = [visit.form.get(&format!("name.{position}")), first, server.name()];
+        let first = if pasted.servers.len() == 1 { ctx.form.get("name") } else { "" };
+        let names = [ctx.form.get(&format!("name.{position}")), first, server.name()];
         let name = names.into_iter().find(|name| !name.is_empty()).unwrap_or("server").to_owned();
-        let mut id = Box::pin(task::free_id(visit, "upstream", &name)).await?;
+        let mut id = Box::pin(task::free_id(ctx, "upstream", &name)).await?;
         if all.iter().any(|other| other.id == id) {
             let numbered = format!("{id:.24}-{}", position + 1);
-            id = Box::pin(task::free_id(visit, "upstream", &numbered)).await?;
+            id = Box::pin(task::free_id(ctx, "upstream", &numbered)).await?;
         }
-        all.push(Candidate { visit, position, server, name, id, gateway_url, test: Test::NotRun });
+        all.push(Candidate { ctx, position, server, name, id, gateway_url, test: Test::NotRun });
     }
     Ok(all)
 }
@@ -115,27 +115,25 @@ async fn test(all: &mut [Candidate<'_>]) {
     join_all(tests).await;
 }
 
-async fn save(visit: &Visit, pasted: &Pasted, all: &[Candidate<'_>]) -> Outcome {
+async fn save(ctx: &Context, pasted: &Pasted, all: &[Candidate<'_>]) -> Outcome {
     let selected: Vec<&Candidate<'_>> = all.iter().filter(|one| one.is_selected()).collect();
     let (question, target, notice) = match selected.as_slice() {
         [] => {
             let rejection =
                 Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, "Select a server to add."));
-            return pages::servers(visit, pasted, all, &rejection).reply();
+            return pages::servers(ctx, pasted, all, &rejection).reply();
         }
         [one] => ("Add the server?", path(&one.id), "The server was added.".to_owned()),
         several => ("Add the servers?", "tools".to_owned(), format!("{} servers were added.", several.len())),
     };
-    let mut task = Task::new(visit, question);
+    let mut task = Task::new(ctx, question);
     for one in selected {
         task.create(pb::record::Kind::Upstream(one.upstream()));
     }
     match task.save(&[]).await? {
-        Step::Saved(saved) => {
-            saved.redirect(visit.link(&target, &[]).unwrap_or_else(|| visit.url("")), notice)
-        }
+        Step::Saved(saved) => saved.redirect(ctx.link(&target, &[]).unwrap_or_else(|| ctx.url("")), notice),
         Step::Confirm(page) => page.reply(),
-        Step::Rejected(rejection) => pages::servers(visit, pasted, all, &rejection).reply(),
+        Step::Rejected(rejection) => pages::servers(ctx, pasted, all, &rejection).reply(),
     }
 }
 

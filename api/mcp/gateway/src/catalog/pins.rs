@@ -8,10 +8,10 @@ use only1mcp_domain::model::{PinKind, Upstream};
 use super::definition::{approved_instructions, as_pinned, seen_instructions};
 use super::instructions::BYTES_MAX;
 use crate::call::GatewayCall;
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::protocol::{ListKind, Method};
 
-impl Catalogue {
+impl Catalog {
     /// Returns the list in which the item of a call has a pin; `None` if no pin concerns the call.
     pub(crate) fn pinned_list(&self, method: Method, upstream: &Upstream) -> Option<ListKind> {
         let kind = match method {

@@ -5,7 +5,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
-use only1mcp_domain::model::{Catalogue, ToolPin, VirtualServer};
+use only1mcp_domain::model::{Catalog, ToolPin, VirtualServer};
 
 use crate::apply_world::*;
 use crate::login_policy::pass_ms;
@@ -28,14 +28,14 @@ pub fn with_oauth(change: impl FnOnce(&mut OAuth)) -> Upstream {
 }
 
 fn pinning(pins: bool) -> Command {
-    put(Catalogue {
+    put(Catalog {
         pin_tools: Some(pins),
-        ..Catalogue::new(tenant_id("system"), RecordId::new("default").unwrap())
+        ..Catalog::new(tenant_id("system"), RecordId::new("default").unwrap())
     })
 }
 
 fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_CATALOGUE);
+    let mut world = at_level(FEATURE_LEVEL_CATALOG);
     world.must(put(with_oauth(|_| {})));
     assert!(!world.state.is_pinned(&with_oauth(|_| {})));
     world.must(pinning(true));
@@ -146,7 +146,7 @@ fn refresh_claim_ms() {
 #[test]
 fn records_are_checked_and_wait_for_their_level() {
     let server = VirtualServer::of_upstream(tenant_id("acme"), RecordId::new("up").unwrap());
-    let catalogue = Catalogue::new(server.tenant.clone(), server.id.clone());
+    let catalog = Catalog::new(server.tenant.clone(), server.id.clone());
     let renamed = |names: [(&str, &str); 2]| {
         put(VirtualServer {
             names: names.map(|(a, b)| (a.to_owned(), b.to_owned())).into(),
@@ -158,7 +158,7 @@ fn records_are_checked_and_wait_for_their_level() {
         (renamed([("up__a", "x"), ("up__b", "x")]), "twice"),
         (renamed([("up__a", "x"), ("b", "y")]), "UPSTREAM__NAME"),
         (put(VirtualServer { upstream: String::new(), ..server.clone() }), "name items"),
-        (put(Catalogue { published: vec!["up".to_owned()], ..catalogue.clone() }), "address"),
+        (put(Catalog { published: vec!["up".to_owned()], ..catalog.clone() }), "address"),
         (put(with_oauth(|oauth| oauth.client_id = "ours".to_owned())), "oauth.issuer"),
         (put(with_oauth(|oauth| oauth.issuer = "http://sso.example.com".to_owned())), "https"),
         (
@@ -168,10 +168,8 @@ fn records_are_checked_and_wait_for_their_level() {
     ] {
         assert!(world.refused(wrong).to_string().contains(why), "{why}");
     }
-    for early in [put(server), put(catalogue), put(with_oauth(|_| {}))] {
-        assert!(
-            at_level(FEATURE_LEVEL_CATALOGUE - 1).refused(early).to_string().contains("feature level 14")
-        );
+    for early in [put(server), put(catalog), put(with_oauth(|_| {}))] {
+        assert!(at_level(FEATURE_LEVEL_CATALOG - 1).refused(early).to_string().contains("feature level 14"));
     }
     let upstream = Box::new(Upstream {
         handling: Handling { openapi: "{}".to_owned(), ..Handling::default() },

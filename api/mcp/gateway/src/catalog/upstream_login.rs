@@ -8,7 +8,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::call::{Target, upstream_failure};
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::crypto::digest_of;
 use crate::dispatch::Sender;
 use crate::json::{RawObject, RpcError, code, raw, tool_text};
@@ -40,7 +40,7 @@ pub(crate) fn ask_to_log_in(upstream: &str, url: &str, session: Option<&Session>
         }))
 }
 
-impl Catalogue {
+impl Catalog {
     /// Runs the tool. It does no more than a list does, so it needs no admission.
     pub(crate) async fn log_in(
         self: &Arc<Self>,

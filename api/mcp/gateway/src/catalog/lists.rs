@@ -17,11 +17,11 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::call::GatewayCall;
-use crate::catalogue::decoys::decoy_tools;
-use crate::catalogue::definition::as_pinned;
-use crate::catalogue::tool_names::{alias_for, may_host_apps};
-use crate::catalogue::upstream_login::login_tool;
-use crate::catalogue::{Catalogue, SkillView, as_offered};
+use crate::catalog::decoys::decoy_tools;
+use crate::catalog::definition::as_pinned;
+use crate::catalog::tool_names::{alias_for, may_host_apps};
+use crate::catalog::upstream_login::login_tool;
+use crate::catalog::{Catalog, SkillView, as_offered};
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
@@ -63,7 +63,7 @@ impl Shown<'_> {
     }
 }
 
-impl Catalogue {
+impl Catalog {
     /// Returns one page of a merged list as a JSON-RPC result. An upstream that fails hides only its own items, and the
     /// result names it.
     /// Errors: `INVALID_PARAMS` for a cursor that this gateway did not issue.

@@ -19,7 +19,8 @@ use crate::session::Session;
 /// The query parameter with which a page loads a deferred part of itself. Links in that part lead to the whole page.
 pub(crate) const FRAGMENT_PARAM: &str = "_fragment";
 
-pub(crate) struct Visit {
+/// The request, its caller and tenant, and the client through which a handler calls the admin services.
+pub(crate) struct Context {
     /// Calls the admin services with the person's credentials.
     pub(crate) admin: AdminClient,
     /// Names the calls of `admin`, for asking about their progress.
@@ -53,19 +54,19 @@ pub(crate) struct Visit {
     pub(crate) writes: AtomicU32,
 }
 
-impl Visit {
+impl Context {
     /// Returns the URL of a path below the tenant. Variable parts of `path` must be encoded with
     /// [`crate::params::segment`].
     pub(crate) fn url(&self, path: &str) -> String {
         format!("{ROOT}/{}/{path}", self.tenant)
     }
 
-    /// Like [`Visit::url`], with a query. Parameters with an empty value are left out.
+    /// Like [`Context::url`], with a query. Parameters with an empty value are left out.
     pub(crate) fn url_with(&self, path: &str, query: &[(&str, &str)]) -> String {
         with_query(&self.url(path), query.iter().copied())
     }
 
-    /// Like [`Visit::url_with`], but `None` unless the caller may open that page.
+    /// Like [`Context::url_with`], but `None` unless the caller may open that page.
     pub(crate) fn link(&self, path: &str, query: &[(&str, &str)]) -> Option<String> {
         self.may_request(&Method::GET, path).then(|| self.url_with(path, query))
     }

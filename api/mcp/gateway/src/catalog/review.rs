@@ -12,7 +12,7 @@ use tokio::time::{Duration, sleep, timeout};
 
 use super::definition::{seen, seen_instructions};
 use super::pins::usable;
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::ms;
 use crate::json::Message;
 use crate::protocol::{ClientCapabilities, ListKind, Listed, fetch};
@@ -22,21 +22,21 @@ const TOOLS_PER_ENTRY: usize = limits::BATCH_BYTES_MAX / limits::TOOL_DEFINITION
 /// The pause after a report that the cluster did not take.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 
-impl Catalogue {
+impl Catalog {
     /// Reports in the background the items that differ and are not known to. So each is one event until it is approved.
     pub(super) fn review(self: &Arc<Self>, upstream: &Arc<Upstream>, kind: ListKind, list: &Arc<Listed>) {
         let Some(pin_kind) = kind.pin_kind().filter(|_| !list.is_reviewed.load(Ordering::Relaxed)) else {
             return;
         };
         let Some(turn) = self.pool.upstream_state(upstream).begin_review(pin_kind) else { return };
-        let (catalogue, upstream, list) = (self.clone(), upstream.clone(), list.clone());
+        let (catalog, upstream, list) = (self.clone(), upstream.clone(), list.clone());
         self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
-            let is_reported = if catalogue.look(&upstream, pin_kind) == Look::Later {
+            let is_reported = if catalog.look(&upstream, pin_kind) == Look::Later {
                 let all = list.items.iter().map(|item| seen(pin_kind, item));
-                let unknown = all.filter(|one| !catalogue.is_pending(&upstream, pin_kind, one)).collect();
-                catalogue.report(&upstream, pin_kind, unknown).await
+                let unknown = all.filter(|one| !catalog.is_pending(&upstream, pin_kind, one)).collect();
+                catalog.report(&upstream, pin_kind, unknown).await
             } else {
-                catalogue.review_list(&upstream, kind, list.clone()).await
+                catalog.review_list(&upstream, kind, list.clone()).await
             };
             if is_reported {
                 list.is_reviewed.store(true, Ordering::Relaxed)
@@ -60,9 +60,9 @@ impl Catalogue {
             return;
         }
         let Some(turn) = self.pool.upstream_state(upstream).begin_review(KIND) else { return };
-        let (catalogue, upstream, seen) = (self.clone(), upstream.clone(), seen.cloned());
+        let (catalog, upstream, seen) = (self.clone(), upstream.clone(), seen.cloned());
         self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
-            if !catalogue.report(&upstream, KIND, seen.iter().collect()).await {
+            if !catalog.report(&upstream, KIND, seen.iter().collect()).await {
                 sleep(RETRY_AFTER).await;
             }
             drop(turn);
@@ -71,18 +71,18 @@ impl Catalogue {
 
     /// Runs the first review of what an upgrade has pinned, one upstream at a time.
     pub(crate) fn pin_existing_upstreams(self: &Arc<Self>) {
-        let catalogue = self.clone();
+        let catalog = self.clone();
         self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
-            for upstream in catalogue.directory.upstreams(&TenantId::system()) {
+            for upstream in catalog.directory.upstreams(&TenantId::system()) {
                 let is_due = |kind: &PinKind| {
-                    catalogue.cluster.state().pins_kind(&upstream, *kind)
-                        && catalogue.look(&upstream, *kind) == Look::First
+                    catalog.cluster.state().pins_kind(&upstream, *kind)
+                        && catalog.look(&upstream, *kind) == Look::First
                 };
                 if PinKind::ALL.iter().any(is_due)
                     && let Some((connection, _unanswered)) =
-                        catalogue.connect_as(&upstream, ClientCapabilities::default()).await
+                        catalog.connect_as(&upstream, ClientCapabilities::default()).await
                 {
-                    Box::pin(catalogue.review_upstream(&connection)).await;
+                    Box::pin(catalog.review_upstream(&connection)).await;
                 }
             }
         }));

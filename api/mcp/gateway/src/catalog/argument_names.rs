@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use only1mcp_domain::model::Upstream;
 
-use super::Catalogue;
+use super::Catalog;
 use crate::call::Target;
 use crate::crypto::digest_of;
 use crate::dispatch::Sender;
 
-impl Catalogue {
+impl Catalog {
     pub(super) async fn resolve_arguments(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
         let upstream =
             target.upstream.as_ref().and_then(|id| self.directory.upstream(&sender.caller.tenant, id));

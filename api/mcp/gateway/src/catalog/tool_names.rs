@@ -9,7 +9,7 @@ use only1mcp_domain::model::Upstream;
 
 use super::argument_names::is_api;
 use crate::call::Target;
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::dispatch::Sender;
 use crate::json::RawObject;
 use crate::ports::CallerInfo;
@@ -31,14 +31,14 @@ pub(crate) fn may_host_apps(session: Option<&Arc<Session>>) -> bool {
     })
 }
 
-impl Catalogue {
+impl Catalog {
     /// Whether the name of a tool call belongs to no upstream, so that the lists of all must be searched.
     fn lacks_upstream(&self, caller: &CallerInfo, target: &Target) -> bool {
         target.method == Method::CallTool
             && target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id)).is_none()
     }
 
-    /// Whether [`Catalogue::resolve_tool`] may change the target.
+    /// Whether [`Catalog::resolve_tool`] may change the target.
     pub(crate) fn needs_resolving(&self, caller: &CallerInfo, target: &Target) -> bool {
         let upstream = || target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id));
         target.method == Method::CallTool

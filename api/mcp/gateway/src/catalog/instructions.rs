@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, Instant, timeout_at};
 
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::config::ms;
 use crate::ports::CallerInfo;
 use crate::protocol::{ListKind, expose_name};
@@ -15,7 +15,7 @@ use crate::session::Session;
 /// They take room in a model's context. An upstream's that do not fit any more are left out whole.
 pub(super) const BYTES_MAX: usize = 64 << 10;
 
-impl Catalogue {
+impl Catalog {
     pub(crate) async fn instructions(
         self: &Arc<Self>,
         caller: &CallerInfo,

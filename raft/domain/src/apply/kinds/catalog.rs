@@ -9,7 +9,7 @@ use crate::apply::validate::{Check, distinct, domain, ensure, gateway_address, l
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Catalogue, KindGroup, KindInfo, Permission, ReplayImpact};
+use crate::model::{Catalog, KindGroup, KindInfo, Permission, ReplayImpact};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -18,7 +18,7 @@ pub(super) fn check_search(tools_max: u32, most_used: u32) -> Check {
     list("most_used", most_used as usize)
 }
 
-impl Kind for Catalogue {
+impl Kind for Catalog {
     const INFO: KindInfo = KindInfo::new("catalogue", "catalog")
         .summary("How tools are listed to clients, and whether their definitions are pinned.")
         .listed(KindGroup::Upstreams, 30)
@@ -28,7 +28,7 @@ impl Kind for Catalogue {
     /// A catalog publishes to unauthenticated clients, and can turn pinning off.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: CountBound = (|_| 1, "catalogues in one tenant");
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
 
     type Options = ();
 

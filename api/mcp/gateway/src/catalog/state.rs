@@ -1,10 +1,10 @@
-//! The state of the catalogue.
+//! The state of the catalog.
 
 use std::sync::Arc;
 
 use only1mcp_pipeline::Pipeline;
 
-use crate::catalogue::search::ToolUsage;
+use crate::catalog::search::ToolUsage;
 use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::pool::UpstreamPool;
@@ -12,7 +12,7 @@ use crate::ports::{CallPolicy, ClusterView, UpstreamDirectory};
 use crate::shared::Shared;
 
 /// Builds the lists that a caller sees and resolves the names in them.
-pub(crate) struct Catalogue {
+pub(crate) struct Catalog {
     pub(crate) uses: ToolUsage,
     pub(crate) config: Arc<Config>,
     pub(crate) lifecycle: Arc<Lifecycle>,
@@ -23,7 +23,7 @@ pub(crate) struct Catalogue {
     pub(crate) pool: Arc<UpstreamPool>,
 }
 
-impl Catalogue {
+impl Catalog {
     pub(crate) fn new(shared: &Shared, pool: &Arc<UpstreamPool>) -> Arc<Self> {
         Arc::new(Self {
             uses: ToolUsage::default(),

@@ -1,8 +1,8 @@
-//! Generates what feature level 14 adds: virtual servers, catalogues, pins, and upstreams with OAuth or OpenAPI.
+//! Generates what feature level 14 adds: virtual servers, catalogs, pins, and upstreams with OAuth or OpenAPI.
 
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::*;
-use only1mcp_domain::model::{AnyRecord, Catalogue, ToolPin, UpstreamLogin, VirtualServer};
+use only1mcp_domain::model::{AnyRecord, Catalog, ToolPin, UpstreamLogin, VirtualServer};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 
@@ -12,7 +12,7 @@ use crate::random::Gen;
 const GROUP: u64 = 330;
 
 impl Gen {
-    pub fn catalogue_entries(&self) -> [Entry; 2] {
+    pub fn catalog_entries(&self) -> [Entry; 2] {
         let mut g = self.separate(GROUP);
         let tools =
             g.list(|g| ObservedTool { name: g.text(), definition: g.text(), marks: g.list(Gen::text) });
@@ -34,7 +34,7 @@ impl Gen {
         [Command::RecordTools(seen), Command::KeepTokens(Box::new(change))].map(|command| g.entry(command))
     }
 
-    pub fn catalogue_rows(&self) -> [RowValue; 6] {
+    pub fn catalog_rows(&self) -> [RowValue; 6] {
         let mut g = self.separate(GROUP + 1);
         let oauth = OAuth {
             client_id: g.text(),
@@ -64,7 +64,7 @@ impl Gen {
                 ..VirtualServer::of_upstream(g.tenant_id(), g.record_id())
             }
             .into(),
-            Catalogue {
+            Catalog {
                 tenant: g.tenant_id(),
                 id: g.record_id(),
                 address: g.text(),

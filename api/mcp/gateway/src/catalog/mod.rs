@@ -19,6 +19,6 @@ mod virtual_server;
 pub(crate) use definition::as_approved;
 pub(crate) use search::{CALL_TOOL, FIND_TOOLS};
 pub(crate) use skills::SkillView;
-pub(crate) use state::Catalogue;
+pub(crate) use state::Catalog;
 pub(crate) use upstream_login::{LOG_IN, ask_to_log_in};
 pub(crate) use virtual_server::as_offered;

@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::catalogue::Catalogue;
-use crate::catalogue::lists::{Gathered, Shown};
+use crate::catalog::Catalog;
+use crate::catalog::lists::{Gathered, Shown};
 use crate::dispatch::Sender;
 use crate::json::{Message, RawObject, raw, string, tool_text};
 use crate::ports::CallerInfo;
@@ -50,11 +50,11 @@ impl ToolUsage {
     }
 }
 
-impl Catalogue {
+impl Catalog {
     /// Returns `tools_max` and `most_used`, if there is a search at the caller's address.
     fn search_of(&self, caller: &CallerInfo) -> Option<(u32, u32)> {
         let own = caller.server.as_ref().map(|server| (server.tools_max, server.most_used));
-        let common = self.cluster.state().catalogue(&caller.tenant).map(|one| (one.tools_max, one.most_used));
+        let common = self.cluster.state().catalog(&caller.tenant).map(|one| (one.tools_max, one.most_used));
         own.into_iter().chain(common).find(|(tools_max, _)| *tools_max > 0)
     }
 

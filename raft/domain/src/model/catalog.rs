@@ -7,7 +7,7 @@ use crate::model::Upstream;
 use crate::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Catalogue {
+pub struct Catalog {
     pub tenant: TenantId,
     pub id: RecordId,
     /// Where clients reach the gateway, without a path.
@@ -27,7 +27,7 @@ pub struct Catalogue {
     pub sessions_only: bool,
 }
 
-impl Catalogue {
+impl Catalog {
     /// A catalog with default settings.
     pub fn new(tenant: TenantId, id: RecordId) -> Self {
         let (address, namespace, published, unpinned) = Default::default();
@@ -47,18 +47,18 @@ impl Catalogue {
 }
 
 impl State {
-    pub fn catalogue<'s>(&'s self, tenant: &'s TenantId) -> Option<&'s Catalogue> {
-        of_tenant(&self.plain.catalogues, tenant).next()
+    pub fn catalog<'s>(&'s self, tenant: &'s TenantId) -> Option<&'s Catalog> {
+        of_tenant(&self.plain.catalogs, tenant).next()
     }
 
     /// An upstream that identifies callers may list different tools for each, so it is pinned only on request.
     pub fn is_pinned(&self, upstream: &Upstream) -> bool {
-        let catalogue = self.catalogue(&upstream.tenant);
-        self.feature_level() >= limits::FEATURE_LEVEL_CATALOGUE
+        let catalog = self.catalog(&upstream.tenant);
+        self.feature_level() >= limits::FEATURE_LEVEL_CATALOG
             && !upstream.is_model_provider()
-            && catalogue
+            && catalog
                 .and_then(|one| one.pin_tools)
                 .unwrap_or(upstream.tenant.is_system() && !upstream.is_personal())
-            && !catalogue.is_some_and(|one| one.unpinned.iter().any(|id| id == upstream.id.as_str()))
+            && !catalog.is_some_and(|one| one.unpinned.iter().any(|id| id == upstream.id.as_str()))
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::catalogue::Catalogue;
+use crate::catalog::Catalog;
 use crate::json::{RawObject, raw};
 use crate::protocol::ListKind;
 use crate::session::Session;
@@ -21,7 +21,7 @@ struct Entry<'a> {
     hidden: bool,
 }
 
-impl Catalogue {
+impl Catalog {
     /// Returns `tools` and `unavailable`. `only` is the id of an upstream. With `include_hidden`, which the caller of this
     /// function must have authorized, the tools that the session does not get are added.
     pub(crate) async fn inventory(
