@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::hex;
 use only1mcp_domain::limits::ROW_KEY_BYTES_MAX;
 
 use crate::encryption::{RowGuard, STORED_ROW_BYTES_MAX};
@@ -57,7 +58,7 @@ pub(crate) fn stored_value(stored_key: &[u8], value: &[u8]) -> Vec<u8> {
 /// Errors: `Corrupt`.
 pub(crate) fn open_value<'a>(stored_key: &[u8], stored: &'a [u8]) -> Result<&'a [u8], StorageError> {
     let damaged = |detail: &str| StorageError::Corrupt {
-        what: format!("row {}", hex(caller_key(stored_key))),
+        what: format!("row {}", hex::encode(caller_key(stored_key))),
         detail: detail.to_owned(),
     };
     let (head, value) = stored.split_first_chunk::<CRC_BYTES>().ok_or_else(|| damaged("too short"))?;
@@ -65,10 +66,6 @@ pub(crate) fn open_value<'a>(stored_key: &[u8], stored: &'a [u8]) -> Result<&'a 
         return Err(damaged("checksum does not match"));
     }
     Ok(value)
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().take(64).map(|b| format!("{b:02x}")).collect()
 }
 
 /// Checks the size of all rows. Of several changes to one key, the last one counts.

@@ -29,7 +29,6 @@ pub mod error;
 mod external;
 mod gate;
 mod health;
-mod hex;
 mod incidents;
 mod json_transport;
 mod long_read;

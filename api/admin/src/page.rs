@@ -7,14 +7,13 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use only1mcp_domain::hash::Sha3;
-use only1mcp_domain::limits;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::State;
+use only1mcp_domain::{hex, limits};
 use parking_lot::Mutex;
 
 use crate::call::AdminCall;
 use crate::error::AdminError;
-use crate::hex;
 use crate::order_by::{OrderBy, SortValue};
 use crate::ports::View;
 

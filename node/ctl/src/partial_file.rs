@@ -8,7 +8,7 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use only1mcp_proofs::hex;
+use only1mcp_domain::hex;
 use only1mcp_storage::atomic_file;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -176,7 +176,7 @@ impl PartialFile {
 
     /// Returns the SHA-256 of what [`Self::append`] has written, in this run and those that it continues.
     pub(crate) fn checksum(&self) -> String {
-        hex(&self.hasher.clone().finalize())
+        hex::encode(&self.hasher.clone().finalize())
     }
 
     /// Appends all of `source`.

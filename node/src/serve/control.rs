@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use only1mcp_cluster::{Supervisor, Tasks, idle};
+use only1mcp_domain::hex;
 use only1mcp_node_protocols::encryption::progress::ReencryptionStatus;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
@@ -164,7 +165,7 @@ impl Drop for ControlSocket {
 
 /// Makes a new secret, in a new file that only this user can read.
 fn write_secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
-    let secret = Zeroizing::new(only1mcp_proofs::hex(&HostEntropy.bytes::<32>()));
+    let secret = Zeroizing::new(hex::encode(&HostEntropy.bytes::<32>()));
     let _ = std::fs::remove_file(path);
     let file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
     file.and_then(|mut file| file.write_all(secret.as_bytes()))

@@ -250,7 +250,7 @@ number_id!(
 
 fn hex_digits<const N: usize>(bytes: [u8; N]) -> [[u8; 2]; N] {
     let mut pairs = [[0; 2]; N];
-    hex::encode(&bytes, &mut pairs);
+    hex::encode_into(&bytes, &mut pairs);
     pairs
 }
 
@@ -285,7 +285,7 @@ macro_rules! bytes_id {
                     return None;
                 }
                 let mut out = [0u8; $len];
-                hex::decode(pairs, &mut out);
+                hex::decode_into(pairs, &mut out);
                 Some(Self(out))
             }
         }

@@ -14,6 +14,7 @@ use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
     Verifier, event_digest,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, CallId, DecisionId, NodeId, Revision, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proofs::exported::{FORMAT, Head, Header, Line, VerifyOptions, readable, verify};
@@ -135,7 +136,7 @@ fn export(events: &[ChainedEvent]) -> String {
             index: sealed.index.0,
             digest: sealed.digest.to_string(),
             hash: sealed.hash.to_string(),
-            bytes: Some(only1mcp_proofs::hex(&sealed.bytes)),
+            bytes: Some(hex::encode(&sealed.bytes)),
             expired: None,
             event: Some(readable(&audit::decode(&sealed.bytes).unwrap())),
             personal: None,

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::audit::merkle::{PROOF_HASHES_MAX, is_consistent, leaf, root_by_inclusion};
 use only1mcp_domain::audit::{AuditEvent, decode, event_digest, link};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use serde::{Deserialize, Serialize};
 
@@ -59,14 +60,6 @@ fn path(texts: &[String]) -> Result<Vec<Digest>, ProofError> {
     texts.iter().map(|text| hash(text, "a hash of the path")).collect()
 }
 
-fn unhex(text: &str) -> Option<Vec<u8>> {
-    if !text.len().is_multiple_of(2) || !text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f')) {
-        return None;
-    }
-    let pairs = text.as_bytes().chunks_exact(2);
-    pairs.map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()).collect()
-}
-
 impl Bundle {
     /// Errors: `MALFORMED`.
     pub fn parse(text: &str) -> Result<Self, ProofError> {
@@ -89,7 +82,7 @@ impl Bundle {
         let (previous, digest) = (hash(&self.previous, "previous")?, hash(&self.digest, "digest")?);
         let (own, path) = (hash(&self.hash, "hash")?, path(&self.path)?);
         let bytes = match &self.bytes {
-            Some(text) => Some(unhex(text).ok_or_else(|| malformed("bytes are not hexadecimal"))?),
+            Some(text) => Some(hex::decode(text).ok_or_else(|| malformed("bytes are not hexadecimal"))?),
             None => None,
         };
         if let Some(receipt) = receipt

@@ -1,12 +1,11 @@
 //! Serde adapters for hashes that are not finished yet. Their state is written as hexadecimal text.
 
+use only1mcp_domain::hex;
 use serde::de::Error as _;
 use serde::{Deserialize as _, Deserializer, Serializer};
 
-use crate::text::{hex, unhex};
-
 fn restore<'de, D: Deserializer<'de>, T>(input: D, read: fn(&[u8]) -> Option<T>) -> Result<T, D::Error> {
-    let bytes = unhex(&String::deserialize(input)?);
+    let bytes = hex::decode(&String::deserialize(input)?);
     bytes.and_then(|bytes| read(&bytes)).ok_or_else(|| D::Error::custom("invalid hash state"))
 }
 
@@ -17,7 +16,7 @@ pub(crate) mod sha256 {
     use super::{Deserializer, Serializer, hex, restore};
 
     pub(crate) fn serialize<S: Serializer>(hasher: &Sha256, out: S) -> Result<S::Ok, S::Error> {
-        out.serialize_str(&hex(&SerializableState::serialize(hasher)))
+        out.serialize_str(&hex::encode(&SerializableState::serialize(hasher)))
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(input: D) -> Result<Sha256, D::Error> {
@@ -31,7 +30,7 @@ pub(crate) mod sha3 {
     use super::{Deserializer, Serializer, hex, restore};
 
     pub(crate) fn serialize<S: Serializer>(hasher: &Sha3, out: S) -> Result<S::Ok, S::Error> {
-        out.serialize_str(&hex(&hasher.save()))
+        out.serialize_str(&hex::encode(&hasher.save()))
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(input: D) -> Result<Sha3, D::Error> {

@@ -31,5 +31,5 @@ pub use key::{SigningKey, verifies};
 pub use note::{KeyType, Note, NoteError, NoteSignature, VerifierKey, key_id};
 pub use pinned::{KEYS_FORMAT, Pinned, SignerKey};
 pub use policy::{Signed, check_signers, count_signers, witnessed_at};
-pub use text::{base64, hex, unbase64, unhex};
+pub use text::{base64, unbase64};
 pub use witness::{Answer, Known, Log, Witness};

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::hex;
+
 use crate::provider::Purpose;
 
 /// The owner, id and purpose of a key.
@@ -21,7 +23,7 @@ pub struct KeyContext {
 impl KeyContext {
     /// Returns the context as name-value pairs, as a KMS takes them and writes them to its log.
     pub fn pairs(&self) -> BTreeMap<&'static str, String> {
-        let ring = self.ring.iter().map(|byte| format!("{byte:02x}")).collect();
+        let ring = hex::encode(&self.ring);
         let owner = match self.purpose {
             Purpose::Data | Purpose::Names | Purpose::Generation => "only1mcp:node",
             Purpose::Tenant => "only1mcp:tenant",

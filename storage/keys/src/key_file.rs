@@ -16,6 +16,7 @@ use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::{BoxFuture, ready};
+use only1mcp_domain::hex;
 use only1mcp_storage::Key32;
 use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
 use parking_lot::RwLock;
@@ -336,7 +337,7 @@ fn new_entry(path: &Path) -> Result<KeyFileEntry, KeyError> {
     let key = wrap::random_key().map_err(random)?;
     let mut id = [0; 8];
     aws_lc_rs::rand::fill(&mut id).map_err(random)?;
-    let id = id.iter().map(|byte| format!("{byte:02x}")).collect();
+    let id = hex::encode(&id);
     Ok(KeyFileEntry { id, key: STANDARD.encode(key.bytes()) })
 }
 

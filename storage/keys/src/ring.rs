@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use only1mcp_domain::hex;
 use only1mcp_storage::{DataDirectory, EncryptionKeys, Key32, StorageError};
 use serde::{Deserialize, Serialize};
 
@@ -161,7 +162,7 @@ impl KeyRing {
         aws_lc_rs::rand::fill(&mut id).map_err(|_| damaged("the system's random source failed"))?;
         let mut ring = Self {
             format: FORMAT,
-            ring: id.iter().map(|byte| format!("{byte:02x}")).collect(),
+            ring: hex::encode(&id),
             cluster: owner.cluster.clone(),
             node: owner.node.clone(),
             current: 1,

@@ -91,7 +91,7 @@ impl Streams {
         for run in pairs.chunks(RUN_BYTES_MAX) {
             let start = self.binary.len();
             self.binary.resize(start + run.len(), 0);
-            hex::decode(run, self.binary.get_mut(start..).unwrap_or_default());
+            hex::decode_into(run, self.binary.get_mut(start..).unwrap_or_default());
             self.end_run(start, HEX, REPEATED_HEX);
         }
     }
@@ -197,7 +197,7 @@ fn push_digits(out: &mut Vec<u8>, bytes: &[u8]) {
     let start = out.len();
     out.resize(start + 2 * bytes.len(), 0);
     let (pairs, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<2>();
-    hex::encode(bytes, pairs);
+    hex::encode_into(bytes, pairs);
 }
 
 /// Fills in the length and checksum of the open record, which ends where `out` does. Returns the chain's head after it.

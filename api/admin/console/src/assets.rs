@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use axum::response::{IntoResponse as _, Response};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use only1mcp_domain::hex;
 use sha2::{Digest as _, Sha256};
 
 use crate::dispatch::ROOT;
@@ -39,7 +40,7 @@ static STYLES: LazyLock<String> = LazyLock::new(|| {
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let digest = Sha256::new().chain_update(&*STYLES).chain_update(FAVICON);
     let digest = SCRIPTS.iter().fold(digest, |digest, (_, script)| digest.chain_update(script)).finalize();
-    digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect()
+    hex::prefix(&digest, 6)
 });
 
 pub(crate) fn url(name: &str, query: &[(&str, &str)]) -> String {

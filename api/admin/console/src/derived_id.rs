@@ -1,6 +1,7 @@
 //! Derives the id of a new record from its name.
 
 use http::StatusCode;
+use only1mcp_domain::hex;
 use only1mcp_domain::limits::SLUG_BYTES_MAX;
 use only1mcp_domain::model::BUILT_IN_ROLES;
 use only1mcp_proto::admin as pb;
@@ -25,8 +26,7 @@ pub(crate) fn slug(name: &str, fallback: &str) -> String {
     {
         return stem;
     }
-    let digest: String =
-        Sha256::digest(text.trim()).iter().take(3).map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex::prefix(&Sha256::digest(text.trim()), 3);
     with_suffix(&stem, &digest)
 }
 

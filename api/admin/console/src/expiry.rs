@@ -4,6 +4,7 @@ use axum::response::{IntoResponse as _, Response};
 use http::request::Parts;
 use maud::{Markup, html};
 use only1mcp_design::dialog;
+use only1mcp_domain::hex;
 use sha2::{Digest as _, Sha256};
 
 use crate::context::Context;
@@ -25,7 +26,7 @@ pub(crate) async fn serve(console: &Console, request: &Parts) -> Result<Response
 pub(crate) fn markup(ctx: &Context, page: &Page) -> Markup {
     let Some(remaining) = ctx.session.remaining() else { return Markup::default() };
     let owner = Sha256::digest(format!("{}/{}", ctx.caller.tenant, ctx.caller.principal));
-    let owner: String = owner.iter().take(12).map(|byte| format!("{byte:02x}")).collect();
+    let owner = hex::prefix(&owner, 12);
     let posted = ctx.form.iter().next().map(|_| page.status.as_u16());
     let content = html! {
         div.stack {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use sha2::{Digest as _, Sha256};
@@ -85,7 +86,7 @@ pub(crate) fn add(ctx: &Context, dry_run: &pb::ApplyResponse, request: &mut pb::
     }
     let offered = ctx.form.get(TOOLS_FIELD).split_whitespace().collect();
     for tools in covered_by_both(&offered, &unpriced(ctx, dry_run)) {
-        let digest: String = Sha256::digest(tools).iter().take(3).map(|byte| format!("{byte:02x}")).collect();
+        let digest = hex::prefix(&Sha256::digest(tools), 3);
         let price = pb::Price {
             tenant: ctx.tenant.clone(),
             id: format!("free-{}-{digest}", slug(tools.trim_end_matches("__*"), "tools")),

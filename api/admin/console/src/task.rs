@@ -5,6 +5,7 @@ use http::StatusCode;
 use maud::html;
 use only1mcp_client::error_code;
 use only1mcp_design::{Tone, callout, icon, icons};
+use only1mcp_domain::hex;
 use only1mcp_proto::{admin as pb, model as m};
 use rust_decimal::Decimal;
 use sha2::{Digest as _, Sha256};
@@ -225,7 +226,7 @@ fn forbidden(dry_run: &pb::ApplyResponse) -> Option<Rejection> {
 /// Numbers are left out, because the usage that a warning quotes changes with every call.
 fn digest(warnings: &[String]) -> String {
     let words: String = warnings.concat().chars().filter(|letter| letter.is_alphabetic()).collect();
-    Sha256::digest(words).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hex::prefix(&Sha256::digest(words), 8)
 }
 
 /// Returns whether this submission comes from the confirmation.

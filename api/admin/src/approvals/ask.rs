@@ -4,8 +4,8 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob};
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
 use super::describe;
@@ -14,8 +14,8 @@ use super::visibility::Visibility;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::wire;
 use crate::write::Write;
-use crate::{hex, wire};
 
 /// For how long something is asked if the request does not say.
 const FOR_MS_DEFAULT: u64 = 3_600_000;

@@ -2,9 +2,10 @@
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::ChainedEvent;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::NodeRole;
-use only1mcp_proofs::{Bundle, PROOF_FORMAT, hex};
+use only1mcp_proofs::{Bundle, PROOF_FORMAT};
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
 
@@ -52,7 +53,7 @@ pub(crate) async fn bundle(
         previous: previous.to_string(),
         digest: event.digest.to_string(),
         hash: event.hash.to_string(),
-        bytes: Some(hex(&event.bytes)),
+        bytes: Some(hex::encode(&event.bytes)),
         checkpoint,
         path: path.iter().map(ToString::to_string).collect(),
     })

@@ -2,6 +2,7 @@
 //! the range that is left.
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::hex;
 use only1mcp_domain::model::Permission;
 use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
@@ -18,7 +19,6 @@ use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::hex;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::ports::View;
 

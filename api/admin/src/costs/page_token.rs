@@ -3,11 +3,10 @@
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{hex, secret};
 use subtle::ConstantTimeEq as _;
 
-use crate::hex;
 use crate::ports::View;
 
 const TAG_BYTES: usize = 16;

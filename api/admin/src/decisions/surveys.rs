@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use only1mcp_domain::decide::{self, Ability, AccessPeriod, Action, Answer, Request};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 use pb::who_can_response::Entry;
 use prost::Message;
@@ -18,7 +18,6 @@ use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::hex;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::ports::View;
 

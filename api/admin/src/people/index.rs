@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use imbl::OrdMap;
 use only1mcp_cluster::{Opened, PersonalPort};
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind, SlotPart};
 use only1mcp_domain::state::{State, Versioned};
@@ -140,7 +141,7 @@ impl MailIndex {
     pub(super) fn new_id(&self, state: &State, tenant: &TenantId, address: &str) -> Option<PrincipalId> {
         let candidate = |attempt: u32| {
             let digest = self.digest(tenant, &format!("{attempt} {address}"));
-            PrincipalId::new(format!("{ID_PREFIX}{}", crate::hex::encode(digest.get(..6)?))).ok()
+            PrincipalId::new(format!("{ID_PREFIX}{}", hex::encode(digest.get(..6)?))).ok()
         };
         (0..u32::MAX).filter_map(candidate).find(|id| {
             let key = (tenant.clone(), id.clone());

@@ -2,9 +2,9 @@
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Permission, Protocol, Reset};
 use only1mcp_domain::secret;
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
 use super::mail;
@@ -13,8 +13,8 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::wire;
 use crate::write::derive_secret_id;
-use crate::{hex, wire};
 
 pub(crate) async fn reset(
     core: &Core,

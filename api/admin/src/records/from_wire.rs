@@ -5,19 +5,19 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::hash::Sha3;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, AttributionTarget, Detector, Grant, Tenant, Upstream};
 use only1mcp_domain::redact::REDACTED;
 use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
 
 use super::defaults::RecordContext;
 use crate::error::AdminError;
-use crate::{budgets, hex, prices, principals, roles, tenants, upstreams, webhooks, wire};
+use crate::{budgets, prices, principals, roles, tenants, upstreams, webhooks, wire};
 
 /// A record, and the text of a secret that was made for it.
 pub(super) type Built = (AnyRecord, Option<String>);

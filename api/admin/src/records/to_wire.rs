@@ -1,8 +1,8 @@
 //! Shows records of any kind to a caller who may read them. Secrets are left out, or shown by a fingerprint.
 
 use only1mcp_domain::model::{AnyRecord, Upstream};
-use only1mcp_domain::secret;
 use only1mcp_domain::state::{State, Versioned};
+use only1mcp_domain::{hex, secret};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec::HIDDEN_SECRET;
 use only1mcp_proto::log::any_record::Kind as Stored;
@@ -15,7 +15,7 @@ use crate::core::Core;
 use crate::ports::View;
 use crate::subjects::{open_approval, open_calls, open_incident, open_instance, open_key, open_principal};
 use crate::upstream_record::RecordBuilder;
-use crate::{budgets, hex, prices, webhooks};
+use crate::{budgets, prices, webhooks};
 
 /// Characters of a secret's fingerprint.
 const FINGERPRINT_CHARS: usize = 12;

@@ -4,10 +4,10 @@ use std::ops::Bound;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Grant, Permission};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
@@ -54,7 +54,7 @@ pub(crate) async fn create(
     });
     let result = write.await?;
     // A generated id is derived from the command's, so a retry returns the same one.
-    let generated = || result.as_ref().map(|r| crate::hex::encode(&r.command_id)).unwrap_or_default();
+    let generated = || result.as_ref().map(|r| hex::encode(&r.command_id)).unwrap_or_default();
     let grant_id = named.unwrap_or_else(|| format!("g{}", generated()));
     Ok(pb::CreateGrantResponse { grant_id, result })
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{RoleId, UpstreamId};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::price::PriceBook;
@@ -21,7 +22,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::search::Search;
-use crate::{hex, prices, wire};
+use crate::{prices, wire};
 
 const CALLERS_SHOWN: usize = 20;
 const UPSTREAM_DESCRIPTION_CHARS: usize = 60;

@@ -5,11 +5,12 @@ use std::io::Cursor;
 use bytes::Bytes;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent, Signers};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{ClusterSettings, NodeRole};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proofs::exported::{ExportSigned, FORMAT, Head, Header, Line, Trailer, VerifyOptions, verify};
-use only1mcp_proofs::{Origin, Pinned, SigningKey, hex};
+use only1mcp_proofs::{Origin, Pinned, SigningKey};
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::Part;
 
@@ -102,7 +103,7 @@ fn line(message: &pb::ExportAuditResponse) -> String {
     let line = match message.part.clone().unwrap() {
         Part::Header(header) => serde_json::to_string(&Header {
             format: FORMAT.into(),
-            cluster_id: hex(&header.cluster_id),
+            cluster_id: hex::encode(&header.cluster_id),
             tenant: header.tenant,
             start: Head::of(ChainHead {
                 index: AuditIndex(header.start_index),
@@ -121,8 +122,11 @@ fn line(message: &pb::ExportAuditResponse) -> String {
             serde_json::to_string(&Line::of(&event, None, None))
         }
         Part::Signature(last) => {
-            let signed =
-                ExportSigned { node: last.node, key: hex(&last.key), signature: hex(&last.signature) };
+            let signed = ExportSigned {
+                node: last.node,
+                key: hex::encode(&last.key),
+                signature: hex::encode(&last.signature),
+            };
             serde_json::to_string(&Trailer { signed, checkpoint: None })
         }
     };

@@ -7,12 +7,13 @@ use only1mcp_chargeback::Statement;
 use only1mcp_cluster::{StatementFormat, StatementsPort as _};
 use only1mcp_domain::audit::{Signers, decode};
 use only1mcp_domain::cost::CostRecord;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, NodeId, TenantId};
 use only1mcp_domain::limits::{
     FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_COST_BASIS, STATEMENT_TEMPLATE_BYTES_MAX,
 };
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_proofs::{Origin, Pinned, hex};
+use only1mcp_proofs::{Origin, Pinned};
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_statements::StatementProof;
 use pb::statements_client::StatementsClient;
@@ -183,7 +184,8 @@ async fn only_an_unchanged_document_verifies() {
     let template = StatementProof { template: "0.10".into(), ..proof.clone() };
     assert_eq!(check(&template, cheaper.as_bytes()), Err("STATEMENT_EDITED"));
     let mut event = proof.clone();
-    event.event.bytes = proof.event.bytes.as_ref().map(|bytes| bytes.replace(&hex(b"1.00"), &hex(b"0.10")));
+    event.event.bytes =
+        proof.event.bytes.as_ref().map(|bytes| bytes.replace(&hex::encode(b"1.00"), &hex::encode(b"0.10")));
     assert_eq!(check(&event, cheaper.as_bytes()), Err("EDITED"));
     event.event.bytes = None;
     assert_eq!(check(&event, &documents[1].content), Err("NOT_A_STATEMENT"));

@@ -1,6 +1,6 @@
 //! The manifest of a pack: what it covers, how each table was selected, what is missing, and the hash of every file.
 
-use only1mcp_proofs::hex;
+use only1mcp_domain::hex;
 use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -132,7 +132,7 @@ impl PackFile {
 }
 
 pub(crate) fn sha256(bytes: &[u8]) -> String {
-    hex(&Sha256::digest(bytes))
+    hex::encode(&Sha256::digest(bytes))
 }
 
 /// Whether a pack or one of its files can have this name. Such a name stays within its directory.

@@ -5,7 +5,8 @@ use std::io::{self, BufRead, Read as _};
 
 use only1mcp_domain::activity::{PACK_ACTION, PACK_RESOURCE};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
-use only1mcp_proofs::{Bundle, ProofError, Proven, Trust, VerifierKey, hex};
+use only1mcp_domain::hex;
+use only1mcp_proofs::{Bundle, ProofError, Proven, Trust, VerifierKey};
 use sha2::{Digest as _, Sha256};
 
 use crate::manifest::{MANIFEST_FILE, Manifest, PACK_FORMAT, PROOF_FILE, sha256};
@@ -135,7 +136,7 @@ fn hash(mut file: impl BufRead) -> io::Result<String> {
         let bytes = file.fill_buf()?;
         let length = bytes.len();
         if length == 0 {
-            return Ok(hex(&hasher.finalize()));
+            return Ok(hex::encode(&hasher.finalize()));
         }
         hasher.update(bytes);
         file.consume(length);

@@ -13,12 +13,11 @@ use http::header::{
 };
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Tenant;
-use only1mcp_domain::state;
+use only1mcp_domain::{hex, state};
 use sha2::{Digest as _, Sha256};
 
 use crate::answer::Answer;
 use crate::http_request::HttpRequest;
-use crate::people::hex;
 use crate::store::LoginStore;
 
 const PAGE_STYLES: &str = include_str!("page.css");
@@ -61,7 +60,7 @@ pub(crate) fn display_name(tenant: &Tenant) -> &str {
 fn version(parts: [&str; 2]) -> String {
     let digest =
         parts.iter().fold(Sha256::new(), |digest, part| digest.chain_update(part.as_bytes())).finalize();
-    hex(digest.iter().take(8).copied())
+    hex::encode(digest.iter().take(8).copied())
 }
 
 fn color<'s>(state: &'s state::State, id: &'s TenantId) -> &'s str {

@@ -3,7 +3,7 @@
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind, Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{State, limits, secret};
+use only1mcp_domain::{State, hex, limits, secret};
 use only1mcp_identity::{Person, mapped_attributes};
 
 use crate::auth_request::random;
@@ -14,15 +14,11 @@ pub(crate) fn hash(state: &State, text: &str) -> [u8; 32] {
     state.cluster.as_ref().map(|cluster| secret::mac(&cluster.key_hash_key, text).0).unwrap_or_default()
 }
 
-pub(crate) fn hex(bytes: impl IntoIterator<Item = u8>) -> String {
-    bytes.into_iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Identifies a person's account at a provider. Issuer and subject are permanent, whereas names and email addresses
 /// can be reassigned.
 pub(crate) fn link(state: &State, provider: &Provider, subject: &str) -> Option<RecordId> {
     let account = hash(state, &format!("{} {} {subject}", provider.tenant, provider.realm()));
-    RecordId::new(hex(account.into_iter().take(20))).ok()
+    RecordId::new(hex::encode(account.into_iter().take(20))).ok()
 }
 
 /// The person who has logged in at the provider as `subject`.
@@ -47,7 +43,7 @@ pub(crate) const SCIM_NAMES: [&str; 2] = ["userName", "externalId"];
 
 pub(crate) fn scim_name(state: &State, provider: &Provider, attribute: &str, name: &str) -> String {
     let name = format!("scim\n{} {} {attribute} {}", provider.tenant, provider.id, name.to_lowercase());
-    hex(hash(state, &name).into_iter().take(16))
+    hex::encode(hash(state, &name).into_iter().take(16))
 }
 
 /// The people whom the provider has provisioned under this name, including deleted ones.
@@ -127,7 +123,7 @@ pub(crate) fn has_own_subjects(provider: &Provider) -> bool {
 /// The id contains no personal data, because it stays in the audit trail after erasure. It is random, because the id of
 /// an erased person is never reused.
 pub(crate) fn new_person(provider: &Provider, now: TimestampMs) -> Option<Principal> {
-    let number = hex(random::<5>()?);
+    let number = hex::encode(random::<5>()?);
     Some(Principal {
         tenant: provider.tenant.clone(),
         id: PrincipalId::new(format!("{}-{number}", provider.id))

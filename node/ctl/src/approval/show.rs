@@ -2,8 +2,8 @@
 
 use anyhow::Context as _;
 use clap::Args;
+use only1mcp_domain::hex;
 use only1mcp_domain::model::Approval;
-use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::{Layout, visible, visible_json};
 use serde_json::{Value, json};
@@ -65,7 +65,7 @@ impl ApprovalFormatter {
             "answer": text(&approval.answer),
             "grant": approval.grant,
             "link": approval.link,
-            "arguments_digest": hex(&approval.arguments_digest),
+            "arguments_digest": hex::encode(&approval.arguments_digest),
         })
     }
 

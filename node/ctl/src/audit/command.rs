@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use only1mcp_domain::audit::ChainedEvent;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
@@ -14,7 +15,6 @@ use super::{check, export, prove, retention, story, verify_chain};
 use crate::client::session::Session;
 use crate::conventions::time::TimeArgs;
 use only1mcp_client::audit::{AuditError, digest};
-use only1mcp_proofs::hex;
 
 /// The deadline of streams: far longer than any command runs.
 const STREAM: Duration = Duration::from_secs(3_600 * 24 * 30);
@@ -217,7 +217,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Head => {
             let request = pb::GetAuditHeadRequest { consistency: session.consistency() };
             let answer = session.audit().get_audit_head(request).await?.into_inner();
-            let hash = hex(&answer.hash);
+            let hash = hex::encode(&answer.hash);
             session
                 .printer
                 .done(&format!("{}:{hash}", answer.index), &json!({"index": answer.index, "hash": hash}))

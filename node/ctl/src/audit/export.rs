@@ -6,9 +6,9 @@ use std::path::Path;
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_client::audit::digest;
 use only1mcp_domain::audit::{self, AuditEvent, ChainHead};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer};
-use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::{self as parts, Part};
 use serde_json::{Value, json};
@@ -147,19 +147,22 @@ fn header_line(header: &parts::Header) -> anyhow::Result<String> {
     let start = ChainHead { index: AuditIndex(header.start_index), hash: digest(&header.start_hash)? };
     Ok(serde_json::to_string(&Header {
         format: FORMAT.to_owned(),
-        cluster_id: hex(&header.cluster_id),
+        cluster_id: hex::encode(&header.cluster_id),
         tenant: header.tenant.clone(),
         start: Head::of(start),
         end_index: header.end_index,
         log_time_ms: header.log_time_ms,
         epoch: header.epoch,
-        frontier: header.frontier.iter().map(|hash| hex(hash)).collect(),
+        frontier: header.frontier.iter().map(|hash| hex::encode(hash)).collect(),
     })?)
 }
 
 fn trailer_line(signature: parts::Signature) -> anyhow::Result<String> {
-    let signed =
-        ExportSigned { node: signature.node, key: hex(&signature.key), signature: hex(&signature.signature) };
+    let signed = ExportSigned {
+        node: signature.node,
+        key: hex::encode(&signature.key),
+        signature: hex::encode(&signature.signature),
+    };
     let checkpoint = (!signature.checkpoint.is_empty()).then_some(signature.checkpoint);
     Ok(serde_json::to_string(&Trailer { signed, checkpoint })?)
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use only1mcp_proofs::{hex, unhex};
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use serde::{Deserialize, Serialize};
 
@@ -47,7 +47,7 @@ impl ResumePoint {
     ) -> anyhow::Result<Option<(Self, Vec<u8>)>> {
         let Some(point) = saved_state::<Self>(path)? else { return Ok(None) };
         let refused = |why| refuse_resume(path, why);
-        let token = unhex(&point.token).ok_or_else(|| refused("its token is damaged"))?;
+        let token = hex::decode(&point.token).ok_or_else(|| refused("its token is damaged"))?;
         if point.arguments != arguments(path, request) {
             return Err(refused("that export had another file, tenant or range"));
         }
@@ -106,7 +106,7 @@ impl ExportFile {
         self.written.whole += lines.whole;
         self.written.last_index = self.written.last_index.max(lines.last_index);
         if !lines.token.is_empty() {
-            (self.point.token, self.point.written) = (hex(&lines.token), self.written.clone());
+            (self.point.token, self.point.written) = (hex::encode(&lines.token), self.written.clone());
             self.point.checksum = Some(self.file.checksum());
         }
         Ok(())

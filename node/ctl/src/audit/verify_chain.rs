@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_domain::audit::ChainError;
+use only1mcp_domain::hex;
 use only1mcp_proofs::exported::Head;
-use only1mcp_proofs::{Checkpoint, Note, hex};
+use only1mcp_proofs::{Checkpoint, Note};
 use only1mcp_proto::admin as pb;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -104,7 +105,7 @@ impl Walk<'_> {
 
     fn save(&self, answer: &pb::VerifyAuditResponse) -> anyhow::Result<()> {
         let (Some(path), Some(node)) = (self.state_file, self.node) else { return Ok(()) };
-        let verified = Head { index: answer.to_index, hash: hex(&answer.hash) };
+        let verified = Head { index: answer.to_index, hash: hex::encode(&answer.hash) };
         write_state(path, &(serde_json::to_string(&State { node, verified })? + "\n"))
     }
 
@@ -120,7 +121,7 @@ impl Walk<'_> {
             return Ok(Some(answer));
         } else if index < start.index {
             ChainError::Truncated { expected: start.index, found: head }
-        } else if hex(&answer.hash) != start.hash {
+        } else if hex::encode(&answer.hash) != start.hash {
             ChainError::Forked { index }
         } else {
             return Ok(None);
@@ -205,7 +206,7 @@ impl Walk<'_> {
 fn report(session: &Session, answer: &pb::VerifyAuditResponse) -> anyhow::Result<()> {
     let record = json!({
         "valid": answer.valid, "events": answer.events, "from_index": answer.from_index, "to_index": answer.to_index,
-        "hash": hex(&answer.hash), "fault": answer.fault, "fault_index": answer.fault_index,
+        "hash": hex::encode(&answer.hash), "fault": answer.fault, "fault_index": answer.fault_index,
         "node": answer.read.as_ref().map(|read| read.node),
     });
     if !answer.valid {
@@ -219,7 +220,7 @@ fn report(session: &Session, answer: &pb::VerifyAuditResponse) -> anyhow::Result
         answer.from_index,
         answer.to_index,
         answer.events,
-        hex(&answer.hash)
+        hex::encode(&answer.hash)
     );
     session.printer.done(&sentence, &record)
 }

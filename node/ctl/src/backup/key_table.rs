@@ -11,10 +11,10 @@ use std::path::Path;
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_domain::command::AdoptKeys;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Erased, SubjectKey, WrappedKey};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,6 @@ use super::key_table_file::KeyTableFile;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use only1mcp_client::Pager;
-use only1mcp_proofs::{hex, unhex};
 
 const FORMAT: &str = "only1mcp-key-table-1";
 /// The format name in older tables, which the file of a cluster's signers has as well.
@@ -85,7 +84,7 @@ struct ErasedSubject {
 }
 
 fn bytes(text: &str) -> anyhow::Result<Vec<u8>> {
-    unhex(text).context("the key table holds text that is not hexadecimal")
+    hex::decode(text).context("the key table holds text that is not hexadecimal")
 }
 
 /// Tells a table that a newer version wrote from a damaged one.
@@ -193,19 +192,19 @@ impl KeyTable {
         for page in pages {
             let so_far = table.get_or_insert_with(|| Self {
                 format: FORMAT.to_owned(),
-                cluster_id: hex(&page.cluster_id),
+                cluster_id: hex::encode(&page.cluster_id),
                 generation: page.generation,
-                check: hex(&page.check),
-                wrapped_generation: hex(&page.wrapped_generation),
+                check: hex::encode(&page.check),
+                wrapped_generation: hex::encode(&page.wrapped_generation),
                 keys: Vec::new(),
                 erased: Vec::new(),
                 purged_tenants: BTreeMap::new(),
                 inherited_purges: BTreeSet::new(),
-                lineage: hex(&page.lineage),
+                lineage: hex::encode(&page.lineage),
                 position: (page.epoch > 0).then_some((page.epoch, page.log_index)),
                 predecessors: Vec::new(),
             });
-            if so_far.generation != page.generation || so_far.check != hex(&page.check) {
+            if so_far.generation != page.generation || so_far.check != hex::encode(&page.check) {
                 bail!("another generation began while the table was read: try again");
             }
             so_far.purged_tenants.extend(page.purged_tenants);
@@ -214,8 +213,8 @@ impl KeyTable {
                 so_far.keys.push(Key {
                     tenant: key.tenant,
                     principal: key.principal,
-                    id: hex(&wrapped.id),
-                    wrapped: hex(&wrapped.wrapped),
+                    id: hex::encode(&wrapped.id),
+                    wrapped: hex::encode(&wrapped.wrapped),
                 });
             }
             for gone in page.erased {

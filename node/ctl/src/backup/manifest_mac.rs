@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::Digest;
-use only1mcp_proofs::{hex, unhex};
 use only1mcp_storage::Encryptor;
 
 /// The code of a manifest without a seal in an encrypted place.
@@ -60,7 +60,7 @@ impl Seals {
     /// Seals the hash of the manifest at the path `file`; `None` if the place is not encrypted.
     pub(super) fn make(&self, file: &str, sha3: &Digest) -> anyhow::Result<Option<String>> {
         let Self::Keys(keys) = self else { return Ok(None) };
-        Ok(Some(hex(&keys.encrypt_file(file, &sha3.0)?)))
+        Ok(Some(hex::encode(&keys.encrypt_file(file, &sha3.0)?)))
     }
 
     pub(super) fn check(
@@ -75,7 +75,7 @@ impl Seals {
             (Self::Keys(_) | Self::Unopened, None) => Ok(ManifestMac::Missing),
             (Self::Unopened, Some(_)) => Ok(ManifestMac::Unchecked),
             (Self::Keys(keys), Some(seal)) => {
-                let opened = unhex(seal).and_then(|sealed| keys.open_file(file, &sealed).ok());
+                let opened = hex::decode(seal).and_then(|sealed| keys.open_file(file, &sealed).ok());
                 if opened.is_some_and(|opened| opened == sha3.0) {
                     Ok(ManifestMac::Sound)
                 } else {

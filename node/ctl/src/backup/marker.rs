@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use anyhow::{anyhow, ensure};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::Digest;
-use only1mcp_proofs::hex;
 
 use super::manifest::name_prefix;
 use super::place::{Part, Place};
@@ -51,7 +51,7 @@ impl<'p> Marker<'p> {
     fn write(place: &'p dyn Place, owner: &str, kind: &str, content: &str) -> anyhow::Result<Self> {
         let mut random = [0; 16];
         aws_lc_rs::rand::fill(&mut random).map_err(|_| anyhow!("no random numbers are available"))?;
-        let marker = Self { place, name: format!("{owner}{}{kind}", hex(&random)) };
+        let marker = Self { place, name: format!("{owner}{}{kind}", hex::encode(&random)) };
         place.write(&path(&marker.name), content.as_bytes())?;
         Ok(marker)
     }

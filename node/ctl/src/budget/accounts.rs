@@ -6,6 +6,7 @@ use std::io::{BufRead as _, IsTerminal as _, Write as _};
 use anyhow::{Context as _, bail};
 use clap::Args;
 use jiff::tz::TimeZone;
+use only1mcp_domain::hex;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
@@ -19,7 +20,6 @@ use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse;
 use only1mcp_client::PAGE_SIZE;
-use only1mcp_proofs::hex;
 
 #[derive(Args, Debug)]
 pub(crate) struct ShowArgs {
@@ -221,7 +221,7 @@ pub(crate) async fn force_close(session: &Session, args: ForceCloseArgs) -> anyh
     let options = args.write.options();
     // The request carries the command id as its own id, too. So the answer to a repeated attempt still has the amounts
     // if the first answer was lost.
-    let id = options.as_ref().map(|options| hex(&options.command_id)).unwrap_or_default();
+    let id = options.as_ref().map(|options| hex::encode(&options.command_id)).unwrap_or_default();
     let message = pb::ForceCloseRequest { options, node, account };
     let send = || async {
         let mut request = Request::new(message.clone());

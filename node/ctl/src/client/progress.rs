@@ -8,6 +8,7 @@ use http::{HeaderMap, HeaderValue, Request, Response};
 use http_body_util::BodyExt as _;
 use only1mcp_client::progress::{POLL_INTERVAL, describe};
 use only1mcp_client::{AdminClient, Api};
+use only1mcp_domain::hex;
 use only1mcp_proto::grpc::progress::{ID_HEADER, WAIT_HEADER, is_reported_at};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -46,7 +47,7 @@ pub(super) async fn send(channel: Channel, mut request: Request<Body>) -> Result
     }
     let mut random = [0; 16];
     aws_lc_rs::rand::fill(&mut random).map_err(|_| "no random numbers are available")?;
-    let (id, headers) = (only1mcp_proofs::hex(&random), request.headers_mut());
+    let (id, headers) = (hex::encode(&random), request.headers_mut());
     headers.insert(ID_HEADER, HeaderValue::from_str(&id)?);
     let silence_max = take_default_timeout(headers);
     let watch = Watch::start(channel.clone(), headers.get(AUTHORIZATION).cloned(), id);

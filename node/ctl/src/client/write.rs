@@ -5,6 +5,7 @@ use std::future::Future;
 
 use anyhow::Context as _;
 use clap::Args;
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -14,7 +15,6 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 use super::session::Session;
 use crate::output::{line, warn};
 use crate::parse;
-use only1mcp_proofs::hex;
 
 /// The id of the latest write. A command sends its writes one after the other.
 static LATEST_COMMAND_ID: Mutex<[u8; 16]> = Mutex::new([0; 16]);
@@ -79,7 +79,7 @@ fn unanswered(status: Status) -> Status {
     if !is_unanswered || status.get_error_details().error_info().is_some() {
         return status;
     }
-    let id = hex(&*LATEST_COMMAND_ID.lock());
+    let id = hex::encode(&*LATEST_COMMAND_ID.lock());
     let details =
         ErrorDetails::with_error_info("OUTCOME_UNKNOWN", "only1mcp", [("command_id".to_owned(), id)]);
     let message =
@@ -108,7 +108,7 @@ impl Session {
         warn(&result.warnings);
         let mut record = json!({
             "log_index": result.log_index,
-            "command_id": hex(&result.command_id),
+            "command_id": hex::encode(&result.command_id),
             "everywhere": result.wait() == pb::write_result::Wait::Everywhere,
         });
         if let (Some(record), Value::Object(more)) = (record.as_object_mut(), more) {
@@ -133,7 +133,7 @@ impl Session {
                 "the change was made at log index {}, but not every node confirmed it in time; repeat the command with \
                  --wait, --command-id {} and a longer --timeout",
                 result.log_index,
-                hex(&result.command_id)
+                hex::encode(&result.command_id)
             );
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use pb::watch_configuration_response::Kind;
 use serde_json::{Value, json};
@@ -13,7 +14,6 @@ use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::output::line;
 use crate::parse::{duration_or_ms, duration_text, lifetime_ms, time_text};
-use only1mcp_proofs::hex;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -189,7 +189,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
     let members: Vec<Value> = answer.members.iter().map(member).collect();
     if !session.printer.is_table() {
         return session.printer.record(&json!({
-            "cluster_id": hex(&answer.cluster_id),
+            "cluster_id": hex::encode(&answer.cluster_id),
             "cluster_name": answer.cluster_name,
             "epoch": answer.epoch,
             "node": answer.node,
@@ -200,7 +200,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
             "log_time": time_text(answer.log_time_ms),
             "clock": clock::to_json(&answer),
             "audit_index": answer.audit_index,
-            "audit_hash": hex(&answer.audit_hash),
+            "audit_hash": hex::encode(&answer.audit_hash),
             "policy_revision": answer.policy_revision,
             "feature_level": answer.feature_level,
             "agreed_index": answer.agreed_index,
@@ -216,7 +216,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
     line(&format!(
         "cluster {} ({}), epoch {}, feature level {}",
         answer.cluster_name,
-        hex(&answer.cluster_id),
+        hex::encode(&answer.cluster_id),
         answer.epoch,
         answer.feature_level
     ))?;

@@ -1,7 +1,7 @@
 //! `ctl subject` and `ctl erasure`: personal data, and the generations of keys that encrypt it.
 
 use clap::{Args, Subcommand};
-use only1mcp_proofs::hex;
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use serde_json::json;
 
@@ -88,7 +88,7 @@ pub(crate) async fn run_erasure(session: &Session, command: ErasureCommand) -> a
                     "node": held.node,
                     "oldest": held.oldest,
                     "newest": held.newest,
-                    "check": hex(&held.check),
+                    "check": hex::encode(&held.check),
                     "older_can_be_called_back_until": (held.destroyed_at_ms > 0).then(|| time_text(held.destroyed_at_ms)),
                 }),
             );

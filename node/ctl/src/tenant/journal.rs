@@ -3,7 +3,7 @@
 
 use anyhow::{Context as _, anyhow, bail};
 use only1mcp_client::provisioning::{find, progress_note, run_source};
-use only1mcp_proofs::hex;
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_tls::host::{HostClock, HostEntropy};
@@ -39,7 +39,7 @@ pub(super) struct Journal<'s> {
 }
 
 fn new_source() -> String {
-    run_source(&hex(&HostEntropy.bytes::<8>()))
+    run_source(&hex::encode(&HostEntropy.bytes::<8>()))
 }
 
 /// Returns the options of a write that every node has applied when it is answered.

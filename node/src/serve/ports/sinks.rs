@@ -7,12 +7,12 @@ use only1mcp_admin::ports::{AuditReadError, ClusterPort, PersonalPort, ProofPort
 use only1mcp_capacity::Report;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_enforcer::SystemZones;
 use only1mcp_keys::AwsAccess;
 use only1mcp_proofs::exported::ExportSigned;
-use only1mcp_proofs::hex;
 use only1mcp_sinks::ports::{Credentials, Member, NodePort};
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Duration, Instant};
@@ -58,7 +58,11 @@ impl NodePort for SinksNode {
 
     fn sign_export(&self, message: &[u8]) -> ExportSigned {
         let signed = self.proofs.sign_export(message);
-        ExportSigned { node: signed.node.0, key: hex(&signed.key.0), signature: hex(&signed.signature) }
+        ExportSigned {
+            node: signed.node.0,
+            key: hex::encode(&signed.key.0),
+            signature: hex::encode(&signed.signature),
+        }
     }
 
     fn costs<'a>(

@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use rcgen::{
@@ -95,7 +96,7 @@ impl Authority {
         let mut params = CertificateParams::default();
         // Each root has its own name, which shows in a bundle of two which one issued a certificate.
         let id = params.key_identifier(key);
-        let mark: String = id.iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+        let mark = hex::prefix(&id, 4);
         params.distinguished_name = distinguished_name(&format!("Only1MCP cluster CA {mark}"));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];

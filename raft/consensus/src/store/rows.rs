@@ -3,10 +3,10 @@
 //! The first byte of a key is its table. Table 0 is this crate's; the others are the domain's.
 
 use bytes::Bytes;
-use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::{RowKey, RowValue, Table};
+use only1mcp_domain::{State, hex};
 use only1mcp_proto::{codec, log};
 use only1mcp_storage::{Engine, SegmentEntry, StorageError};
 use prost::Message as _;
@@ -35,7 +35,7 @@ pub enum LoadError {
 }
 
 pub fn bad_row(key: &[u8], problem: impl ToString) -> LoadError {
-    let key = key.iter().take(24).map(|byte| format!("{byte:02x}")).collect();
+    let key = hex::prefix(&key, 24);
     LoadError::Row { key, problem: problem.to_string() }
 }
 

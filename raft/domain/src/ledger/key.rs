@@ -4,9 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::ids::{BudgetId, GrantId, IdError, RoleId, RuleId, TenantId};
-use crate::limits;
 use crate::model::PeriodKind;
 use crate::time::TimestampMs;
+use crate::{hex, limits};
 
 /// Names a limit. Written as `budget/ID`, `quota/requests` and so on. The texts are persisted.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -195,7 +195,7 @@ pub fn subject(text: &str) -> std::sync::Arc<str> {
         return text.into();
     }
     let digest = Sha3_256::digest(text.as_bytes());
-    let tail: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    let tail = hex::prefix(&digest, 16);
     let room = limits::SUBJECT_BYTES_MAX.saturating_sub(tail.len() + 1);
     let mut head = String::new();
     for c in text.chars().filter(|c| !c.is_control()) {

@@ -4,11 +4,11 @@
 
 use only1mcp_domain::audit::merkle::{self, Complete, TreeHead, leaf};
 use only1mcp_domain::audit::{self, AuditEvent, ChainHead, ChainedEvent, EventOutcome};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, PublicKey};
 
 use super::forged_tests::{All, Case, ORIGIN, export, key, lines, note, system};
 use super::tests::event;
-use crate::text::hex;
 use crate::{Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, Origin, PROOF_FORMAT};
 
 const RESTORED: Origin = Origin { cluster: Digest([8; 32]), epoch: 2 };
@@ -97,7 +97,7 @@ impl Chain {
             previous: self.at(index - 1).hash.to_string(),
             digest: event.digest.to_string(),
             hash: event.hash.to_string(),
-            bytes: Some(hex(&event.bytes)),
+            bytes: Some(hex::encode(&event.bytes)),
             checkpoint,
             path: path.iter().map(ToString::to_string).collect(),
         };

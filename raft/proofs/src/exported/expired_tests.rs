@@ -6,6 +6,7 @@ use only1mcp_domain::audit::merkle::{Frontier, leaf};
 use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventResource, Proposed, Statement,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use sha3::{Digest as _, Sha3_256};
@@ -13,7 +14,6 @@ use sha3::{Digest as _, Sha3_256};
 use super::forged_tests::{Case, ORIGIN, key, lines};
 use super::format::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 use super::tests::event;
-use crate::text::hex;
 
 /// The segment that payloads are dropped from, the dropped events, and the event that records it.
 const FIRST: u64 = 2;
@@ -120,7 +120,7 @@ fn export(
             index: sealed.index.0,
             digest: sealed.digest.to_string(),
             hash: sealed.hash.to_string(),
-            bytes: whole.then(|| hex(&sealed.bytes)),
+            bytes: whole.then(|| hex::encode(&sealed.bytes)),
             expired: dropped.flatten().map(|record| Expired { record, class: "authentication".into() }),
             event: whole.then(|| readable(&audit::decode(&sealed.bytes).unwrap())),
             personal: None,
@@ -134,7 +134,7 @@ fn export(
         end: AuditIndex(end),
         log_time_ms: 99,
     };
-    let signature = hex(&key(2).sign(&signer.message(&statement)));
+    let signature = hex::encode(&key(2).sign(&signer.message(&statement)));
     let signed = ExportSigned { node: 2, key: key(2).public().to_string(), signature };
     out.push(serde_json::to_string(&Trailer { signed, checkpoint: None }).unwrap());
     out

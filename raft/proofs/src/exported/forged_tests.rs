@@ -13,6 +13,7 @@ use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventResource, OriginStatement,
     Proposed, Severity, Signers, Statement, link,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
@@ -20,7 +21,6 @@ use super::format::{ExportSigned, FORMAT, Head, Header, Line, Trailer, readable}
 use super::tests::event;
 use super::tests::verify_in_steps;
 use super::{VerifyOptions, verify};
-use crate::text::hex;
 
 pub(super) const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
 const EVENTS: u64 = 12;
@@ -130,7 +130,7 @@ impl World {
             previous: previous.to_string(),
             digest: event.digest.to_string(),
             hash: event.hash.to_string(),
-            bytes: Some(hex(&event.bytes)),
+            bytes: Some(hex::encode(&event.bytes)),
             checkpoint,
             path: path.iter().map(ToString::to_string).collect(),
         }
@@ -172,7 +172,7 @@ pub(super) fn export(
             index: sealed.index.0,
             digest: sealed.digest.to_string(),
             hash: sealed.hash.to_string(),
-            bytes: whole.then(|| hex(&sealed.bytes)),
+            bytes: whole.then(|| hex::encode(&sealed.bytes)),
             expired: None,
             event: whole.then(|| readable(&audit::decode(&sealed.bytes).unwrap())),
             personal: None,
@@ -181,7 +181,7 @@ pub(super) fn export(
     }
     let (tenant, start) = (tenant.to_owned(), ChainHead::default());
     let statement = ExportStatement { origin, tenant, start, end, log_time_ms: 99 };
-    let signature = hex(&key(signer).sign(&records.message(&statement)));
+    let signature = hex::encode(&key(signer).sign(&records.message(&statement)));
     let signed = ExportSigned { node, key: key(signer).public().to_string(), signature };
     out.push(serde_json::to_string(&Trailer { signed, checkpoint }).unwrap());
     out
@@ -332,7 +332,7 @@ fn proofs(world: &World) -> Vec<Case> {
             b.bytes = b.bytes.as_ref().map(|bytes| bytes.replacen("75736572", "75736573", 1));
         }),
         of("another event in its place", "INCLUSION_INVALID", &|b| {
-            b.bytes = Some(hex(&other_event.bytes));
+            b.bytes = Some(hex::encode(&other_event.bytes));
             b.digest = other_event.digest.to_string();
             let previous = Digest::parse_hex(&b.previous).unwrap();
             b.hash = link(previous, AuditIndex(4), other_event.digest).to_string();

@@ -4,11 +4,10 @@
 //! readable copy of `bytes`; the digest covers `bytes`.
 
 use only1mcp_domain::audit::{self, AuditEvent, ChainHead, ChainedEvent, EventActor};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-
-use crate::text::hex;
 
 /// The name and version of the format, as in the header.
 pub const FORMAT: &str = "only1mcp-audit-1";
@@ -96,7 +95,7 @@ impl Line {
             index: event.index.0,
             digest: event.digest.to_string(),
             hash: event.hash.to_string(),
-            bytes: bytes.map(hex),
+            bytes: bytes.map(hex::encode),
             expired,
             event: bytes.and_then(|bytes| audit::decode(bytes).ok()).as_ref().map(readable),
             personal,
@@ -180,12 +179,12 @@ pub fn readable(event: &AuditEvent) -> Value {
     let sealed = event.personal.iter().map(|(part, slot)| {
         json!({
             "of": part.name(), "key": slot.key.to_string(), "commitment": slot.commitment.to_string(),
-            "ciphertext": hex(&slot.ciphertext),
+            "ciphertext": hex::encode(&slot.ciphertext),
         })
     });
     let sealed: Vec<Value> = sealed.collect();
     put("sealed", if sealed.is_empty() { Value::Null } else { Value::Array(sealed) });
-    put("signature", event.signature.as_ref().map_or(Value::Null, |bytes| json!(hex(bytes))));
+    put("signature", event.signature.as_ref().map_or(Value::Null, |bytes| json!(hex::encode(bytes))));
     Value::Object(out)
 }
 

@@ -2,11 +2,11 @@
 //! verification, and runs on several threads.
 
 use only1mcp_domain::audit::{self, AuditEvent, event_digest};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::Digest;
 
 use super::format::{Line, Trailer, readable};
 use super::read::{ExportReadError, line_text};
-use crate::text::unhex;
 
 /// A line after the header.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ pub fn parse(bytes: &[u8], line: u64) -> Result<Item, ExportReadError> {
     let bytes = record
         .bytes
         .as_deref()
-        .map(|text| unhex(text).ok_or_else(|| invalid("bytes are not hexadecimal".to_owned())));
+        .map(|text| hex::decode(text).ok_or_else(|| invalid("bytes are not hexadecimal".to_owned())));
     let content = bytes.transpose()?.map(|bytes| {
         let event = audit::decode(&bytes).map(Box::new).map_err(|error| error.to_string());
         Content {

@@ -12,13 +12,13 @@ use only1mcp_domain::audit::{
     AuditEvent, ChainError, ChainHead, DROP_ACTION, EventSignature, carries_entry_signature,
     carries_proposer_signature,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::exporter::{Exporter, has_system_events};
 use super::format::{Header, Trailer};
 use super::{ExportError, VerifyOptions};
-use crate::text::unhex;
 
 /// Checks the signatures of single nodes: over events, and over the file.
 #[derive(Clone, Serialize, Deserialize)]
@@ -141,7 +141,8 @@ impl Signatures {
         let malformed = |what: &str| ProofError::new("MALFORMED", format!("{what} is malformed"));
         let cluster = Digest::parse_hex(&header.cluster_id).ok_or_else(|| malformed("cluster_id"))?;
         let key = PublicKey::parse_hex(&signed.key).ok_or_else(|| malformed("the exporter's key"))?;
-        let signature = unhex(&signed.signature).ok_or_else(|| malformed("the exporter's signature"))?;
+        let signature =
+            hex::decode(&signed.signature).ok_or_else(|| malformed("the exporter's signature"))?;
         let statement = ExportStatement {
             origin: Origin { cluster, epoch: header.epoch },
             tenant: header.tenant.clone(),

@@ -5,12 +5,12 @@ use std::io::Cursor;
 use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, EventActor, EventKind, EventOutcome, EventResource, Severity,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
 use super::format::{FORMAT, Head, Header, Line, readable};
 use super::{ExportError, Report, Verification, VerifyOptions, verify};
-use crate::text::hex;
 
 pub fn event(number: u64) -> AuditEvent {
     AuditEvent {
@@ -66,7 +66,7 @@ fn lines(count: u64) -> (Vec<String>, Vec<Head>) {
             index: number,
             digest: sealed.digest.to_string(),
             hash: sealed.hash.to_string(),
-            bytes: whole.then(|| hex(&sealed.bytes)),
+            bytes: whole.then(|| hex::encode(&sealed.bytes)),
             expired: None,
             event: whole.then(|| readable(&event)),
             personal: None,

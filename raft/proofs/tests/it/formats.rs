@@ -8,6 +8,7 @@ use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Proposed,
     Severity, Signers, Statement,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, SubjectKeyId, TenantId};
 use only1mcp_domain::model::{EncryptedSlot, SlotPart};
 use only1mcp_domain::time::TimestampMs;
@@ -16,7 +17,7 @@ use only1mcp_proofs::exported::{
 };
 use only1mcp_proofs::{
     Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, ExportSigner, ExportStatement, KeyType, Note,
-    NoteSignature, Origin, PROOF_FORMAT, Pinned, Receipt, SigningKey, VerifierKey, hex,
+    NoteSignature, Origin, PROOF_FORMAT, Pinned, Receipt, SigningKey, VerifierKey,
 };
 use sha3::{Digest as _, Sha3_256};
 
@@ -173,7 +174,7 @@ fn proof() {
         previous: before.hash.to_string(),
         digest: event.digest.to_string(),
         hash: event.hash.to_string(),
-        bytes: Some(hex(&event.bytes)),
+        bytes: Some(hex::encode(&event.bytes)),
         checkpoint: note(EVENTS),
         path: path.iter().map(ToString::to_string).collect(),
     };
@@ -220,7 +221,7 @@ fn export() {
             index: event.index.0,
             digest: event.digest.to_string(),
             hash: event.hash.to_string(),
-            bytes: has_bytes.then(|| hex(&event.bytes)),
+            bytes: has_bytes.then(|| hex::encode(&event.bytes)),
             expired: (!has_bytes).then(|| Expired { record: RECORD, class: "authentication".into() }),
             event: has_bytes.then(|| readable(&audit::decode(&event.bytes).unwrap())),
             personal: (event.index.0 == EVENTS).then_some(read),
@@ -234,7 +235,7 @@ fn export() {
         end: AuditIndex(EVENTS),
         log_time_ms: 99,
     };
-    let signature = hex(&key(2).sign(&signer.message(&statement)));
+    let signature = hex::encode(&key(2).sign(&signer.message(&statement)));
     let signed = ExportSigned { node: 2, key: key(2).public().to_string(), signature };
     lines.push(serde_json::to_string(&Trailer { signed, checkpoint: Some(note(EVENTS)) }).unwrap());
     let stored = text("export.v1.jsonl", &(lines.join("\n") + "\n"));

@@ -3,9 +3,9 @@
 use std::io::Cursor;
 
 use only1mcp_domain::audit::{self, AuditEvent, ChainHead, EventActor, Proposed, Statement};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proofs::exported::{FORMAT, Head, Header, Line, VerifyOptions, readable, verify};
-use only1mcp_proofs::hex;
 
 use crate::formats::{key, plain};
 
@@ -53,7 +53,7 @@ fn counts(events: &[AuditEvent]) -> (u64, u64) {
             index: sealed.index.0,
             digest: sealed.digest.to_string(),
             hash: sealed.hash.to_string(),
-            bytes: Some(hex(&sealed.bytes)),
+            bytes: Some(hex::encode(&sealed.bytes)),
             expired: None,
             event: Some(readable(event)),
             personal: None,

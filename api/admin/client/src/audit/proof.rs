@@ -1,8 +1,9 @@
 //! Turns responses into what `only1mcp audit verify` reads.
 
 use only1mcp_domain::audit::Signers;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{NodeId, PublicKey};
-use only1mcp_proofs::{Bundle, Origin, PROOF_FORMAT, Pinned, hex};
+use only1mcp_proofs::{Bundle, Origin, PROOF_FORMAT, Pinned};
 use only1mcp_proto::admin as pb;
 
 use super::{AuditError, digest};
@@ -21,7 +22,7 @@ pub fn bundle(index: u64, response: pb::ProveAuditResponse) -> Result<Bundle, Au
         previous: digest(&response.previous)?.to_string(),
         digest: digest(&sealed.digest)?.to_string(),
         hash: digest(&sealed.hash)?.to_string(),
-        bytes: (!sealed.canonical.is_empty()).then(|| hex(&sealed.canonical)),
+        bytes: (!sealed.canonical.is_empty()).then(|| hex::encode(&sealed.canonical)),
         checkpoint: response.checkpoint,
         path: hashes(&response.path)?,
     })

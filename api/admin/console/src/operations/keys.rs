@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use only1mcp_client::doctor::{CERTIFICATE_DAYS_MIN, Member, Observation, milliseconds};
 use only1mcp_design::{Card, Table, Tone, badge, copyable, facts, format};
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 use tonic::Status;
 
@@ -116,7 +117,7 @@ fn signing(status: &pb::StatusResponse, signers: &pb::GetSignersResponse) -> Car
     let mut table = Table::new("Audit signing keys").column("Voter").column("Public key (Ed25519)");
     for signer in &signers.signers {
         let key = html! {
-            @if signer.key.is_empty() { span.muted { "Not published yet" } } @else { (copyable(&only1mcp_proofs::hex(&signer.key))) }
+            @if signer.key.is_empty() { span.muted { "Not published yet" } } @else { (copyable(&hex::encode(&signer.key))) }
         };
         table.push([html! { span.nowrap { (nodes::name(status, signer.node)) } }, key]);
     }

@@ -10,6 +10,7 @@ use only1mcp_client::provisioning::{
     run_source,
 };
 use only1mcp_design::{Card, Tone, callout, code_block, copyable, facts};
+use only1mcp_domain::hex;
 use only1mcp_proto::admin as pb;
 
 use super::provision_form::{Choices, Errors, NewTenant, PATH, frame};
@@ -86,7 +87,7 @@ async fn create(
 ) -> Result<(), Rejection> {
     let (admin, id) = (&ctx.admin, new.tenant.id.as_str());
     let options = pb::WriteOptions { wait: true, ..ctx.write_options() };
-    let run = options.command_id.get(..8).map(only1mcp_proofs::hex);
+    let run = options.command_id.get(..8).map(hex::encode);
     let source = run_source(run.as_deref().unwrap_or("console"));
     // The records only fill in what is missing, so another tenant with this id would get our administrator.
     match Box::pin(find_tenant(admin, id)).await? {

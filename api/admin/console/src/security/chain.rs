@@ -8,7 +8,8 @@ use only1mcp_client::audit::{Event, bundle, pinned};
 use only1mcp_design::{
     Card, Stat, Table, Tone, badge, callout, code_block, copyable, facts, format, icon, icons, stats,
 };
-use only1mcp_proofs::{Pinned, ProofError, Signed, check_signers, hex};
+use only1mcp_domain::hex;
+use only1mcp_proofs::{Pinned, ProofError, Signed, check_signers};
 use only1mcp_proto::admin as pb;
 
 use super::{event, filter};
@@ -99,8 +100,8 @@ pub(super) async fn place_card(ctx: &Context, event: &Event) -> Card {
         (facts([
             ("Position", html! { "Event " (format::count(event.index)) " of the cluster’s chain" }),
             ("Checkpoint", covered),
-            ("Content digest", copyable(&hex(&sealed.digest))),
-            ("Chain hash", copyable(&hex(&sealed.hash))),
+            ("Content digest", copyable(&hex::encode(&sealed.digest))),
+            ("Chain hash", copyable(&hex::encode(&sealed.hash))),
         ]))
         div.actions {
             (download_button(&ctx.url(&format!("audit/events/{}/proof", event.index)), "primary", "Download proof"))
@@ -145,7 +146,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .note("Each hash covers all events before it. Save a checkpoint to detect a later rewrite.")
         .action(download_button(&ctx.url("audit/chain/checkpoint"), "small", "Download checkpoint"))
         .body(facts([
-            ("Head", copyable(&format!("{}:{}", head.index, hex(&head.hash)))),
+            ("Head", copyable(&format!("{}:{}", head.index, hex::encode(&head.hash)))),
             (
                 "Checkpoint root",
                 checkpoint.map(|one| copyable(&one.tree.root.to_string())).unwrap_or_default(),

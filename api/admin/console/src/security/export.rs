@@ -6,9 +6,9 @@ use maud::{Markup, html};
 use only1mcp_client::AdminClient;
 use only1mcp_client::audit::{AuditError, Event};
 use only1mcp_design::{dialog, format, icon, icons};
+use only1mcp_domain::hex;
 use only1mcp_files::values::time_text;
 use only1mcp_proofs::exported::readable;
-use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::csv_field;
 use serde_json::json;
@@ -97,7 +97,7 @@ async fn next_page(mut export: Box<Export>) -> Result<(String, Option<Box<Export
 }
 
 fn hash(event: &Event) -> String {
-    event.record.sealed.as_ref().map(|sealed| hex(&sealed.hash)).unwrap_or_default()
+    event.record.sealed.as_ref().map(|sealed| hex::encode(&sealed.hash)).unwrap_or_default()
 }
 
 fn csv_line(narrator: &Narrator, event: &Event) -> String {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::cost::AdjustmentKind;
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::Permission;
@@ -111,11 +112,7 @@ async fn preview(repair: &Repair<'_>, outlet: &Outlet) -> Result<pb::RepairCosts
     Ok(pb::RepairCostsResponse {
         records_read: planner.records_read,
         preview: Some(summary.to_wire()),
-        preview_token: format!(
-            "{}-{}",
-            repair.through.0,
-            crate::hex::encode(digest.finish().0.split_at(16).0)
-        ),
+        preview_token: format!("{}-{}", repair.through.0, hex::encode(digest.finish().0.split_at(16).0)),
         expired_before_ms: repair.history.expired_since(repair.period.0).unwrap_or_default().0,
         ..Default::default()
     })

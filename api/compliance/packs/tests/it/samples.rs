@@ -9,12 +9,11 @@ use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
     Signers,
 };
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_packs::{Batch, Collector, Manifest, PACK_FORMAT, PROOF_FILE, PackFile, PackFiles};
-use only1mcp_proofs::{
-    Bundle, Checkpoint, Note, NoteSignature, Origin, PROOF_FORMAT, Pinned, SigningKey, hex,
-};
+use only1mcp_proofs::{Bundle, Checkpoint, Note, NoteSignature, Origin, PROOF_FORMAT, Pinned, SigningKey};
 
 const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
 pub const CLUSTER_KEY: u8 = 1;
@@ -156,7 +155,7 @@ impl Sample {
             previous: chain[6].hash.to_string(),
             digest: last.digest.to_string(),
             hash: last.hash.to_string(),
-            bytes: Some(hex(&last.bytes)),
+            bytes: Some(hex::encode(&last.bytes)),
             checkpoint,
             path: merkle::prove_inclusion(&mut tree, 7, 8).unwrap().iter().map(ToString::to_string).collect(),
         };

@@ -2,9 +2,10 @@
 //! also covers a locked archive. Other tenants' events appear only as chain links. INVARIANT: P7
 
 use only1mcp_domain::audit::ChainHead;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proofs::exported::{Expired, FORMAT, Head, Header, Line, Trailer, readable};
-use only1mcp_proofs::{ExportSigner, ExportStatement, Origin, hex};
+use only1mcp_proofs::{ExportSigner, ExportStatement, Origin};
 use serde_json::json;
 
 use crate::batch::{Batch, page};
@@ -52,7 +53,7 @@ pub(crate) async fn file(link: &Connector, whole: &Batch) -> Result<String, Stri
                 index: at,
                 digest: sealed.digest.to_string(),
                 hash: sealed.hash.to_string(),
-                bytes: item.map(|item| hex(&item.sealed.bytes)),
+                bytes: item.map(|item| hex::encode(&item.sealed.bytes)),
                 expired: expired
                     .map(|(mark, record)| Expired { record: record.0, class: mark.class.name().to_owned() }),
                 event: item.map(|item| readable(&item.event)),

@@ -1,6 +1,6 @@
 //! JSON, string and time helpers shared by all formats.
 
-use only1mcp_proofs::hex;
+use only1mcp_domain::hex;
 use only1mcp_text::time::{format, timestamp};
 use serde_json::Value;
 
@@ -87,5 +87,5 @@ pub(crate) fn time(ms: u64) -> String {
 
 /// Writes the first 16 bytes as a UUID.
 pub(crate) fn uuid(bytes: &[u8]) -> String {
-    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(bytes.get(part).unwrap_or_default())).join("-")
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(bytes.get(part).unwrap_or_default())).join("-")
 }

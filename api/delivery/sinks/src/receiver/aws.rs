@@ -8,6 +8,7 @@ use aws_sigv4::http_request::{
 };
 use aws_sigv4::sign::v4::SigningParams;
 use http::{HeaderMap, Method};
+use only1mcp_domain::hex;
 
 use super::Connector;
 use super::connect::{query, word};
@@ -49,7 +50,7 @@ impl Signer<'_> {
         let params = SigningParams::builder().identity(&identity).region(self.region).name(service);
         let params = params.time(now).settings(settings).build().ok()?;
         let headers = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let body = SignableBody::Precomputed(only1mcp_proofs::hex(digest(&SHA256, &request.body).as_ref()));
+        let body = SignableBody::Precomputed(hex::encode(digest(&SHA256, &request.body).as_ref()));
         let signable = SignableRequest::new(request.method.as_str(), &request.url, headers, body).ok()?;
         let signed = sign(signable, &params.into()).ok()?;
         Some(signed.output().headers().map(|(name, value)| (name.to_owned(), value.to_owned())).collect())

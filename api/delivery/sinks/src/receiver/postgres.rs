@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use futures_util::FutureExt as _;
 use only1mcp_cluster::Opened;
 use only1mcp_domain::audit::ChainHead;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::SlotPart;
 use only1mcp_outbound::OutboundError;
@@ -208,7 +209,7 @@ fn row(link: &Connector, item: &Item, previous: Digest) -> Value {
         "before_state": state("/before_state"),
         "after_state": state("/after_state"),
         "previous_hash": previous.to_string(),
-        "signature": item.event.signature.as_deref().map(only1mcp_proofs::hex),
+        "signature": item.event.signature.as_deref().map(hex::encode),
         "event": own,
     }))
 }

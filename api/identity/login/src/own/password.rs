@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use axum::extract::{Path, State};
+use only1mcp_domain::hex;
 use only1mcp_domain::limits::FAILURES_MAX;
 use only1mcp_domain::model::{AuthStep, Method, Principal, Protocol, Provider};
 use only1mcp_factors::{FactorError, RelyingParty};
@@ -171,7 +172,7 @@ impl BrowserFlow {
         state: &str,
         request: &HttpRequest,
     ) -> Result<Person, StepError> {
-        let handle = RelyingParty::handle_of(request.get("answer")).map(people::hex).unwrap_or_default();
+        let handle = RelyingParty::handle_of(request.get("answer")).map(hex::encode).unwrap_or_default();
         if let Some(mut holder) = self.named((site, provider), &handle, request)?
             && holder.check_passkey(state).is_ok()
         {

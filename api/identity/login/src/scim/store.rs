@@ -8,7 +8,7 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, RecordId};
 use only1mcp_domain::model::{ApiKey, Confidential, Principal, Provider, Provision, Provisioned};
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::{State, limits};
+use only1mcp_domain::{State, hex, limits};
 use only1mcp_identity::{Person, mapped_attributes};
 use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
 
@@ -252,7 +252,7 @@ impl Store for ScimStore<'_> {
             if is_same && left.is_empty() && joined.is_empty() {
                 return Ok(id);
             }
-            let id = if id.is_empty() { people::hex(random::<8>().ok_or_else(sealed)?) } else { id };
+            let id = if id.is_empty() { hex::encode(random::<8>().ok_or_else(sealed)?) } else { id };
             // What does not fit into one entry is applied in parts, removals first.
             let (mut left, mut joined, mut revision) = (left.into_iter(), joined.into_iter(), stamp.revision);
             loop {

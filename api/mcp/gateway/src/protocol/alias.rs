@@ -3,8 +3,7 @@
 //! Shape: the name with `_` for each character other than letters, digits, `_` and `-`, cut to 55 characters; then `_` and
 //! eight hexadecimal digits of the SHA3-256 of the real name. Clients store aliases, so this must not change.
 
-use std::fmt::Write as _;
-
+use only1mcp_domain::hex;
 use sha3::{Digest as _, Sha3_256};
 
 const NAME_BYTES_MAX: usize = 64;
@@ -22,11 +21,8 @@ pub(crate) fn alias(shown: &str, item: &str) -> Option<String> {
     }
     let stem =
         shown.chars().take(NAME_BYTES_MAX - SUFFIX_BYTES).map(|c| if is_accepted(c) { c } else { '_' });
-    let mut alias: String = stem.chain(['_']).collect();
-    for byte in Sha3_256::digest(item).iter().take(DIGEST_BYTES) {
-        write!(alias, "{byte:02x}").ok()?;
-    }
-    Some(alias)
+    let alias: String = stem.chain(['_']).collect();
+    Some(alias + &hex::prefix(&Sha3_256::digest(item), DIGEST_BYTES))
 }
 
 /// Whether a name has the form of an alias. It costs no lookup, so most calls end here.

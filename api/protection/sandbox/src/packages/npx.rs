@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use only1mcp_domain::hex;
 use serde_json::Value;
 use sha2::{Digest as _, Sha512};
 
@@ -52,7 +53,7 @@ pub(super) fn share(template: &Path, home: &Path, launch: &mut Launch) -> io::Re
 /// Returns the directory name that npx derives from an argument such as `PACKAGE@VERSION`.
 fn project_name(word: &OsStr) -> String {
     let package = word.to_str().unwrap_or_default().trim_start_matches("--package=");
-    Sha512::digest(package).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hex::prefix(&Sha512::digest(package), 8)
 }
 
 /// Each version has its own project, so an update would leave behind what a server keeps beside its code.

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Card, Field};
+use only1mcp_domain::hex;
 use only1mcp_domain::limits::{LABEL_BYTES_MAX, SAVED_QUERY_BYTES_MAX};
 use only1mcp_domain::model::{Dashboard, WidgetType};
 use only1mcp_proto::{admin as pb, model as m};
@@ -33,7 +34,7 @@ fn id_of(name: &str) -> String {
     if name.is_ascii() && slug.len() <= SLUG_BYTES_MAX {
         return slug;
     }
-    let digest: String = Sha256::digest(name).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex::prefix(&Sha256::digest(name), 4);
     format!("{}-{digest}", slug.get(..SLUG_BYTES_MAX).unwrap_or(&slug))
 }
 

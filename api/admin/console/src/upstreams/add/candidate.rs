@@ -1,6 +1,7 @@
 //! One pasted server, with what the person has entered for it and the result of its test.
 
 use only1mcp_client::import::PastedServer;
+use only1mcp_domain::hex;
 use only1mcp_proto::{admin as pb, model as m};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
@@ -118,7 +119,7 @@ impl Candidate<'_> {
     /// Identifies what was tested, so that saving need not start a process again.
     pub(super) fn fingerprint(&self) -> String {
         let unnamed = m::Upstream { id: String::new(), description: String::new(), ..self.upstream() };
-        Sha256::digest(unnamed.encode_to_vec()).iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(&Sha256::digest(unnamed.encode_to_vec()))
     }
 
     pub(super) fn has_passed(&self) -> bool {
