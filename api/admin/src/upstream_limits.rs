@@ -2,12 +2,11 @@
 
 use only1mcp_domain::limits::{CALL_TIMEOUT_MS_MAX, EARLIER_CALL_TIMEOUT_MS_MAX, FEATURE_LEVEL_HANDLING};
 use only1mcp_domain::model::Upstream;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::model as m;
 
 /// Concurrent calls per node. It is high because a call counts while it streams or waits for a person.
 const CONCURRENCY_DEFAULT: u32 = 4_096;
-/// The call timeout of a model provider, and the least that an upstream gets with a new silence timeout.
-const HOUR_MS: u64 = 3_600_000;
 
 /// A stored upstream keeps its limits. A new MCP server gets the longest timeout, so that its clients decide how long
 /// they wait, as they do without a gateway.

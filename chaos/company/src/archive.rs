@@ -7,12 +7,11 @@ use std::time::Duration;
 use anyhow::Result;
 use only1mcp_consensus::ArchiveOptions;
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_proto::snapshot::Segment;
 use only1mcp_storage::archive::MemArchive;
 use only1mcp_storage::blob::BlobKind;
 
-use crate::clock::DAY_MS;
 use crate::cluster::Cluster;
 
 /// Shorter than any retention, so that every payload is dropped from an archived segment.

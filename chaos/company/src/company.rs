@@ -7,12 +7,11 @@ use anyhow::Result;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::PrincipalKind;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 use only1mcp_node::accelerated::{Account, Call};
 use only1mcp_storage::archive::MemArchive;
 
 use crate::calls::Calls;
-use crate::clock::{DAY_MS, HOUR_MS};
 use crate::cluster::Cluster;
 use crate::records::{self, TENANT};
 use crate::site::Site;

@@ -3,10 +3,9 @@
 use anyhow::{Result, bail};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::limits;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 use only1mcp_node::host::HostClock;
 
-use crate::clock::{DAY_MS, HOUR_MS};
 use crate::company::{Company, WORKING_HOURS, Workload};
 use crate::site::Site;
 

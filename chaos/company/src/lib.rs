@@ -23,7 +23,6 @@ mod site;
 mod soak;
 mod staff;
 
-pub use clock::{DAY_MS, HOUR_MS};
 pub use company::Workload;
 pub use fill::{Filled, RARE_PERSON, fill};
 pub use growth::{Growth, Size};

@@ -15,12 +15,10 @@ use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
     Amounts, Currency, ExchangeRate, Meter, Metering, PriceEntry, PriceLine, PriceSubject, UsageSource,
 };
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_node::host::HostEntropy;
 use only1mcp_sample::defaults;
 pub use only1mcp_sample::defaults::{grant, principal, put};
-
-use crate::clock::DAY_MS;
 
 pub const TENANT: &str = "acme";
 pub const PROVIDER: &str = "sso";

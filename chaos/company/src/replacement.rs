@@ -7,12 +7,12 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{JoinToken, NodeRole};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::secret;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_node::accelerated::{Node, deadline};
 use only1mcp_node::config::NodeConfig;
 use only1mcp_node::host::HostEntropy;
 use only1mcp_node::serve;
 
-use crate::clock::HOUR_MS;
 use crate::cluster::Cluster;
 use crate::site::Site;
 

@@ -9,11 +9,11 @@ use only1mcp_domain::ids::{CommandId, Digest, PrincipalId, RecordId, RoleId};
 use only1mcp_domain::model::{
     ApprovalChange, ApprovalStep, ApprovalSubject, Confidential, PrincipalKind, Provision, Provisioned,
 };
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_node::accelerated::Account;
 use only1mcp_node::host::HostEntropy;
 
-use crate::clock::{DAY_MS, YEAR_DAYS};
+use crate::clock::YEAR_DAYS;
 use crate::cluster::Cluster;
 use crate::records::{self, PROVIDER, TEMPORARY_ROLE, TEMPORARY_ROLE_DAYS};
 

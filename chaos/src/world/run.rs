@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_storage::Fault as DiskFault;
 
 use super::clients::Clients;
@@ -24,7 +25,6 @@ use crate::scenarios::Scenario;
 use crate::shared::{Shared, locked};
 
 const STEP: Duration = Duration::from_millis(1);
-const HOUR_MS: u64 = 3_600_000;
 /// The time within which the cluster must be formed. Units: milliseconds.
 const FORMED_WITHIN_MS: u64 = 30_000;
 

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT, Workload};
+use only1mcp_company::{Filled, RARE_PERSON, Site, TENANT, Workload};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use only1mcp_keys::KeyFile;
 use serde_json::Value;
 

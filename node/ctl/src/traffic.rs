@@ -1,6 +1,7 @@
 //! `ctl traffic`.
 
 use clap::{Args, ValueEnum};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use serde_json::{Value, json};
@@ -8,8 +9,6 @@ use serde_json::{Value, json};
 use crate::client::session::Session;
 use crate::conventions::time::ReportPeriod;
 use crate::parse::{duration, time_text};
-
-const DAY_MS: u64 = 86_400_000;
 
 #[derive(ValueEnum, Clone, Copy, Debug)]
 enum By {

@@ -14,10 +14,10 @@ use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApprovalStep, PeriodKind};
-use only1mcp_domain::time::{TimestampMs, Zones as _};
+use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones as _};
 use only1mcp_domain::tokens::DeliveredKind;
 use only1mcp_enforcer::{CallFacts, Service, SystemZones};
-use only1mcp_sample::{DAY_MS, DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
+use only1mcp_sample::{DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
 
 use super::fill_controls;
 use crate::accelerated::{Account, Call, Clock, Environment, Network, Node};

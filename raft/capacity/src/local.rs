@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use only1mcp_domain::limits;
+use only1mcp_domain::time::HOUR_MS;
 
 use crate::usage::Usage;
 
 /// The name of the disk's limit.
 pub const DISK: &str = "disk_bytes";
 
-const HOUR_MS: u64 = 3_600_000;
 /// A week, so that nights and weekends count as much as they last.
 const TREND_MS: u64 = 7 * 24 * HOUR_MS;
 

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::time::DAY_MS;
 
 /// The use from which a limit is reported. `deploy/monitoring/alerts.yaml` has the same number.
 pub const WARNING_PERCENT: u32 = 80;
 /// Tenants per limit in metrics and status. This bounds the number of time series.
 const TENANTS_LISTED_MAX: usize = 10;
-const DAY_MS: u64 = 86_400_000;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Usage {

@@ -8,10 +8,6 @@ use only1mcp_reviews::last_use;
 use crate::context::Context;
 use crate::text::capitalized;
 
-pub(crate) const MINUTE_MS: u64 = 60_000;
-pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
-pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
-
 const FISCAL_PERIODS: [(&str, &str); 4] = [
     ("this-fiscal-quarter", "This fiscal quarter"),
     ("last-fiscal-quarter", "Last fiscal quarter"),

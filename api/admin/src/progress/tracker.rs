@@ -3,8 +3,8 @@
 use std::pin::pin;
 use std::sync::Arc;
 
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::HOUR_MS;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant, timeout_at};
 

@@ -9,8 +9,8 @@ use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_domain::lookup::role;
 use only1mcp_domain::model::{Grant, Principal, PrincipalKind, ReviewCampaign};
 use only1mcp_domain::state::State;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::DAY_MS;
 
 use super::access::{Access, add_names, name_of};
 use super::campaigns::info;

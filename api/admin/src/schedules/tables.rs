@@ -2,13 +2,13 @@
 
 use only1mcp_cluster::{FileReceiver, ReportFailure, ReportFile};
 use only1mcp_domain::model::Schedule;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_files::values::time_text;
 use only1mcp_lake::{ParquetFile, exported_columns};
 use only1mcp_proto::admin as pb;
 use only1mcp_tables::protocol::Scan;
 use only1mcp_tables::{COST_RECORDS, TABLES, TIME_COLUMN, Table};
-use only1mcp_totals::{CostHistory, DAY_MS};
+use only1mcp_totals::CostHistory;
 use tokio::task::spawn_blocking;
 
 use super::authority::call_of;

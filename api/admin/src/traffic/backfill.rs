@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use only1mcp_cluster::derived::{Built, FileKey, Files, Kind, KindInfo, Plan, Value};
 use only1mcp_domain::command::Secret32;
-use only1mcp_totals::HOUR_MS;
+use only1mcp_domain::time::HOUR_MS;
 
 use super::scan::TrailScan;
 use super::store::{Slice, Store, slice_of};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_cluster::derived::Kind as _;
 use only1mcp_cluster::watched;
-use only1mcp_totals::HOUR_MS;
+use only1mcp_domain::time::HOUR_MS;
 use tokio::time::{Duration, sleep, timeout};
 
 use super::backfill::CallSummaries;

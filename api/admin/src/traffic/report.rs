@@ -8,14 +8,14 @@ use std::time::Duration;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::PAGE_ROWS_MAX;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::ReportingCalendar;
-use only1mcp_totals::{DAY_MS, HOUR_MS};
 use prost::Message;
 
 use super::live::{Progress, StoredSum, SumKey};
 use super::store::{Slice, Store};
-use super::summary::{Counts, MINUTE_MS, Summary, SummaryHead, Table, Timeline};
+use super::summary::{Counts, Summary, SummaryHead, Table, Timeline};
 use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;

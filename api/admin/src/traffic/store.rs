@@ -10,7 +10,8 @@ use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
-use only1mcp_totals::{DAY_MS, HOUR_MS, TotalsKey};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
+use only1mcp_totals::TotalsKey;
 use prost::Message;
 
 use super::summary::{ByTenant, Summary};

@@ -5,11 +5,10 @@ use std::ops::Range;
 
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_totals::HOUR_MS;
+use only1mcp_domain::time::{HOUR_MS, MINUTE_MS};
 
 use super::latency::Histogram;
 
-pub(super) const MINUTE_MS: u64 = 60_000;
 /// The most names in one table. Callers choose the names of tools.
 const NAMES_MAX: usize = 20_000;
 

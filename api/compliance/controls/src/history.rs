@@ -6,8 +6,7 @@ use std::ops::Range;
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::model::{CheckResult, CheckStatus};
-
-use crate::checks::DAY_MS;
+use only1mcp_domain::time::DAY_MS;
 
 /// A time in which one check was not met.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry::{Occupied, Vacant};
 
 use only1mcp_domain::limits;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use only1mcp_proto::admin::incident_report::Entry;
 
-const MINUTE_MS: u64 = 60_000;
-const HOUR_MS: u64 = 60 * MINUTE_MS;
-const DAY_MS: u64 = 24 * HOUR_MS;
 const SEVERAL: &str = "(several)";
 
 /// The length of a time slot, whether actors are kept apart, and whether items are.

@@ -12,7 +12,6 @@ use crate::ports::JobPort;
 const READ_MAX: usize = 128;
 /// Maximum number of events scanned for one batch, selected or not.
 pub(crate) const SPAN_MAX: u64 = 16_384;
-pub(crate) const DAY_MS: u64 = 24 * 3_600_000;
 /// Maximum stored size of the events in one batch.
 const BYTES_MAX: usize = 4 << 20;
 

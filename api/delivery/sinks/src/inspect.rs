@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use only1mcp_cluster::{Lag, Reconciled, Replayed, Resend, SinkAnswer, SinksPort};
 use only1mcp_domain::model::{Alert, Sink};
+use only1mcp_domain::time::DAY_MS;
 
 use crate::Runner;
 use crate::attempt::AttemptResult;
-use crate::batch::{Batch, DAY_MS, last_before};
+use crate::batch::{Batch, last_before};
 use crate::receiver::{Connector, guarantee};
 
 impl SinksPort for Runner {

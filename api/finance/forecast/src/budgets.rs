@@ -7,8 +7,8 @@ use only1mcp_domain::ids::{BudgetId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Budget, Measure, PeriodKind};
-use only1mcp_domain::time::{TimestampMs, Zones};
-use only1mcp_totals::{CostHistory, DAY_MS, Source, account_key};
+use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones};
+use only1mcp_totals::{CostHistory, Source, account_key};
 
 use crate::history::{DAYS_READ, History, day_before};
 use crate::profile::{Estimate, Method, Profile};

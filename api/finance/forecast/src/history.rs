@@ -1,7 +1,7 @@
 //! The amounts of recent days, on which forecasts and baselines rest.
 
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Breakdown, Condition, CostHistory, DAY_MS, Source};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{Breakdown, Condition, CostHistory, Source};
 
 /// Four of each weekday.
 const DAYS: usize = 28;

@@ -2,8 +2,7 @@
 //!
 //! Use is spread evenly over a day. Amounts saturate, which no real one comes near.
 
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, HOUR_MS};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
 use crate::history::History;
 

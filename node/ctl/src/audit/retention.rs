@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::RetentionDays;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
@@ -72,7 +73,6 @@ pub(crate) struct RunArgs {
 }
 
 fn whole_days(text: &str) -> Option<u32> {
-    const DAY_MS: u64 = 86_400_000;
     let length_ms = duration(text).ok().filter(|ms| ms.is_multiple_of(DAY_MS))?;
     u32::try_from(length_ms / DAY_MS).ok()
 }

@@ -3,6 +3,7 @@
 use clap::{ArgGroup, Args};
 use only1mcp_client::audit::{Event, Story};
 use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin::AuditFilter;
 use only1mcp_text::period::TimeRange;
 use only1mcp_text::visible;
@@ -13,7 +14,6 @@ use super::command::{Trail, failure, require_actor, to_json};
 use crate::client::session::Session;
 use crate::conventions::time::TimeArgs;
 
-const HOUR_MS: u64 = 3_600_000;
 /// Of each query.
 const EVENTS_MAX: usize = 5_000;
 

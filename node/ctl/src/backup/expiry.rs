@@ -1,6 +1,6 @@
 //! Decides which scheduled backups have expired.
 
-const DAY_MS: u64 = 86_400_000;
+use only1mcp_domain::time::DAY_MS;
 
 /// How long a cluster keeps its scheduled backups.
 #[derive(Clone, Debug, Default)]

@@ -8,11 +8,11 @@ use only1mcp_domain::model::{
     AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Approvers, Confidential, Glob,
     ToolRestriction,
 };
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
+use crate::defaults;
 use crate::people::Member;
 use crate::timeline::Step;
-use crate::{DAY_MS, HOUR_MS, defaults};
 
 /// The tool whose calls need an approval. No call of the history reaches it.
 const GUARDED_TOOL: &str = "deploy__roll_back";

@@ -8,11 +8,11 @@ use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{BudgetId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Alert, AlertSource, Budget, BudgetScope, Measure, PeriodKind};
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::people::ALPHA;
 use crate::timeline::Step;
-use crate::{CREATOR, DAY_MS, defaults};
+use crate::{CREATOR, defaults};
 
 const PICO_USD: i128 = 1_000_000_000_000;
 const MICRO_USD: u64 = 1_000_000;

@@ -7,15 +7,15 @@ use only1mcp_domain::inspection::{ArgumentReport, Finding};
 use only1mcp_domain::model::{
     Agreement, DataClass, DataDeclaration, Detector, Glob, InspectionAction, InspectionRule, Place,
 };
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::calls::{SampleCall, pick};
+use crate::defaults;
 use crate::people::Member;
 use crate::timeline::Step;
 use crate::tools::CLAIMS_TOOL;
-use crate::{DAY_MS, defaults};
 
 /// Its own, so that the rest of the history does not depend on this module.
 const SEED: u64 = 5;

@@ -4,9 +4,9 @@ use anyhow::Result;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{Digest, RecordId, TenantId};
 use only1mcp_domain::model::EvidenceDocument;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
-use crate::{DAY_MS, defaults};
+use crate::defaults;
 
 const HOSTING: &[&str] = &["soc2:CC6.4", "iso27001:7.1", "hipaa:164.310"];
 const TESTING: &[&str] = &["soc2:CC4.1", "iso27001:8.8"];

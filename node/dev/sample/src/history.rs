@@ -4,12 +4,12 @@ use anyhow::Result;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::Period;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::timeline::{self, Step};
-use crate::{DAY_MS, DAYS, TENANT, approvals, budgets, dashboards, defaults, intrusion, people, tools};
+use crate::{DAYS, TENANT, approvals, budgets, dashboards, defaults, intrusion, people, tools};
 
 const SEED: u64 = 1;
 
@@ -62,7 +62,7 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::HOUR_MS;
+    use only1mcp_domain::time::HOUR_MS;
 
     /// January 2027.
     const MONTH: Period =

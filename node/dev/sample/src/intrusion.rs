@@ -9,14 +9,14 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Alert, AlertSource, Decoy};
 use only1mcp_domain::secret;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::calls::{EarlyRefusal, SampleCall};
+use crate::defaults;
 use crate::people::Member;
 use crate::timeline::Step;
-use crate::{DAY_MS, HOUR_MS, defaults};
 
 /// Its own, so that the rest of the history does not depend on this module.
 const SEED: u64 = 2;

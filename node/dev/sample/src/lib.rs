@@ -32,8 +32,5 @@ pub const PEOPLE: usize = 200;
 /// The number of whole days before today.
 pub const DAYS: u64 = 90;
 
-pub const HOUR_MS: u64 = 3_600_000;
-pub const DAY_MS: u64 = 24 * HOUR_MS;
-
 /// The `created_by` of records.
 const CREATOR: &str = "system/root";

@@ -4,14 +4,14 @@
 //! the morning and one in the afternoon, at hours that add up to the same profile over the weeks.
 
 use anyhow::Result;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
+use crate::DAYS;
 use crate::approvals::SampleApproval;
 use crate::calls::{SampleCall, pick};
 use crate::people::Member;
-use crate::{DAY_MS, DAYS, HOUR_MS};
 
 /// Hours, with their percentage of a working day's calls.
 const MORNING: [(u64, u32); 5] = [(8, 5), (9, 11), (10, 14), (11, 13), (12, 7)];

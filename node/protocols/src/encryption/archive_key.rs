@@ -7,7 +7,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Secret32};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{ARCHIVE_ROTATIONS_MAX, FEATURE_LEVEL_INFRASTRUCTURE};
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_tls::host::HostEntropy;
 use tokio::time::{Duration, Instant, sleep};
 
@@ -15,7 +15,6 @@ use crate::members::own::propose_own;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
-const DAY_MS: u64 = 86_400_000;
 
 /// Returns the number of the newest key, and when it was created.
 pub fn newest(state: &State) -> Option<(u32, TimestampMs)> {

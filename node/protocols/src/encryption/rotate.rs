@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use only1mcp_cluster::idle;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_keys::{KeyFile, KeyRing, KeysConfig, Opened, RingError, Source};
 use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 use only1mcp_tls::host::HostClock;
@@ -26,7 +27,6 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_secs(3_600);
 /// The number of encrypted bytes is stored in steps of this size.
 const SEALED_STEP: u64 = 1 << 20;
-const DAY_MS: u64 = 86_400_000;
 
 pub struct Rotation {
     directory: Arc<DataDirectory>,

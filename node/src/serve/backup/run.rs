@@ -5,6 +5,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::BackupStatus;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_node_protocols::erasure::PersonalKeys;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant, sleep};
@@ -15,7 +16,6 @@ use crate::ctl::backup::{Expiry, KeyTable, Manifest, Protection, Pruner, Scrub, 
 use crate::host::HostEntropy;
 use crate::serve::ports::backup::NodeBackup;
 
-const HOUR_MS: u64 = 3_600_000;
 /// The time in which all older files are verified again: a week.
 const SCRUB_ROUND_MINUTES: u32 = 7 * 24 * 60;
 /// How long the key table is waited for while its keys move to a new generation.

@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::Context as _;
 use only1mcp_bucket::{BucketUrl, S3Archive, find_access};
 use only1mcp_consensus::ArchiveOptions;
+use only1mcp_domain::time::DAY_MS;
 
 use crate::config::{ArchiveConfig, test_setting};
 
-const DAY_MS: u64 = 24 * 3_600_000;
 const INTERVAL_MS: u64 = 30_000;
 
 pub async fn open(config: &ArchiveConfig) -> anyhow::Result<ArchiveOptions> {

@@ -14,9 +14,7 @@ use crate::model::{
     TenantRetention, UpstreamLogin, Webhook,
 };
 use crate::row::RowKey;
-use crate::time::TimestampMs;
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::{DAY_MS, TimestampMs};
 
 impl ClockRewind {
     /// Corrects the time of something that has happened.

@@ -4,7 +4,7 @@ use crate::ids::{NodeId, TenantId};
 use crate::ledger::{Account, AccountKey, Ledger, Period};
 use crate::limits;
 use crate::model::PeriodKind;
-use crate::time::TimestampMs;
+use crate::time::{HOUR_MS, TimestampMs};
 
 impl Ledger {
     /// Whether some call of normal priority waits for this account.
@@ -127,7 +127,6 @@ fn has_capacity(all: usize, in_tenant: usize, each: bool, level: u32) -> bool {
 }
 
 fn is_long(key: &AccountKey, end: TimestampMs) -> bool {
-    const HOUR_MS: u64 = 3_600_000;
     end.since_ms(key.start) > HOUR_MS
 }
 

@@ -1,6 +1,6 @@
 //! The bounds of intrusion detection.
 
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::DAY_MS;
 
 /// Decoy tools and keys of one tenant. There may be a key on every workstation.
 pub const DECOYS_PER_TENANT_MAX: usize = 100_000;

@@ -5,8 +5,7 @@ use crate::ids::{RecordId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::named;
 use crate::state::State;
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::DAY_MS;
 
 named! {
     /// The status of a check, or of a control.

@@ -3,9 +3,7 @@
 
 use crate::audit::{DropRule, RetentionClass};
 use crate::ids::{AuditIndex, Digest, PrincipalId, RecordId, TenantId};
-use crate::time::TimestampMs;
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::{DAY_MS, TimestampMs};
 
 /// How many days each class of events is kept, and cost records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,13 +1,13 @@
 //! Builds the totals of a day before a report needs them: its hours as their records arrive, and then the day.
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::builder::Builder;
 use crate::history::{CostHistory, Source};
 use crate::key::TotalsKey;
 use crate::part::Layer;
-use crate::span::{DAY_MS, Span, first_position, has_hourly_totals};
+use crate::span::{Span, first_position, has_hourly_totals};
 
 /// Older days get only the first layer. These include all of last month.
 const RECENT_DAYS: u64 = 64;

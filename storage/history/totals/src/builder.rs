@@ -2,7 +2,7 @@
 //! totals of its hours instead of their records.
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
 use crate::billing::is_plain_call;
 use crate::contribution::Contribution;
@@ -10,7 +10,7 @@ use crate::history::{Bounds, CostHistory, Source};
 use crate::part::{Layer, Part};
 use crate::posting::Posting;
 use crate::rows::Rows;
-use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::span::{Span, first_position, has_hourly_totals, round_down};
 use crate::sums::TotalsError;
 
 /// An open part is written again with each extension, so it takes no further records beyond these bounds.

@@ -5,12 +5,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{HOUR_MS, TimestampMs};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::key::TotalsKey;
 use crate::report::Report;
-use crate::span::HOUR_MS;
 
 /// A forecast takes one report for each of 35 days.
 const REPORTS_MAX: usize = 2_048;

@@ -5,11 +5,11 @@ use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::state::State;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{HOUR_MS, TimestampMs};
 
 use crate::cache::ReportCache;
 use crate::key::TotalsKey;
-use crate::span::{HOUR_MS, first_position};
+use crate::span::first_position;
 use crate::sums::TotalsError;
 
 /// Records read at one time.

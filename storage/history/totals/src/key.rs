@@ -15,11 +15,11 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::SQL_COLUMN_DAYS;
 use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
 use crate::history::CostHistory;
 use crate::part::{Layer, Part, VERSION};
-use crate::span::{DAY_MS, HOUR_MS, Span, has_hourly_totals};
+use crate::span::{Span, has_hourly_totals};
 
 pub type TotalsKey = [u8; 24];
 

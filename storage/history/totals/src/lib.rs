@@ -44,5 +44,5 @@ pub use page::{LocatedScan, Locator, RecordPage, Selection};
 pub use posting::Posting;
 pub use report::{Query, Report};
 pub use shares::{BasisSums, Share};
-pub use span::{DAY_MS, HOUR_MS, first_position, round_down};
+pub use span::{first_position, round_down};
 pub use sums::{Sums, TotalsError, has_price};

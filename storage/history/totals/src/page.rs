@@ -6,11 +6,11 @@ use std::ops::Range;
 use only1mcp_domain::cost::{CostBasis, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::breakdown::{Breakdown, Condition};
 use crate::history::{CostHistory, Scan, Source};
-use crate::span::{DAY_MS, first_position, round_down};
+use crate::span::{first_position, round_down};
 use crate::sums::{Sums, amount};
 
 /// The records that a [`Breakdown`] with the same period, filter and limit adds up.

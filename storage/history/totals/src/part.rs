@@ -12,12 +12,12 @@ use only1mcp_domain::cost::{CostBasis, CostPosition};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use prost::Message;
 
 use crate::dimension::Dimension;
 use crate::shares::{BasisSums, Share};
-use crate::span::{DAY_MS, round_down};
+use crate::span::round_down;
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.

@@ -1,7 +1,7 @@
 //! Adds up the costs of a period: from totals where there are any, and the rest from the records.
 
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::accounts;
 use crate::breakdown::{Condition, holds, write_key};
@@ -11,7 +11,7 @@ use crate::history::{CostHistory, Source};
 use crate::joint::{self, Columns};
 use crate::part::{Layer, Part, Selected};
 use crate::posting::Posting;
-use crate::span::{DAY_MS, QUARTER_HOUR_MS, first_position, has_hourly_totals, round_down};
+use crate::span::{QUARTER_HOUR_MS, first_position, has_hourly_totals, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 use crate::walk::{Visited, Visitor};
 

@@ -4,10 +4,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
-pub const HOUR_MS: u64 = 3_600_000;
-pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// Every time zone's days begin at a multiple of this.
 pub(crate) const QUARTER_HOUR_MS: u64 = HOUR_MS / 4;
 /// How many days before today have hourly totals. A running month is compared with the last one up to the same time, which

@@ -1,12 +1,12 @@
 //! Covers a period, in order, with as few parts and records as possible.
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
 use crate::history::{CostHistory, Source};
 use crate::part::{Layer, Part};
 use crate::posting::Posting;
-use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
+use crate::span::{Span, first_position, has_hourly_totals, round_down};
 use crate::sums::TotalsError;
 
 /// Unless a part is added, the visitor is unchanged.

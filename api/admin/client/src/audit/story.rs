@@ -6,13 +6,13 @@ use only1mcp_domain::activity::CALL_ACTIONS;
 use only1mcp_domain::audit::EventOutcome;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Glob;
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin::AuditFilter;
 use serde_json::Value;
 
 use super::{AuditError, Event, find, find_call};
 use crate::AdminClient;
 
-const HOUR_MS: u64 = 3_600_000;
 /// Changes of the same thing that are shown before and after an event.
 const NEIGHBORS: usize = 5;
 const CHANGES: &str = "!AccessGranted|AccessDenied|DataAccess|AuditLogAccess";

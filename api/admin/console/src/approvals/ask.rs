@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_design::{Card, Field, Tone, callout, facts};
 use only1mcp_domain::model::Glob;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::ask_for_access_request::Wanted as Named;
@@ -16,7 +17,6 @@ use crate::params::{Params, segment};
 use crate::people::permission_list;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
-use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use crate::widgets::ctl_command;
 
 const DURATIONS_MS: [u64; 9] = [

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use only1mcp_design::{Empty, Table, Tone, badge, format, icons};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
@@ -15,7 +16,6 @@ use crate::error::ConsoleError;
 use crate::names::{Names, foreign_actor};
 use crate::reply::{Outcome, Reply};
 use crate::security::unfinished_search;
-use crate::time::DAY_MS;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
 const REQUESTER_DAYS: u64 = 90;

@@ -4,6 +4,7 @@ use futures_util::future::try_join;
 use maud::{Markup, Render as _, html};
 use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -14,7 +15,6 @@ use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
-use crate::time::DAY_MS;
 use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost.";

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_client::connect::{Endpoint, McpClient};
 use only1mcp_design::{Card, Empty, Field, Tone, callout, code_block, format, icons};
+use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -13,7 +14,6 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
-use crate::time::HOUR_MS;
 use crate::widgets::{ctl_command, panel};
 
 const TITLE: &str = "Create a key";

@@ -11,6 +11,7 @@ use only1mcp_client::provisioning::{
 };
 use only1mcp_design::{Card, Tone, callout, code_block, copyable, facts};
 use only1mcp_domain::hex;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 
 use super::provision_form::{Choices, Errors, NewTenant, PATH, frame};
@@ -21,7 +22,6 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::reply::Outcome;
 use crate::text::capitalized;
-use crate::time::DAY_MS;
 use crate::widgets::ctl_command;
 
 const KEY_LIFETIME_MS: u64 = 7 * DAY_MS;

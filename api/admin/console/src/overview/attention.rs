@@ -7,6 +7,7 @@ use only1mcp_client::PAGE_SIZE;
 use only1mcp_design::{Empty, Icon, Tone, format, icon, icons};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::Permission;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_text::visible;
@@ -16,7 +17,6 @@ use tonic::Status;
 use super::setup_gaps;
 use crate::context::Context;
 use crate::names::Names;
-use crate::time::DAY_MS;
 use crate::upstreams::{self, Health};
 
 /// The most upstreams, alerts or requests that a check reads.

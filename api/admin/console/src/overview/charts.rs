@@ -2,11 +2,11 @@
 
 use only1mcp_dashboards::{Stack, stacked_columns};
 use only1mcp_design::{Card, Empty, format, icons};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use only1mcp_proto::admin as pb;
 
 use super::period::audit_link;
 use crate::context::Context;
-use crate::time::{DAY_MS, HOUR_MS};
 
 fn step_ms(summary: &pb::SummarizeCallsResponse) -> u64 {
     // The first and the last step may be partial, and daylight saving changes the length of one.

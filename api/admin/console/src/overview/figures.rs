@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Stat, Tone, format, stats};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::shares::Shares;
 use rust_decimal::Decimal;
@@ -10,7 +11,6 @@ use rust_decimal::Decimal;
 use super::period::{Period, audit_link, url_time};
 use crate::context::{Context, FRAGMENT_PARAM};
 use crate::finance::money::{caveat, is_unknown, total_text, with_caveat};
-use crate::time::DAY_MS;
 use crate::widgets::deferred;
 
 /// A smaller change in either direction is not colored.

@@ -2,6 +2,7 @@
 
 use maud::html;
 use only1mcp_design::{Card, Field, Tone, callout, code_block, format};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 
 use super::person;
@@ -11,7 +12,6 @@ use crate::page::Page;
 use crate::params::Params;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::time::DAY_MS;
 use crate::widgets::ctl_command;
 
 /// In days. The first is the default.

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_design::{Card, Stat, Table, Tone, badge, callout, format, stats};
 use only1mcp_domain::model::Permission;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::PolicyOutcome;
@@ -16,7 +17,6 @@ use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
-use crate::time::DAY_MS;
 
 const PERIOD_MS: u64 = 7 * DAY_MS;
 /// How long a node replays for one review, newest calls first.

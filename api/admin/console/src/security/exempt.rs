@@ -5,6 +5,7 @@ use only1mcp_client::inspection::{decode_rule, exemption_request, scope_of};
 use only1mcp_design::{Card, Field, Tone, callout};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{Glob, InspectionExemption, InspectionRule};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
@@ -19,7 +20,6 @@ use crate::reply::{Outcome, Reply};
 use crate::widgets::random_id;
 
 pub(super) const PATH: &str = "protection/exempt";
-const DAY_MS: u64 = 24 * 3_600_000;
 const EXPIRIES: [(&str, &str); 6] = [
     ("", "Never"),
     ("1", "In 1 day"),

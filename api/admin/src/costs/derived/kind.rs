@@ -6,10 +6,8 @@ use only1mcp_cluster::derived::{Answer, Built, FileKey, Files, Kind, KindInfo, P
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::State;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{
-    CostHistory, DAY_MS, FileOwners, FileSet, HOUR_MS, has_totals_format, is_obsolete, round_down,
-};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
+use only1mcp_totals::{CostHistory, FileOwners, FileSet, has_totals_format, is_obsolete, round_down};
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, HOUR_MS, Source as _, TotalsKey, first_position, round_down};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
+use only1mcp_totals::{Source as _, TotalsKey, first_position, round_down};
 use prost::Message;
 
 use super::sets::DayCursor;

@@ -2,9 +2,9 @@
 
 use only1mcp_domain::model::CheckStatus::{NotMet, Outside};
 use only1mcp_domain::model::Principal;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
-use super::{ASK_OPERATOR, DAY_MS, Definition, Exception, Subject, names, when};
+use super::{ASK_OPERATOR, Definition, Exception, Subject, names, when};
 
 const DORMANT_MS: u64 = 90 * DAY_MS;
 

@@ -3,9 +3,10 @@
 use only1mcp_domain::limits;
 use only1mcp_domain::model::CheckStatus::{NotMet, Outside};
 use only1mcp_domain::model::{Login, Principal, Protocol};
+use only1mcp_domain::time::MINUTE_MS;
 
 use super::second_factors::is_privileged_person;
-use super::{ASK_OPERATOR, Definition, Exception, MINUTE_MS, Subject, names, when};
+use super::{ASK_OPERATOR, Definition, Exception, Subject, names, when};
 
 /// Source: specification, `soc2-controls.yaml`.
 const IDLE_MS_MAX: u64 = 15 * MINUTE_MS;

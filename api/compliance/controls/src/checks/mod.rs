@@ -19,4 +19,4 @@ pub(crate) mod upstreams;
 
 pub(crate) use definition::{ASK_OPERATOR, SILENT_NODE, Verdict, names, when};
 pub use definition::{Definition, Exception};
-pub(crate) use subject::{DAY_MS, HOUR_MS, MINUTE_MS, Subject};
+pub(crate) use subject::Subject;

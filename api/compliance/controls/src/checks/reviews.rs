@@ -6,8 +6,9 @@ use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::CheckStatus::{NotMet, Outside, Unknown};
 use only1mcp_domain::model::{Grant, PrincipalKind, ReviewCampaign};
+use only1mcp_domain::time::DAY_MS;
 
-use super::{DAY_MS, Definition, Exception, Subject, names, when};
+use super::{Definition, Exception, Subject, names, when};
 
 /// Counted from a campaign's deadline, so that a yearly review leaves no gap.
 const REVIEW_AGE_MS_MAX: u64 = 366 * DAY_MS;

@@ -4,8 +4,9 @@ use only1mcp_domain::audit::Severity;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::CheckStatus::{NotMet, Unknown};
 use only1mcp_domain::model::{Sink, SinkType};
+use only1mcp_domain::time::HOUR_MS;
 
-use super::{Definition, Exception, HOUR_MS, Subject, when};
+use super::{Definition, Exception, Subject, when};
 use crate::check::Check;
 
 /// A receiver that restarts causes fewer failures in a row.

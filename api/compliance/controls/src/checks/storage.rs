@@ -3,8 +3,9 @@
 use only1mcp_domain::limits::BACKUP_AGE_MS_MAX;
 use only1mcp_domain::model::CheckStatus::NotMet;
 use only1mcp_domain::model::JobId;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 
-use super::{ASK_OPERATOR, DAY_MS, Definition, Exception, HOUR_MS, SILENT_NODE, Subject, names, when};
+use super::{ASK_OPERATOR, Definition, Exception, SILENT_NODE, Subject, names, when};
 use crate::check::Check;
 
 const KEY_AGE_MS_MAX: u64 = 366 * DAY_MS;

@@ -11,10 +11,6 @@ use super::reviews::Unreviewed;
 use super::{names, when};
 use crate::nodes::{NodeFacts, Nodes};
 
-pub(crate) const MINUTE_MS: u64 = 60_000;
-pub(crate) const HOUR_MS: u64 = 60 * MINUTE_MS;
-pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
-
 /// The tenant to check.
 pub(crate) struct Subject<'s> {
     pub(crate) state: &'s State,

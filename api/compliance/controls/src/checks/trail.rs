@@ -2,8 +2,9 @@
 
 use only1mcp_domain::model::CheckStatus::{NotMet, Unknown};
 use only1mcp_domain::model::{JobId, RetentionDays, SingletonJob};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
-use super::{DAY_MS, Definition, Exception, HOUR_MS, MINUTE_MS, SILENT_NODE, Subject, when};
+use super::{Definition, Exception, SILENT_NODE, Subject, when};
 
 /// Longer than an election or a restart takes.
 const CHECKPOINT_AGE_MS_MAX: u64 = 5 * MINUTE_MS;

@@ -4,12 +4,10 @@ use std::borrow::Cow;
 
 use only1mcp_capacity::WARNING_PERCENT;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, fill_template};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use only1mcp_domain::{erasable, limits};
 
-use crate::batch::DAY_MS;
 use crate::form::{or, time};
-
-pub(super) const HOUR_MS: u64 = 3_600_000;
 
 /// The fields of an event or a measurement.
 pub(super) type Fields<'f> = &'f (dyn Fn(&str) -> Cow<'f, str> + 'f);

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, AlertStep};
+use only1mcp_domain::time::HOUR_MS;
 
-use super::rule::{self, Fields, HOUR_MS};
+use super::rule::{self, Fields};
 use crate::runner::Shared;
 
 /// The subject of the overflow instance, which represents all instances above the limit. It is not a valid tenant id.

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use super::dated;
-use crate::batch::DAY_MS;
 use crate::receiver::Connector;
 
 /// Project names are caller-controlled. Lines above this limit are summed without their names.

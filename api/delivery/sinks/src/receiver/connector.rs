@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::audit::{AuditEvent, Severity};
 use only1mcp_domain::model::{AlertStep, Sink, SinkType};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_index::{Probe, Selector};
 use only1mcp_outbound::Outbound;
 use parking_lot::{Mutex, MutexGuard};
@@ -12,7 +13,7 @@ use serde_json::Value;
 
 use super::backlog::Backlog;
 use super::recipients::Recipients;
-use crate::batch::{Batch, DAY_MS, Item, last_before};
+use crate::batch::{Batch, Item, last_before};
 use crate::form::{Notice, cef, ocsf, or, own};
 use crate::runner::Shared;
 use crate::selection::Selection;

@@ -10,6 +10,7 @@ use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::SlotPart;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_outbound::OutboundError;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -21,7 +22,7 @@ use tokio_postgres::{Client, Config, NoTls};
 use super::Connector;
 use super::connect::{Stream, broken, not_connected};
 use crate::attempt::{AttemptResult, Failure};
-use crate::batch::{Batch, DAY_MS, Item, page};
+use crate::batch::{Batch, Item, page};
 use crate::form::{Json as _, dated, or, own, parsed, uuid};
 
 const COLUMNS: &str = "id uuid NOT NULL, timestamp timestamptz NOT NULL, event_type text NOT NULL, severity text NOT NULL,

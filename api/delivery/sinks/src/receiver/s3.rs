@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use http::Method;
+use only1mcp_domain::time::DAY_MS;
 
 use super::Connector;
 use super::bucket::Bucket;
 use super::connect::query;
 use super::xml::elements;
 use crate::attempt::{AttemptResult, Outgoing};
-use crate::batch::{Batch, DAY_MS, SPAN_MAX};
+use crate::batch::{Batch, SPAN_MAX};
 use crate::form::{costs, cut, dated, export, ocsf, or, parquet};
 
 /// After a restore, the same indexes refer to different events.

@@ -6,8 +6,8 @@ use futures_util::FutureExt as _;
 use only1mcp_chargeback::{Closing, PreviewCache, Purpose, Tally, Terms};
 use only1mcp_domain::cost::CostKind;
 use only1mcp_domain::price::{FREE_CALLS, Meter};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Bounds, CostHistory, DAY_MS, ReportCache, TotalsCursor};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{Bounds, CostHistory, ReportCache, TotalsCursor};
 use proptest::prelude::*;
 
 use crate::world::*;

@@ -1,8 +1,7 @@
 //! Which months can be closed, with which period and exchange rate.
 
 use only1mcp_chargeback::{ChargebackError, Month, Purpose, Terms};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, HOUR_MS};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
 
 use crate::world::*;
 

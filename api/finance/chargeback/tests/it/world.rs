@@ -15,8 +15,8 @@ use only1mcp_domain::model::{ClosedMonth, Measure, StatementPolicy};
 use only1mcp_domain::money::{Exact, PicoUsd};
 use only1mcp_domain::price::{Currency, ExchangeRate, Meter};
 use only1mcp_domain::state::{State, Versioned};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, Source, TotalsError, TotalsKey};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{CostHistory, Source, TotalsError, TotalsKey};
 use parking_lot::Mutex;
 
 /// The starts of November and December 2026 and of January 2027, in UTC.

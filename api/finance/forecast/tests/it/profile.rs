@@ -3,8 +3,9 @@
 use futures_util::FutureExt as _;
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use only1mcp_forecast::{Estimate, History, Method, Profile, forecast_costs};
-use only1mcp_totals::{Attribute, Condition, DAY_MS, Dimension, HOUR_MS};
+use only1mcp_totals::{Attribute, Condition, Dimension};
 use proptest::prelude::*;
 
 use crate::world::{USD, World, at, is_weekend};

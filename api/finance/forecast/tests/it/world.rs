@@ -8,8 +8,8 @@ use only1mcp_domain::cost::{Cost, CostKind, CostPosition, CostRecord, PricedLine
 use only1mcp_domain::ids::{AuditIndex, NodeId, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Source, TotalsError, TotalsKey};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
+use only1mcp_totals::{CostHistory, Source, TotalsError, TotalsKey};
 use parking_lot::Mutex;
 
 pub const USD: i128 = 1_000_000_000_000;

@@ -12,10 +12,8 @@ use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{Agreement, Checker, KindGroup, KindInfo, Permission, ReplayImpact, Transport, Upstream};
 use crate::state::State;
-use crate::time::TimestampMs;
+use crate::time::{DAY_MS, HOUR_MS, TimestampMs};
 
-const HOUR_MS: u64 = 3_600_000;
-const DAY_MS: u64 = 24 * HOUR_MS;
 /// How long before the expiry the first reminder is repeated. The last one reports the expiry itself.
 const REPEATS_MS: [u64; 3] = [7 * DAY_MS, DAY_MS, 0];
 

@@ -21,8 +21,8 @@ use crate::model::{
 use crate::money::PicoUsd;
 use crate::outcome::Rejection;
 use crate::state::State;
+use crate::time::DAY_MS;
 
-const DAY_MS: u64 = 24 * 3_600_000;
 /// Instance ids append a digest to this id.
 const ID_BYTES_MAX: usize = 60;
 /// Maximum number of entries in each list.

@@ -5,8 +5,7 @@ use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{Alert, AlertSource};
 use crate::state::State;
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::DAY_MS;
 
 pub(super) fn check_settings(alert: &Alert) -> Check {
     let watch = alert.watch();

@@ -19,8 +19,7 @@ use crate::model::{
 };
 use crate::outcome::Rejection;
 use crate::state::State;
-
-const DAY_MS: u64 = 24 * 3_600_000;
+use crate::time::DAY_MS;
 
 fn required_choice(field: &str, value: &str, known: &[&str]) -> Check {
     ensure(known.contains(&value), field, &format!("must be one of {}", known.join(", ")))

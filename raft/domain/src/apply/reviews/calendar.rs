@@ -1,8 +1,7 @@
 //! Months in UTC, which need no time zone table.
 
-use crate::time::TimestampMs;
+use crate::time::{DAY_MS, TimestampMs};
 
-pub(super) const DAY_MS: u64 = 86_400_000;
 /// The end of the year 9999. Later times count as this one, so that nothing overflows.
 const LAST_MS: u64 = 253_402_300_799_999;
 

@@ -4,7 +4,7 @@
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use super::calendar::{self, DAY_MS};
+use super::calendar::{self};
 use super::outcome::{announce, conclude};
 use super::scope::{Principals, covers, is_pending};
 use crate::apply::change::Change;
@@ -21,7 +21,7 @@ use crate::model::{
 };
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
-use crate::time::TimestampMs;
+use crate::time::{DAY_MS, TimestampMs};
 
 /// The grants and their holders, as campaigns last saw them.
 pub(in crate::apply) struct Before {

@@ -4,10 +4,8 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{
-    Attribute, Condition, CostHistory, DAY_MS, Dimension, Locator, first_position, round_down,
-};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{Attribute, Condition, CostHistory, Dimension, Locator, first_position, round_down};
 
 use super::part::{ColumnSource, Content, PartFile};
 use super::row::COST_RECORDS;

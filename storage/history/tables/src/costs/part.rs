@@ -7,8 +7,8 @@ use bytes::Bytes;
 use only1mcp_cluster::ChunkedFile;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, Lifetime, Source, TotalsKey, first_position, round_down};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{CostHistory, Lifetime, Source, TotalsKey, first_position, round_down};
 use prost::Message;
 
 use super::packed::Packed;

@@ -5,8 +5,8 @@ use only1mcp_domain::cost::{Cost, CostBasis, CostPosition, CostRecord};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::{CostClass, Meter};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, Posting, request_type, session_key};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{Posting, request_type, session_key};
 
 use crate::calls::user_id;
 use crate::schema::{Row as _, Table, columns};

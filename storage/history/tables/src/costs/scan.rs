@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, DAY_MS, Source, TotalsError, first_position, round_down};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::{CostHistory, Source, TotalsError, first_position, round_down};
 
 use super::builder::{PART_ROWS, PART_TEXT_BYTES, PartBuilder, call_ids};
 use super::part::{ColumnSource, Content, Head, PartFile, day_end};

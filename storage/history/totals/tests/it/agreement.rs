@@ -9,10 +9,9 @@ use only1mcp_domain::cost::{Adjustment, AdjustmentKind, CostBasis, CostKind, Cos
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, LocalTime, TimestampMs, Zones};
 use only1mcp_totals::{
-    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Listing, Query, ReportCache, Sums,
-    is_obsolete,
+    Attribute, Bounds, Breakdown, Condition, Dimension, Listing, Query, ReportCache, Sums, is_obsolete,
 };
 use proptest::prelude::*;
 

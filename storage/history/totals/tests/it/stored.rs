@@ -2,10 +2,8 @@
 
 use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{
-    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Query, ReportCache, is_obsolete,
-};
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, TimestampMs};
+use only1mcp_totals::{Attribute, Breakdown, Condition, Dimension, Query, ReportCache, is_obsolete};
 
 use crate::world::{APRIL, Failure, World, call};
 

@@ -13,9 +13,9 @@ use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::state::State;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_totals::{
-    Bounds, Breakdown, CostHistory, DAY_MS, Listing, Query, ReportCache, Selection, Source, TotalsCursor,
+    Bounds, Breakdown, CostHistory, Listing, Query, ReportCache, Selection, Source, TotalsCursor,
     TotalsError, TotalsKey, first_position,
 };
 use parking_lot::Mutex;

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Tone, badge, format, meter, sort_value};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Dimension, Measure, PeriodKind};
 use only1mcp_text::visible;
@@ -11,7 +12,6 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::finance::money::share;
 use crate::names::Names;
-use crate::time::DAY_MS;
 
 /// The most accounts that a forecast returns.
 const FORECASTS_MAX: u32 = 1_000;

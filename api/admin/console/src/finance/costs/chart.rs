@@ -6,6 +6,7 @@ use maud::{Markup, Render as _};
 use only1mcp_client::period::{CalendarUnit, TimeRange};
 use only1mcp_dashboards::{CostColumn, cost_columns};
 use only1mcp_design::Card;
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
 
@@ -14,7 +15,6 @@ use super::dimension::Dimension;
 use super::scope::Scope;
 use crate::context::Context;
 use crate::finance::money::total_text;
-use crate::time::DAY_MS;
 
 /// A longer period is shown by month.
 const DAYS_MAX: u64 = 100;

@@ -1,9 +1,9 @@
 //! The period of a report. Its text in a URL is one that `ctl cost report --period` takes.
 
+use only1mcp_domain::time::{DAY_MS, MINUTE_MS};
 use only1mcp_text::period::{CalendarUnit, ReportingCalendar, TimeRange};
 
 use crate::context::Context;
-use crate::time::{DAY_MS, MINUTE_MS};
 
 pub(super) const THIS_MONTH: &str = "this-month";
 /// Stands for the days from the parameter `from` up to and including `to`.

@@ -4,12 +4,10 @@ use std::borrow::Cow;
 
 use only1mcp_domain::audit::{AuditEvent, EventActor};
 use only1mcp_domain::ids::ApiKeyId;
+use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use only1mcp_domain::{erasable, limits};
 
-use crate::alert::rule::{HOUR_MS, plain};
-use crate::batch::DAY_MS;
-
-const MINUTE_MS: u64 = 60_000;
+use crate::alert::rule::plain;
 
 pub(in crate::alert) struct Signal {
     /// Who caused it. The event of a call's completion does not say.

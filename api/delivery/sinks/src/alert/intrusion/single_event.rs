@@ -4,9 +4,9 @@ use only1mcp_domain::State;
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::{Alert, Decoy};
+use only1mcp_domain::time::DAY_MS;
 
 use super::signal::{Signal, duration, number, with_key};
-use crate::batch::DAY_MS;
 
 pub(super) fn decoy(state: &State, event: &AuditEvent) -> Signal {
     let (actor, item) = (&event.actor, &event.resource.id);

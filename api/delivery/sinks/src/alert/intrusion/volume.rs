@@ -7,10 +7,11 @@ use only1mcp_domain::audit::{AuditEvent, EventActor, EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
 use only1mcp_domain::limits::BASELINE_DAYS;
 use only1mcp_domain::model::{Alert, Baseline};
+use only1mcp_domain::time::DAY_MS;
 
 use super::baselines::Baselines;
 use super::signal::{Signal, number, quantity, size, with_key};
-use crate::batch::{DAY_MS, Item};
+use crate::batch::Item;
 
 pub(super) const COMPLETION_ACTION: &str = "call.complete";
 /// Admitted calls without a completion. Further ones replace one of them.

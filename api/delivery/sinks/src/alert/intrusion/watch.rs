@@ -7,6 +7,7 @@ use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertEvaluation, AlertSource, Baseline};
+use only1mcp_domain::time::DAY_MS;
 use only1mcp_index::Probe;
 
 use super::baselines::Baselines;
@@ -15,7 +16,7 @@ use super::refusals::{self, RecentRefusals};
 use super::signal::{Signal, key_of};
 use super::single_event;
 use super::volume::{self, COMPLETION_ACTION, OpenCalls};
-use crate::batch::{DAY_MS, Item};
+use crate::batch::Item;
 use crate::selection::Selection;
 
 /// The events before the cursor in which a new owner looks for calls that have not completed.

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{HOUR_MS, TimestampMs};
 
 use super::Watcher;
 use crate::alert::intrusion::{Recall, Signal};
-use crate::alert::rule::{self, HOUR_MS};
+use crate::alert::rule::{self};
 use crate::batch::{Batch, Item, last_before};
 
 impl Watcher<'_> {
