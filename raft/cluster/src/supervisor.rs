@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use only1mcp_domain::backoff::Backoff;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, sleep};
 
@@ -128,7 +128,7 @@ impl Supervisor {
 
     /// Returns the restartable tasks by name.
     pub fn health(&self) -> BTreeMap<&'static str, TaskHealth> {
-        lock(&self.0.tasks).clone()
+        self.0.tasks.lock().clone()
     }
 
     pub fn watchdog(&self) -> &Watchdog {
@@ -142,11 +142,11 @@ impl Supervisor {
 
     /// Makes the next start of the task `name` panic. For tests.
     pub fn inject_panic(&self, name: &str) {
-        lock(&self.0.injected).push(name.to_owned());
+        self.0.injected.lock().push(name.to_owned());
     }
 
     fn keep_running(&self, name: &'static str, may_finish: bool, mut start: Start) -> Supervised {
-        lock(&self.0.tasks).entry(name).or_default();
+        self.0.tasks.lock().entry(name).or_default();
         let supervisor = self.clone();
         Box::pin(async move {
             let mut pause = BACKOFF.first();
@@ -177,7 +177,7 @@ impl Supervisor {
     fn report(&self, name: &'static str, why: &str) {
         tracing::error!(code = "TASK_RESTARTED", task = name, why, "a background task died; restarting it");
         let before = {
-            let mut tasks = lock(&self.0.tasks);
+            let mut tasks = self.0.tasks.lock();
             let health = tasks.entry(name).or_default();
             let restarts = health.restarts.saturating_add(1);
             std::mem::replace(health, TaskHealth { restarts, died_at: Some(Instant::now()) })
@@ -189,7 +189,7 @@ impl Supervisor {
     }
 
     async fn catch_panic<T>(&self, name: &'static str, mut task: Boxed<T>) -> Result<T, String> {
-        if lock(&self.0.injected).extract_if(.., |injected| injected == name).next().is_some() {
+        if self.0.injected.lock().extract_if(.., |injected| injected == name).next().is_some() {
             return catch(|| resume_unwind(Box::new("injected by a test")));
         }
         let caught = poll_fn(move |context| match catch(|| task.as_mut().poll(context)) {
@@ -212,8 +212,4 @@ fn message(panic: &(dyn Any + Send)) -> &str {
 
 fn describe(name: &str, why: &str) -> String {
     format!("the task {name} ended: {why}")
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }

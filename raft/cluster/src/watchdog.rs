@@ -12,8 +12,6 @@ use std::task::{Context, Wake, Waker};
 use parking_lot::Mutex;
 use tokio::time::{Duration, sleep};
 
-use crate::supervisor::lock;
-
 /// A task hangs after this many samples without progress, which take 15 minutes.
 const HUNG_SAMPLES: u32 = 90;
 
@@ -67,14 +65,14 @@ impl Watchdog {
     /// Returns the names of the tasks that hang.
     pub fn hung(&self) -> BTreeSet<&'static str> {
         let tasks = self.tasks().into_iter();
-        tasks.filter(|task| lock(&task.waker.0).samples >= HUNG_SAMPLES).map(|task| task.name).collect()
+        tasks.filter(|task| task.waker.0.lock().samples >= HUNG_SAMPLES).map(|task| task.name).collect()
     }
 
     pub(crate) async fn watch<F: Future>(&self, name: &'static str, work: F) -> F::Output {
         let tracking = Arc::new(TrackingWaker::default());
         let watched = Arc::new(Watched { name, watchdog: self.clone(), waker: tracking.clone() });
         {
-            let mut tasks = lock(&self.0);
+            let mut tasks = self.0.lock();
             tasks.retain(|task| task.strong_count() > 0);
             tasks.push(Arc::downgrade(&watched));
         }
@@ -89,7 +87,7 @@ impl Watchdog {
     }
 
     fn tasks(&self) -> Vec<Arc<Watched>> {
-        lock(&self.0).iter().filter_map(Weak::upgrade).collect()
+        self.0.lock().iter().filter_map(Weak::upgrade).collect()
     }
 }
 
@@ -113,7 +111,7 @@ pub fn watched<F: Future>(work: F) -> impl Future<Output = F::Output> {
 
 impl TrackingWaker {
     fn begin_poll(&self, task: &Waker) {
-        let mut progress = lock(&self.0);
+        let mut progress = self.0.lock();
         progress.task.get_or_insert_with(|| task.clone()).clone_from(task);
         progress.is_running = true;
         if std::mem::take(&mut progress.is_woken) {
@@ -122,7 +120,7 @@ impl TrackingWaker {
     }
 
     fn end_poll(&self) {
-        let mut progress = lock(&self.0);
+        let mut progress = self.0.lock();
         progress.is_running = false;
         if progress.idle_waits > 0 {
             progress.samples = 0;
@@ -130,7 +128,7 @@ impl TrackingWaker {
     }
 
     fn sample(&self) {
-        let mut progress = lock(&self.0);
+        let mut progress = self.0.lock();
         if progress.is_running || (!progress.is_woken && progress.idle_waits == 0) {
             progress.samples = progress.samples.saturating_add(1);
         }
@@ -139,7 +137,7 @@ impl TrackingWaker {
 
 impl Wake for TrackingWaker {
     fn wake(self: Arc<Self>) {
-        let mut progress = lock(&self.0);
+        let mut progress = self.0.lock();
         progress.is_woken = true;
         let task = progress.task.take();
         drop(progress);
@@ -153,13 +151,13 @@ struct IdleWait(Arc<TrackingWaker>);
 
 impl IdleWait {
     fn begin(waker: Arc<TrackingWaker>) -> Self {
-        lock(&waker.0).idle_waits += 1;
+        waker.0.lock().idle_waits += 1;
         Self(waker)
     }
 }
 
 impl Drop for IdleWait {
     fn drop(&mut self) {
-        lock(&self.0.0).idle_waits -= 1;
+        self.0.0.lock().idle_waits -= 1;
     }
 }

@@ -87,7 +87,7 @@ impl StallDetector {
 impl Handle {
     /// Returns the current stall of this node's disk. Never waits for the disk.
     pub fn disk_stall(&self) -> Option<DiskStall> {
-        self.stall_detector().samples().stall
+        self.stall_detector().0.lock().stall
     }
 }
 
@@ -103,7 +103,7 @@ pub async fn run(weak: WeakHandle, writes: PendingWrites) {
             (Some(_), None) => tracing::info!("the disk has recovered"),
             _ => {}
         }
-        if stall.is_none() || handle.stall_detector().samples().since_overdue > 0 {
+        if stall.is_none() || handle.stall_detector().0.lock().since_overdue > 0 {
             continue;
         }
         // Raft still reports this node as the leader while it cannot store its successor's vote.

@@ -3,12 +3,11 @@
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
+use std::sync::{Arc, MutexGuard};
 use std::thread::{self, JoinHandle};
 
 use only1mcp_domain::limits::{LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
-use parking_lot::MutexGuard;
 
 use super::anchor::Anchor;
 use super::buffer::Location;

@@ -60,7 +60,7 @@ pub(crate) fn display_name(tenant: &Tenant) -> &str {
 fn version(parts: [&str; 2]) -> String {
     let digest =
         parts.iter().fold(Sha256::new(), |digest, part| digest.chain_update(part.as_bytes())).finalize();
-    hex::encode(digest.iter().take(8).copied())
+    hex::prefix(&digest, 8)
 }
 
 fn color<'s>(state: &'s state::State, id: &'s TenantId) -> &'s str {

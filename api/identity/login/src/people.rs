@@ -18,7 +18,7 @@ pub(crate) fn hash(state: &State, text: &str) -> [u8; 32] {
 /// can be reassigned.
 pub(crate) fn link(state: &State, provider: &Provider, subject: &str) -> Option<RecordId> {
     let account = hash(state, &format!("{} {} {subject}", provider.tenant, provider.realm()));
-    RecordId::new(hex::encode(account.into_iter().take(20))).ok()
+    RecordId::new(hex::prefix(&account, 20)).ok()
 }
 
 /// The person who has logged in at the provider as `subject`.
@@ -43,7 +43,7 @@ pub(crate) const SCIM_NAMES: [&str; 2] = ["userName", "externalId"];
 
 pub(crate) fn scim_name(state: &State, provider: &Provider, attribute: &str, name: &str) -> String {
     let name = format!("scim\n{} {} {attribute} {}", provider.tenant, provider.id, name.to_lowercase());
-    hex::encode(hash(state, &name).into_iter().take(16))
+    hex::prefix(&hash(state, &name), 16)
 }
 
 /// The people whom the provider has provisioned under this name, including deleted ones.
@@ -123,7 +123,7 @@ pub(crate) fn has_own_subjects(provider: &Provider) -> bool {
 /// The id contains no personal data, because it stays in the audit trail after erasure. It is random, because the id of
 /// an erased person is never reused.
 pub(crate) fn new_person(provider: &Provider, now: TimestampMs) -> Option<Principal> {
-    let number = hex::encode(random::<5>()?);
+    let number = hex::encode(&random::<5>()?);
     Some(Principal {
         tenant: provider.tenant.clone(),
         id: PrincipalId::new(format!("{}-{number}", provider.id))

@@ -143,7 +143,7 @@ mod tests {
             origins
                 .get(&connector, &Requester::Operator, &format!("http://host-{n}.test/").parse().unwrap())
                 .unwrap();
-            lock(origins.current()).len()
+            origins.current().lock().len()
         };
         assert!((1..=ORIGINS_CACHED_MAX).all(|n| cached_after(n) == n));
         assert_eq!(cached_after(1), ORIGINS_CACHED_MAX);

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::{Duration, Instant, Sleep, sleep_until};
 
 use super::scheduler::Host;
-use crate::supervisor::{catch, lock};
+use crate::supervisor::catch;
 
 const CPU: u32 = 100;
 /// Heartbeats and probes stay below this load.
@@ -75,12 +75,12 @@ impl Pacer {
 
     /// Returns the number of CPUs that builds may use now, rounded up.
     pub fn cpus(&self) -> usize {
-        usize::try_from(self.allowance(&mut lock(&self.state)).div_ceil(CPU)).unwrap_or(1)
+        usize::try_from(self.allowance(&mut self.state.lock()).div_ceil(CPU)).unwrap_or(1)
     }
 
     /// Adapts the guaranteed share to the number of pending units.
     pub fn follow(&self, backlog: u64) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if backlog == 0 {
             (state.backlog, state.tenths) = (0, 1);
         } else if state.compared_at.elapsed() >= TREND_INTERVAL {
@@ -93,7 +93,7 @@ impl Pacer {
 
     /// Accounts for a step that has just ended. Returns the end of the pause that follows it, if any.
     fn charge(&self, step: Duration) -> Option<Instant> {
-        let (mut state, now, step) = (lock(&self.state), Instant::now(), step.min(STEP_MAX));
+        let (mut state, now, step) = (self.state.lock(), Instant::now(), step.min(STEP_MAX));
         let allowance = self.allowance(&mut state);
         if state.load < IDLE_LOAD {
             return None;

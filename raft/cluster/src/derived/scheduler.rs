@@ -12,7 +12,6 @@ use super::kind::{FileKey, Kind, Value};
 use super::pace::Pacer;
 use super::status::{KindStatus, Status};
 use super::worker::Worker;
-use crate::supervisor::lock;
 
 /// Each unit holds its files in memory until they are written.
 const UNITS_AT_ONCE_MAX: usize = 8;
@@ -59,18 +58,18 @@ impl Scheduler {
     pub async fn keep<K: Kind>(self, kind: K) {
         self.budget().account(K::INFO);
         self.update(K::INFO.name, |status| status.counts = None);
-        let wake = lock(&self.0.kinds).entry(K::INFO.name).or_default().wake.clone();
+        let wake = self.0.kinds.lock().entry(K::INFO.name).or_default().wake.clone();
         Box::pin(Worker::new(self, kind).run(&wake)).await;
     }
 
     /// Has all kinds check their versions now.
     pub fn wake(&self) {
-        lock(&self.0.kinds).values().for_each(|kind| kind.wake.notify_one());
+        self.0.kinds.lock().values().for_each(|kind| kind.wake.notify_one());
     }
 
     /// Has the kind `name` look for missing files soon.
     pub fn replan(&self, name: &str) {
-        if lock(&self.0.requested).insert(name.to_owned()) {
+        if self.0.requested.lock().insert(name.to_owned()) {
             self.wake();
         }
     }
@@ -94,8 +93,8 @@ impl Scheduler {
 
     /// Reads only memory, so it is safe on any thread.
     pub fn status(&self) -> Status {
-        let bytes_max = *lock(&self.0.bytes_max);
-        Status { bytes_max, kinds: lock(&self.0.kinds).values().map(|kind| kind.status.clone()).collect() }
+        let bytes_max = *self.0.bytes_max.lock();
+        Status { bytes_max, kinds: self.0.kinds.lock().values().map(|kind| kind.status.clone()).collect() }
     }
 
     /// Asks the host, and notes the budget for the status.
@@ -103,12 +102,12 @@ impl Scheduler {
         let Some(host) = &self.0.host else { return Disk::UNLIMITED };
         let disk = host.disk();
         let bytes_max = self.budget().limit(Value::Columns, disk);
-        *lock(&self.0.bytes_max) = Some(bytes_max);
+        *self.0.bytes_max.lock() = Some(bytes_max);
         disk
     }
 
     pub(super) fn budget(&self) -> MutexGuard<'_, Budget> {
-        lock(&self.0.budget)
+        self.0.budget.lock()
     }
 
     pub(super) fn pacer(&self) -> Option<&Pacer> {
@@ -116,11 +115,11 @@ impl Scheduler {
     }
 
     pub(super) fn take_request(&self, name: &str) -> bool {
-        lock(&self.0.requested).remove(name)
+        self.0.requested.lock().remove(name)
     }
 
     pub(super) fn update(&self, name: &'static str, change: impl FnOnce(&mut KindStatus)) {
-        let mut kinds = lock(&self.0.kinds);
+        let mut kinds = self.0.kinds.lock();
         let status = &mut kinds.entry(name).or_default().status;
         status.name = name;
         change(status);
@@ -131,7 +130,7 @@ impl Scheduler {
         let Some(pacer) = self.pacer() else { return 1 };
         let (mut backlog, mut busy_kinds) = (0, 0);
         // More CPU time does not help a kind that fails.
-        for kind in lock(&self.0.kinds).values().filter(|kind| kind.status.failure.is_none()) {
+        for kind in self.0.kinds.lock().values().filter(|kind| kind.status.failure.is_none()) {
             let pending = kind.status.counts.map_or(0, |counts| counts.pending);
             backlog += pending;
             busy_kinds += usize::from(pending > 0);

@@ -166,9 +166,9 @@ fn only_recent_heads_are_cached_and_older_ones_are_computed_again() {
     while tree.add_events().unwrap() {}
 
     let heads: Vec<TreeHead> = (1..=count).map(|size| tree.at(size).unwrap().0).collect();
-    assert!(heads.iter().all(|head| tree.kept().heads.contains(head)));
+    assert!(heads.iter().all(|head| tree.kept.lock().heads.contains(head)));
     tree.at(count + 1).unwrap();
-    assert!(!tree.kept().heads.contains(&heads[0]));
+    assert!(!tree.kept.lock().heads.contains(&heads[0]));
     assert_eq!(tree.at(1).unwrap().0, heads[0]);
-    assert_eq!(tree.kept().heads.len(), RECENT_HEADS);
+    assert_eq!(tree.kept.lock().heads.len(), RECENT_HEADS);
 }

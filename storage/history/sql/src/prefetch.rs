@@ -1,9 +1,14 @@
 //! Fetches and converts a scan's next batches on a second thread while the first runs the plan. The plan sees the same
 //! batches in the same order, so no result depends on it.
 
-use std::sync::Arc;
+#![expect(
+    clippy::disallowed_types,
+    reason = "after a panic, poisoning makes the scan fail instead of ending early"
+)]
+
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, Mutex};
 use std::thread::{Builder, JoinHandle};
 
 use datafusion::arrow::array::RecordBatch;
@@ -13,7 +18,6 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::aggregates::AggregateExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::streaming::StreamingTableExec;
-use parking_lot::Mutex;
 
 use crate::channel::Channel;
 

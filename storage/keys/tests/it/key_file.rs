@@ -136,7 +136,7 @@ fn locked_directory_is_an_error_without_changes() {
     KeyFile::create(&path).unwrap();
     let before = std::fs::read(&path).unwrap();
     let other = std::fs::File::open(directory.path()).unwrap();
-    other.lock();
+    other.lock().unwrap();
     let refused = KeyFile::add_key(&path).unwrap_err();
     assert!(refused.to_string().contains("another process"), "{refused}");
     assert_eq!(std::fs::read(&path).unwrap(), before);

@@ -54,42 +54,38 @@ fn unknown(site: &Site) -> Answer {
 }
 
 impl BrowserFlow {
-    /// Returns this browser's completed login for approvals with the id `request`.
+    /// Returns this browser's completed login for approvals with the id `request_id`.
     async fn approver_login<'g>(
         &'g self,
         site: &Site,
-        http_request: &'g HttpRequest,
-        request: &str,
+        request: &'g HttpRequest,
+        request_id: &str,
     ) -> Result<Option<PendingLogin<'g>>, Answer> {
-        let asked = site
-            .kept(http_request, request)
-            .filter(|asked| asked.login.is_some() && asked.approval.is_some());
+        let asked =
+            site.kept(request, request_id).filter(|asked| asked.login.is_some() && asked.approval.is_some());
         let Some(asked) = asked else { return Ok(None) };
         // Login, roles and approval may have changed on another node. INVARIANT: P4
         if !self.port.catch_up().await {
             return Err(site.unavailable());
         }
-        Ok(self
-            .pending(site.tenant.id.as_str(), asked, http_request)
-            .ok()
-            .filter(|pending| !pending.login.waits))
+        Ok(self.pending(site.tenant.id.as_str(), asked, request).ok().filter(|pending| !pending.login.waits))
     }
 }
 
 pub(crate) async fn open(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, id)): ApprovalPath,
-    http_request: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &http_request)?;
+    let site = flow.store.site(&tenant, &request)?;
     check_id(&site, &id)?;
-    let console_url = flow.console_url(&site, &http_request.host, &format!("approvals/{id}"));
-    let console_url = console_url.as_deref().filter(|_| http_request.get("console") != "no");
+    let console_url = flow.console_url(&site, &request.host, &format!("approvals/{id}"));
+    let console_url = console_url.as_deref().filter(|_| request.get("console") != "no");
     if let Some(url) = console_url.filter(|_| flow.has_public_console()) {
         return Ok(see_other(url));
     }
     let Some(pending) =
-        flow.approver_login(&site, &http_request, http_request.cookie(LOGIN).unwrap_or_default()).await?
+        flow.approver_login(&site, &request, request.cookie(LOGIN).unwrap_or_default()).await?
     else {
         return log_in_first(&site, &id, console_url, "");
     };
@@ -104,14 +100,14 @@ pub(crate) async fn open(
 pub(crate) async fn take(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, id)): ApprovalPath,
-    http_request: HttpRequest,
+    request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    if http_request.is_of_program() {
-        return relay::relay_decision(&flow.store, (&tenant, &id), &http_request).await;
+    if request.is_of_program() {
+        return relay::relay_decision(&flow.store, (&tenant, &id), &request).await;
     }
-    let site = flow.store.site(&tenant, &http_request)?;
+    let site = flow.store.site(&tenant, &request)?;
     check_id(&site, &id)?;
-    let Some(pending) = flow.approver_login(&site, &http_request, http_request.get("request")).await? else {
+    let Some(pending) = flow.approver_login(&site, &request, request.get("request")).await? else {
         return log_in_first(
             &site,
             &id,
@@ -121,7 +117,7 @@ pub(crate) async fn take(
     };
     let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
     if let Err(reason) = pending.check(&case) {
-        case.refused(&pending.key, &http_request, reason);
+        case.refused(&pending.key, &request, reason);
         return Err(pending.page_of_others(&case));
     }
     Box::pin(pending.decide(&case)).await
@@ -135,11 +131,11 @@ impl PendingLogin<'_> {
     }
 
     fn candidate(&self) -> Candidate<'_> {
-        let Self { key, http_request, login, .. } = self;
+        let Self { key, request, login, .. } = self;
         Candidate {
             principal: &key.principal,
             key: Some(&key.id),
-            ip: http_request.source,
+            ip: request.source,
             mfa: login.second_factor,
         }
     }
@@ -164,13 +160,13 @@ impl PendingLogin<'_> {
     }
 
     async fn decide(&self, case: &ApprovalCase<'_>) -> Result<Answer, Answer> {
-        let Self { site, http_request, .. } = self;
+        let Self { site, request, .. } = self;
         let again = |why: &str| self.approval_page(case, &format!("Nothing was decided. {why}"));
         let ApprovalDecision { approves, comment: reason, standing_ms } =
-            ApprovalDecision::read(|name| http_request.get(name), case.is_unreadable())
+            ApprovalDecision::read(|name| request.get(name), case.is_unreadable())
                 .map_err(|(_, why)| again(why))?;
         let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: None };
-        match case.decide(&self.key, http_request, step).await {
+        match case.decide(&self.key, request, step).await {
             // Not its own page: a call that waits uses its approval up at once.
             Ok(()) => Ok(self.page_of_decision(case, approves)),
             Err(ProposalError::Rejected(why)) => Err(again(&format!("The decision was refused ({why})."))),

@@ -35,10 +35,10 @@ impl Challenge {
         )
     }
 
-    pub(super) fn of(site: &Site, asked: &AuthRequest, http_request: &HttpRequest) -> Option<Self> {
-        let (request, challenge): (String, Self) =
-            site.cipher.open(Purpose::Challenge, http_request.get("challenge"))?;
-        (request == asked.id).then_some(challenge)
+    pub(super) fn of(site: &Site, asked: &AuthRequest, request: &HttpRequest) -> Option<Self> {
+        let (request_id, challenge): (String, Self) =
+            site.cipher.open(Purpose::Challenge, request.get("challenge"))?;
+        (request_id == asked.id).then_some(challenge)
     }
 }
 
@@ -92,7 +92,7 @@ impl Credentials<'_> {
 
     pub(super) fn add_passkey(&mut self, state: &str) -> Result<(), StepError> {
         let party = self.site.relying_party(self.provider).ok_or_else(out_of_date)?;
-        let new = party.finish_registration(state, self.http_request.get("answer"))?;
+        let new = party.finish_registration(state, self.request.get("answer"))?;
         self.secrets.passkeys.retain(|known| known.id() != new.id());
         if self.secrets.passkeys.len() >= PASSKEYS_MAX {
             return Err(StepError::message("You already have eight passkeys. Remove one first."));
@@ -104,6 +104,6 @@ impl Credentials<'_> {
     /// Passkeys cannot be guessed, so lockouts do not apply.
     pub(super) fn check_passkey(&mut self, state: &str) -> Result<(), only1mcp_factors::FactorError> {
         let party = self.site.relying_party(self.provider).ok_or(only1mcp_factors::FactorError::Wrong)?;
-        party.finish_login(state, self.http_request.get("answer"), &mut self.secrets.passkeys)
+        party.finish_login(state, self.request.get("answer"), &mut self.secrets.passkeys)
     }
 }

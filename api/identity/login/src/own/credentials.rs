@@ -89,7 +89,7 @@ impl Secrets {
 /// The lookup hash of a user name.
 pub(crate) fn login_name(site: &Site, name: &str) -> String {
     let name = format!("name\n{} {}", site.tenant.id, name.trim().to_lowercase());
-    hex::encode(people::hash(&site.state, &name).into_iter().take(16))
+    hex::prefix(&people::hash(&site.state, &name), 16)
 }
 
 pub(crate) struct Credentials<'h> {
@@ -149,9 +149,9 @@ impl<'h> Credentials<'h> {
     /// Shows that a browser has been through a whole login with the present password.
     fn browser_mark(&self) -> String {
         let password = self.secrets.password.as_deref().unwrap_or_default();
-        hex::encode(people::hash(
+        hex::encode(&people::hash(
             &self.site.state,
-            &format!("browser\n{} {password}", hex::encode(self.handle())),
+            &format!("browser\n{} {password}", hex::encode(&self.handle())),
         ))
     }
 
@@ -251,7 +251,7 @@ impl<'h> Credentials<'h> {
         if step == AuthStep::Accepted || !self.credential.names.is_empty() {
             let typed =
                 [self.person.id.as_str(), &self.person.email].into_iter().filter(|name| !name.is_empty());
-            names.extend(typed.map(|name| login_name(self.site, name)).chain([hex::encode(self.handle())]));
+            names.extend(typed.map(|name| login_name(self.site, name)).chain([hex::encode(&self.handle())]));
         }
         Ok(StoredSecrets { secrets: Confidential::new(text), methods: methods.collect(), names })
     }

@@ -54,9 +54,9 @@ impl PendingLogin<'_> {
     }
 
     pub(crate) async fn show_factor(&self, method: Method) -> Result<Answer, StepError> {
-        let Self { site, http_request, .. } = self;
-        let (mut holder, code) = (self.holder()?, http_request.get("code"));
-        let challenge = Challenge::of(site, &self.asked, http_request);
+        let Self { site, request, .. } = self;
+        let (mut holder, code) = (self.holder()?, request.get("code"));
+        let challenge = Challenge::of(site, &self.asked, request);
         let found = match (method, &challenge, &mut holder.secrets.totp) {
             _ if !site.offers(&self.provider, method) => return Err(out_of_date()),
             (Method::Totp, _, Some(totp)) => totp.verify(code, site.now.0),
@@ -93,7 +93,7 @@ impl PendingLogin<'_> {
     pub(super) fn check_code(&self, sent: &Challenge) -> Result<(), FactorError> {
         match sent {
             Challenge::Sent { code, until, .. }
-                if self.site.now.0 < *until && same_code(self.http_request.get("code"), code) =>
+                if self.site.now.0 < *until && same_code(self.request.get("code"), code) =>
             {
                 Ok(())
             }

@@ -24,7 +24,7 @@ fn invited<'h>(
     request: &'h HttpRequest,
 ) -> Result<Credentials<'h>, Answer> {
     let provider = site.providers.iter().find(|provider| provider.protocol() == Protocol::Password);
-    let shown = hex::encode(people::hash(&site.state, request.get("secret")));
+    let shown = hex::encode(&people::hash(&site.state, request.get("secret")));
     let person = PrincipalId::new(request.get("person")).ok().filter(|person| {
         let credential = site.state.credential(&site.tenant.id, person);
         credential.is_invited(site.now) && credential.invitation == shown

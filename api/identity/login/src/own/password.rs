@@ -22,7 +22,6 @@ use crate::authorize::title;
 use crate::browser::BrowserFlow;
 use crate::form::Input;
 use crate::http_request::HttpRequest;
-use crate::people;
 use crate::site::Site;
 
 /// The minimum duration of a failed attempt, so that timing does not reveal whether the account exists.
@@ -172,7 +171,9 @@ impl BrowserFlow {
         state: &str,
         request: &HttpRequest,
     ) -> Result<Person, StepError> {
-        let handle = RelyingParty::handle_of(request.get("answer")).map(hex::encode).unwrap_or_default();
+        let handle = RelyingParty::handle_of(request.get("answer"))
+            .map(|handle| hex::encode(&handle))
+            .unwrap_or_default();
         if let Some(mut holder) = self.named((site, provider), &handle, request)?
             && holder.check_passkey(state).is_ok()
         {

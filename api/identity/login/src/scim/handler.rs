@@ -47,7 +47,7 @@ pub(crate) async fn serve(
     let base = &format!("{}/scim/{}", provider.own_issuer(), provider.id);
     let query = head.uri.query().unwrap_or_default();
     let request = only1mcp_scim::Request { method: &head.method, base, path: &path, query, body: &body };
-    let store = ScimStore { store: &store, provider, key, http_request: HttpRequest::from(source) };
+    let store = ScimStore { store: &store, provider, key, request: HttpRequest::from(source) };
     Ok(only1mcp_scim::serve(&store, request).await.map(Body::from))
 }
 

@@ -252,7 +252,7 @@ impl Store for ScimStore<'_> {
             if is_same && left.is_empty() && joined.is_empty() {
                 return Ok(id);
             }
-            let id = if id.is_empty() { hex::encode(random::<8>().ok_or_else(sealed)?) } else { id };
+            let id = if id.is_empty() { hex::encode(&random::<8>().ok_or_else(sealed)?) } else { id };
             // What does not fit into one entry is applied in parts, removals first.
             let (mut left, mut joined, mut revision) = (left.into_iter(), joined.into_iter(), stamp.revision);
             loop {

@@ -18,10 +18,9 @@ pub(super) struct ListStore(Mutex<HashMap<u64, Weak<Listed>>>);
 impl ListStore {
     /// Returns the stored list that equals `list`, or else stores `list`.
     pub(super) fn intern(&self, list: Listed) -> Arc<Listed> {
-        let lock = || self.0.lock();
-        let hasher = lock().hasher().clone();
+        let hasher = self.0.lock().hasher().clone();
         let hash = hasher.hash_one(content(&list));
-        let mut lists = lock();
+        let mut lists = self.0.lock();
         let stored = lists.get(&hash).and_then(Weak::upgrade);
         if let Some(stored) = stored.filter(|stored| content(stored) == content(&list)) {
             // The pins may have changed since this content was last fetched.

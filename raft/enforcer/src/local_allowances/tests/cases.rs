@@ -82,7 +82,7 @@ async fn cut_off_node_has_slices_of_the_next_minute() {
         assert_eq!((0..NODES).map(|node| world.look_ahead(node)).sum::<usize>(), 0);
     }
     assert!(
-        world.nodes[0].local_allowances.lock().slices.keys().all(|key| key.limit != next.limit),
+        world.nodes[0].local_allowances.table.lock().slices.keys().all(|key| key.limit != next.limit),
         "slices of past periods are removed"
     );
 }
@@ -189,7 +189,7 @@ async fn permit_in_the_pool_is_not_the_shortage() {
     assert_eq!(world.nodes[2].open.len(), 1, "it holds the whole budget");
     let state = world.state().clone();
     let of = |account: AccountKey| Need { account, end: TimestampMs(u64::MAX), amount: 1 };
-    let table = world.nodes[0].local_allowances.lock();
+    let table = world.nodes[0].local_allowances.table.lock();
     let shortage = table.shortage(&state, &[of(permits()), of(key(0))]);
     assert!(matches!(shortage, Shortage::Unavailable { .. }), "{shortage:?}");
 }
@@ -220,7 +220,7 @@ async fn state_is_read_under_the_lock() {
     let world = quiet().await;
     let local_allowances = &world.nodes[0].local_allowances;
     let state = || {
-        assert!(local_allowances.table.try_lock().is_err(), "the table is locked while the state is read");
+        assert!(local_allowances.table.try_lock().is_none(), "the table is locked while the state is read");
         world.state()
     };
     let far = (Instant::now() + Duration::from_secs(9), TimestampMs(u64::MAX));
@@ -325,13 +325,14 @@ async fn commitment_released_twice_frees_nothing_more() {
     world.call(0, &[0], 2);
     (0..20).for_each(|_| world.pass());
     let local_allowances = world.nodes[0].local_allowances.clone();
-    let free = |local_allowances: &LocalAllowances| local_allowances.lock().free(world.state(), &key(0));
+    let free =
+        |local_allowances: &LocalAllowances| local_allowances.table.lock().free(world.state(), &key(0));
     let before = free(&local_allowances);
     let hold = world.nodes[0].open[0].holds.clone();
     local_allowances.release(CallId([1; 16]), &hold);
     local_allowances.release(CallId([1; 16]), &hold);
     assert_eq!(free(&local_allowances), before + 2, "no more than was held");
-    assert_eq!(local_allowances.lock().metrics.snapshot().ledger_broken, 1);
+    assert_eq!(local_allowances.table.lock().metrics.snapshot().ledger_broken, 1);
 }
 
 /// The call is served between its deadline and the check of what it lacked.
@@ -361,11 +362,11 @@ async fn due_per_round_max() {
     for number in 0..=DUE_PER_ROUND_MAX {
         let account = AccountKey { subject: number.to_string().into(), ..key(MINUTE) };
         let need = Need { account, end: START, amount: 1 };
-        world.nodes[0].local_allowances.lock().ask_part(Instant::now(), &need);
+        world.nodes[0].local_allowances.table.lock().ask_part(Instant::now(), &need);
     }
     for left in [1, 0] {
         world.look_ahead(0);
-        assert_eq!(world.nodes[0].local_allowances.lock().slices.len(), left);
+        assert_eq!(world.nodes[0].local_allowances.table.lock().slices.len(), left);
     }
 }
 

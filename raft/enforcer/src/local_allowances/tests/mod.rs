@@ -498,7 +498,7 @@ impl World {
             let used = node.open.iter().filter(|open| !open.beyond && !open.permits.is_empty()).count();
             let of_node = lent.as_ref().map_or(0, |account| account.lent_to(node.id).outstanding);
             assert!(used as i128 <= of_node, "node {}: {used} calls run on {of_node} permits", node.id);
-            let metrics = node.local_allowances.lock().metrics.snapshot();
+            let metrics = node.local_allowances.table.lock().metrics.snapshot();
             assert_eq!(metrics.ledger_broken, 0, "node {}", node.id);
         }
         let state = &self.history.last().unwrap().state;
@@ -671,7 +671,7 @@ fn ended_call_holds_nothing_whatever_its_cost() {
             let Open { call: open, holds, .. } = world.nodes[node].open.pop().unwrap();
             assert_eq!(open, call);
             let held = |world: &World| {
-                let table = world.nodes[node].local_allowances.lock();
+                let table = world.nodes[node].local_allowances.table.lock();
                 (table.committed.clone(), table.held.len(), table.calls.len())
             };
             assert_eq!(held(&world), ([(key(0), 10)].into(), 1, 1));

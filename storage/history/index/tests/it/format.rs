@@ -1,6 +1,5 @@
 //! Tests of the stored form: its bytes, its size, and its false positives.
 
-use only1mcp_domain::hex;
 use only1mcp_domain::limits::SEGMENT_EVENTS;
 use only1mcp_index::{FormatError, SegmentIndex, Selector, Span};
 
@@ -19,7 +18,7 @@ fn segment(events: usize, people: u64, tools: u64) -> Vec<Vec<u8>> {
 #[test]
 fn version_1_is_frozen() {
     let bytes = index_of(1, &segment(10, 2, 2)).encode();
-    let hex: Vec<String> = hex::encode(&bytes);
+    let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     let golden: String = include_str!("golden/index.v1.hex").split_whitespace().collect();
     // The field `has_unknown_subjects` follows, which older nodes ignore.
     assert_eq!(hex.concat(), golden + "4001", "a change to the format needs a new version");

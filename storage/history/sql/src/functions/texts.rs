@@ -4,7 +4,6 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use datafusion::common::exec_err;
 use datafusion::error::Result;
 use datafusion::functions::{string, unicode};
-use only1mcp_domain::hex;
 
 use super::catalog::Body::{Native, Rows};
 use super::catalog::Overload;
@@ -123,7 +122,7 @@ fn encode(row: &Row<'_>) -> Result<Value> {
         _ if bytes.contains(&b'\\') => {
             return unsupported("a backslash in encode, which is an escape in bytea", "replace it");
         }
-        "hex" => hex::encode(&bytes),
+        "hex" => bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
         "base64" => bytes.chunks(LINE_BYTES).map(line).collect(),
         "base64pad" => BASE64_STANDARD.encode(bytes),
         other => return unsupported(format!("the encoding {other}"), "use hex or base64"),

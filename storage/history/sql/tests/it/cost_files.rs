@@ -5,11 +5,9 @@ use std::sync::atomic::Ordering;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::limits::SQL_COLUMN_DAYS;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_tables::costs::{ColumnLocator, build_ahead};
-use only1mcp_totals::{
-    Attribute, Condition, DAY_MS, Dimension, Selection, first_position, is_obsolete, round_down,
-};
+use only1mcp_totals::{Attribute, Condition, Dimension, Selection, first_position, is_obsolete, round_down};
 
 use crate::node::{Node, block_on};
 use crate::sample::{NOW_MS, tenant};

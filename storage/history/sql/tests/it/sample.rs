@@ -10,8 +10,7 @@ use only1mcp_domain::ledger::{AccountKey, LimitId};
 use only1mcp_domain::model::{Grant, Measure};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::DAY_MS;
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 /// Thursday, 2027-01-14, 13:20:30.5 UTC.
 pub const NOW_MS: u64 = 1_799_932_830_500;

@@ -1,8 +1,8 @@
 //! Aggregations give the same result over summaries as over single records, and others never see a summary.
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{DAY_MS, round_down};
+use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_totals::round_down;
 
 use crate::node::Node;
 use crate::sample::NOW_MS;
