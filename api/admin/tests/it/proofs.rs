@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{AuditReadError, ExportSignature, ProofPort};
 use only1mcp_domain::audit::Signers;
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes};
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
 use only1mcp_proofs::{Bundle, Checkpoint, Note, NoteSignature, Origin, PROOF_FORMAT, Pinned, SigningKey};
 use only1mcp_proto::admin as pb;
@@ -89,16 +90,15 @@ async fn other_tenants_event_is_proven_without_content() {
         let mut audit = world.audit(caller);
         let answer = audit.prove_audit(pb::ProveAuditRequest { index: 1 }).await.unwrap().into_inner();
         let sealed = answer.record.unwrap().sealed.unwrap();
-        let hex = |bytes: &[u8]| only1mcp_proofs::hex(bytes);
         let bundle = Bundle {
             format: PROOF_FORMAT.to_owned(),
             index: 1,
-            previous: hex(&answer.previous),
-            digest: hex(&sealed.digest),
-            hash: hex(&sealed.hash),
-            bytes: (!sealed.canonical.is_empty()).then(|| hex(&sealed.canonical)),
+            previous: hex::encode(&answer.previous),
+            digest: hex::encode(&sealed.digest),
+            hash: hex::encode(&sealed.hash),
+            bytes: (!sealed.canonical.is_empty()).then(|| hex::encode(&sealed.canonical)),
             checkpoint: answer.checkpoint,
-            path: answer.path.iter().map(|hash| hex(hash)).collect(),
+            path: answer.path.iter().map(|hash| hex::encode(hash)).collect(),
         };
         assert_eq!(bundle.bytes.is_some(), whole, "{caller}");
         let proven = bundle.verify(&pinned, &[], None).unwrap();
