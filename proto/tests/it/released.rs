@@ -2,26 +2,40 @@
 //! computes is hashed into the chain, so any difference would part nodes of two versions.
 //!
 //! `released/level-N.entries` holds runs of encoded entries, each with its length before it; an empty one ends a run.
-//! `level-N.hashes` holds the hash of the chain and the digest of the state after each run, as the release computed them:
-//! level 7 and below by commit 85187b8, level 8 by commit 0908907, level 35 by commit 26115ba4. From level 35, a third
-//! hash covers the outcome and the rows of every entry, and so cost records and intermediate states.
+//! `level-N.hashes` holds the hash of the chain and the digest of the state after each run, as the release computed them.
+//! From level 17, a third hash covers the outcome and the rows of every entry, and so cost records and intermediate states.
 //!
-//! The runs of levels 7 and 8 are random. Those of level 35 are scenarios and mutations of them, selected for the branches
-//! of `apply` that they reach. Most begin at a lower level, and a few stay there.
+//! | level | release | runs |
+//! |---|---|---|
+//! | 7 | 85187b8 | random |
+//! | 17 | 12bccda9 | scenarios and mutations of them, selected for the branches of `apply` that they reach |
+//! | 24 | a6e7d36f | likewise |
+//! | 35 | 26115ba4 | likewise |
+//!
+//! A cluster can stay at any level below its release's. So each file from level 17 also has a run that ends at each level
+//! since the previous release.
+//!
+//! No run deletes a record of a kind that its release did not know. Later versions refuse that with another event, so the
+//! admin API never proposes it below the kind's level.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_domain::model::AnyRecord;
+use only1mcp_domain::row::RowChange;
 use only1mcp_domain::{Applied, Outcome, State};
-use only1mcp_proto::codec::{decode_entry, encode_outcome, encode_row};
+use only1mcp_proto::codec::{decode_entry, decode_row, encode_outcome, encode_row};
+
+fn recorded() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/released")
+}
 
 fn read(file: &str) -> Vec<u8> {
     // `RELEASED` names another directory with such files, for a longer comparison.
-    let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/released");
-    std::fs::read(std::env::var_os("RELEASED").map_or(here, PathBuf::from).join(file)).unwrap()
+    std::fs::read(std::env::var_os("RELEASED").map_or_else(recorded, PathBuf::from).join(file)).unwrap()
 }
 
 fn runs(level: u32) -> Vec<Vec<Entry>> {
@@ -39,6 +53,14 @@ fn runs(level: u32) -> Vec<Vec<Entry>> {
     runs
 }
 
+/// The digest shows that these rows are those that the release stored, so this version must load them.
+fn assert_survives_a_restart(state: &State) {
+    let reload =
+        |row: RowChange| decode_row(row.key.table().unwrap(), &encode_row(&row.value.unwrap())).unwrap();
+    let loaded = State::from_rows(state.rows().into_iter().map(reload)).unwrap();
+    assert!(loaded == *state, "the state differs after loading its rows");
+}
+
 /// Returns the hashes after a run. `accepted` gets each accepted entry, between the states before and after it.
 fn replay(run: &[Entry], accepted: &mut impl FnMut(&State, &Entry, &Applied, &State)) -> [String; 3] {
     let (mut state, mut results) = (State::default(), Sha3::default());
@@ -54,6 +76,7 @@ fn replay(run: &[Entry], accepted: &mut impl FnMut(&State, &Entry, &Applied, &St
             accepted(&before, entry, &applied, &state);
         }
     }
+    assert_survives_a_restart(&state);
     [state.chain.hash, state.digest(encode_row), results.finish()].map(|hash| hash.to_string())
 }
 
@@ -66,13 +89,6 @@ fn assert_as_released(level: u32, mut accepted: impl FnMut(&State, &Entry, &Appl
         let found = replay(run, &mut accepted);
         assert_eq!(found[..expected.len().max(2)], expected, "run {number} of level {level}");
     }
-}
-
-#[track_caller]
-fn assert_random_runs_as_released(level: u32) {
-    let mut accepted = 0;
-    assert_as_released(level, |_, _, _, _| accepted += 1);
-    assert!(accepted > 50 * runs(level).len(), "most entries do something: {accepted}");
 }
 
 /// What the accepted entries of one level have done.
@@ -120,26 +136,55 @@ impl Coverage {
     }
 }
 
-#[test]
-fn level_7_computes_what_its_release_computed() {
-    assert_random_runs_as_released(7);
+/// `commands` is the release's number of variants of `Command` and `RecordCommand`, and `activity_records` that of
+/// `activity::Record`.
+#[track_caller]
+fn assert_everything_as_released(
+    level: u32,
+    previous_release: u32,
+    commands: usize,
+    activity_records: usize,
+) {
+    let (mut coverage, mut levels) = (Coverage::default(), BTreeSet::new());
+    assert_as_released(level, |before, entry, applied, after| {
+        levels.insert(after.feature_level());
+        if after.feature_level() == level {
+            coverage.add(before, entry, applied, after);
+        }
+    });
+    assert_eq!(coverage.commands.len(), commands, "{:?}", coverage.commands);
+    assert_eq!(coverage.activity_records.len(), activity_records, "{:?}", coverage.activity_records);
+    assert_eq!(coverage.missing_writes(level), [("tenant", "delete")], "a tenant is closed, never deleted");
+    assert!((previous_release + 1..level).all(|between| levels.contains(&between)), "{levels:?}");
 }
 
 #[test]
-fn level_8_computes_what_its_release_computed() {
-    assert_random_runs_as_released(8);
+fn level_7_computes_what_its_release_computed() {
+    let mut accepted = 0;
+    assert_as_released(7, |_, _, _, _| accepted += 1);
+    assert!(accepted > 50 * runs(7).len(), "most entries do something: {accepted}");
+}
+
+#[test]
+fn level_17_computes_what_its_release_computed_for_every_command_and_record() {
+    assert_everything_as_released(17, 7, 77, 14);
+}
+
+#[test]
+fn level_24_computes_what_its_release_computed_for_every_command_and_record() {
+    assert_everything_as_released(24, 17, 82, 14);
 }
 
 #[test]
 fn level_35_computes_what_its_release_computed_for_every_command_and_record() {
-    let mut coverage = Coverage::default();
-    assert_as_released(35, |before, entry, applied, after| {
-        if after.feature_level() == 35 {
-            coverage.add(before, entry, applied, after);
-        }
-    });
-    // That release has this many variants of `Command` and `RecordCommand`, and of `activity::Record`.
-    assert_eq!(coverage.commands.len(), 91, "{:?}", coverage.commands);
-    assert_eq!(coverage.activity_records.len(), 15, "{:?}", coverage.activity_records);
-    assert_eq!(coverage.missing_writes(35), [("tenant", "delete")], "a tenant is closed, never deleted");
+    assert_everything_as_released(35, 24, 91, 15);
+}
+
+#[test]
+fn at_most_one_level_is_unreleased() {
+    let is_released = |level: u32| recorded().join(format!("level-{level}.hashes")).exists();
+    assert!(
+        is_released(FEATURE_LEVEL_MAX) || is_released(FEATURE_LEVEL_MAX - 1),
+        "add to the unreleased level instead of opening another one"
+    );
 }
