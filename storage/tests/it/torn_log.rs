@@ -196,8 +196,7 @@ fn file_without_its_beginning_is_removed() {
 /// adds a mark.
 #[test]
 fn log_without_marks_gets_one_when_opened() {
-    let fixture =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../raft/consensus/tests/fixtures/version-1/log");
+    let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/golden/unmarked-log");
     let directory = tempfile::tempdir().unwrap();
     copy_directory(&fixture, directory.path());
     let path = newest(directory.path());

@@ -1,9 +1,14 @@
-//! Tests that this version reads what earlier versions stored. Each `tests/fixtures/version-N` is a node's directory as
-//! that version left it: the Raft log and the closed segments unchanged, and the rows as text, because sled's files are
-//! large and depend on its version.
+//! Tests that this version reads what the releases stored. `tests/fixtures/level-N` is a node's directory as a build of
+//! that feature level left it: the Raft log and the closed segments unchanged, and the rows as text, because sled's files
+//! are large and depend on its version. `state.txt` has the last index, the digest of the state, the hash of the chain and
+//! the number of dropped payloads.
 //!
-//! A fixture is never changed. A version that stores something new adds one, with the commit that wrote it in
-//! `commit.txt`. The fourth is of feature level 7, as released at 85187b8.
+//! There is one fixture per release, and it never changes. That of the unreleased level is written again whenever the
+//! level changes:
+//!
+//! ```console
+//! $ UPDATE_GOLDEN=1 cargo xtask test -p only1mcp-consensus newest_level
+//! ```
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -37,11 +42,18 @@ use crate::retention;
 use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
-/// Fixtures are numbered from 1. If retention had dropped payloads, the fourth line of `state.txt` is their number.
-const NEWEST_VERSION: u32 = 32;
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
+}
 
-fn directory_of(version: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
+fn newest_fixture() -> String {
+    format!("level-{}", limits::FEATURE_LEVEL_MAX)
+}
+
+/// A release records a replay of its level.
+fn is_released(fixture: &str) -> bool {
+    let replays = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/tests/it/released");
+    replays.join(format!("{fixture}.hashes")).exists()
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -81,14 +93,29 @@ pub fn principal(id: &str) -> Command {
     }))
 }
 
-/// Each fixture is opened with its rows and without them. Both must give the state that version had.
+/// Each fixture is opened with its rows and without them. Both must give the state that its release had.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stored_data_of_earlier_versions_is_readable() {
-    let versions: Vec<_> = (1..=NEWEST_VERSION).map(|number| format!("version-{number}")).collect();
+async fn stored_data_of_earlier_releases_is_readable() {
+    let names = std::fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().file_name());
+    let earlier: Vec<String> =
+        names.map(|name| name.into_string().unwrap()).filter(|name| *name != newest_fixture()).collect();
+    for version in &earlier {
+        assert!(is_released(version), "{version} has no replay: open a new level only after a release");
+    }
     // Each node waits for its election, so they run concurrently.
     for with_rows in [true, false] {
-        join_all(versions.iter().map(|version| open_fixture(version, with_rows))).await;
+        join_all(earlier.iter().map(|version| open_fixture(version, with_rows))).await;
     }
+}
+
+/// If this fails after a change of the unreleased level, write its fixture again, as the top of this file says.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stored_data_of_the_newest_level_is_readable() {
+    let version = newest_fixture();
+    if std::env::var_os("UPDATE_GOLDEN").is_some() && !is_released(&version) {
+        write(&fixtures().join(&version)).await;
+    }
+    join_all([true, false].map(|with_rows| open_fixture(&version, with_rows))).await;
 }
 
 /// Raises the feature level to the newest, which moves the cost records out of the rows.
@@ -110,8 +137,28 @@ async fn assert_cost_records_survive_the_upgrade(world: &mut World, handle: &Han
     assert_eq!(records().await, before, "{version}");
 }
 
+/// Checks that the node has what each release up to its level added to the fixture.
+async fn assert_present(handle: &Handle) {
+    let level = handle.state().feature_level();
+    if level >= 24 {
+        crate::fixture_protection::assert_present(handle);
+        crate::fixture_compliance::assert_present(handle);
+    }
+    if level >= 35 {
+        crate::fixture_content::assert_present(handle);
+        crate::fixture_costs::assert_present(handle).await;
+        crate::fixture_infrastructure::assert_present(handle);
+        crate::fixture_models::assert_present(handle).await;
+        crate::fixture_sessions::assert_present(handle).await;
+        crate::fixture_held_calls::assert_present(handle);
+    }
+    if level >= 36 {
+        crate::fixture_homes::assert_present(handle);
+    }
+}
+
 async fn open_fixture(version: &str, with_rows: bool) {
-    let fixture = directory_of(version);
+    let fixture = fixtures().join(version);
     let expected = std::fs::read_to_string(fixture.join("state.txt")).unwrap();
     let expected: Vec<&str> = expected.lines().collect();
     let directory = tempfile::tempdir().unwrap();
@@ -135,7 +182,7 @@ async fn open_fixture(version: &str, with_rows: bool) {
     let index: u64 = expected[0].parse().unwrap();
     handle.wait_applied(index, soon()).await.unwrap();
     assert_eq!(hex(&handle.state_digest().digest.0), expected[1], "{version}, rows kept: {with_rows}");
-    let dropped: usize = expected.get(3).map_or(0, |dropped| dropped.parse().unwrap());
+    let dropped: usize = expected[3].parse().unwrap();
     let is_dropped = |event: &ChainedEvent| Expired::parse(&event.bytes).is_some();
     let all = || handle.audit_events(AuditIndex(1), 1_000).unwrap();
     let as_before = || all().into_iter().filter(is_dropped).count() == dropped;
@@ -149,30 +196,7 @@ async fn open_fixture(version: &str, with_rows: bool) {
     }
     assert_eq!(verifier.head(), handle.state().chain);
     assert_eq!(hex(&handle.state().chain.hash.0), expected[2]);
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_PROTECTION {
-        crate::fixture_protection::assert_present(&handle);
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE {
-        crate::fixture_compliance::assert_present(&handle);
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_CONTENT {
-        crate::fixture_content::assert_present(&handle);
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_COST_BASIS {
-        crate::fixture_costs::assert_present(&handle).await;
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE {
-        crate::fixture_infrastructure::assert_present(&handle);
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_MODELS {
-        crate::fixture_models::assert_present(&handle).await;
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS {
-        crate::fixture_sessions::assert_present(&handle).await;
-    }
-    if handle.state().feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS {
-        crate::fixture_held_calls::assert_present(&handle);
-    }
+    assert_present(&handle).await;
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
@@ -418,12 +442,8 @@ async fn add_changes(world: &mut World) {
     assert_eq!((state.plain.notes.len(), state.sources.len(), state.restrictions.len()), (1, 2, 1));
 }
 
-/// Writes the fixture `version-N`. Run it once, with the version whose formats it keeps.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "writes a fixture: only when formats were added, into a new directory"]
-async fn write() {
-    let to = directory_of(&std::env::var("ONLY1MCP_FIXTURE").unwrap());
-    assert!(!to.exists(), "a fixture is never changed");
+/// Replaces the fixture in `to` with one of the newest level.
+async fn write(to: &Path) {
     let directory = tempfile::tempdir().unwrap();
     let mut world = World::new(1).await;
     world.snapshot_every = 20;
@@ -453,7 +473,6 @@ async fn write() {
     let due = retention::drop_due_payloads(&mut world).await;
     let dropped: u64 = due.iter().map(|due| u64::from(due.drop.dropped)).sum();
     assert!(dropped > 0);
-    // Must be the level that is released, because a fixture never changes afterwards.
     world.set(1, |settings| settings.feature_level = limits::FEATURE_LEVEL_MAX).await;
     crate::fixture_redating::add(&mut world).await;
     crate::fixture_compliance::add_history(&mut world).await;
@@ -483,19 +502,13 @@ async fn write() {
     crate::fixture_models::add(&mut world).await;
     crate::fixture_sessions::add(&mut world).await;
     crate::fixture_held_calls::add(&mut world).await;
+    crate::fixture_homes::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
     retention::until("dropped", || handle.payloads_dropped() == dropped).await;
     retention::wait_until_closed(&world, 1).await;
-    crate::fixture_protection::assert_present(&handle);
-    crate::fixture_compliance::assert_present(&handle);
-    crate::fixture_content::assert_present(&handle);
-    crate::fixture_costs::assert_present(&handle).await;
-    crate::fixture_infrastructure::assert_present(&handle);
-    crate::fixture_models::assert_present(&handle).await;
-    crate::fixture_sessions::assert_present(&handle).await;
-    crate::fixture_held_calls::assert_present(&handle);
+    assert_present(&handle).await;
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;
@@ -509,6 +522,9 @@ async fn write() {
     let rows = engine.scan(&[], &[0xff; 64], usize::MAX).unwrap();
     let rows: Vec<String> =
         rows.iter().map(|(key, value)| format!("{} {}\n", hex(key), hex(value))).collect();
+    if to.exists() {
+        std::fs::remove_dir_all(to).unwrap();
+    }
     copy(&directory.path().join("log"), &to.join("log"));
     copy(&directory.path().join("segments"), &to.join("segments"));
     std::fs::write(to.join("rows.txt"), rows.concat()).unwrap();

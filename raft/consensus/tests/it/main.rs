@@ -28,6 +28,7 @@ mod fixture_delegation;
 mod fixture_group_roles;
 mod fixture_growth;
 mod fixture_held_calls;
+mod fixture_homes;
 mod fixture_identity;
 mod fixture_infrastructure;
 mod fixture_interop;
