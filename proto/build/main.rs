@@ -1,6 +1,7 @@
 //! Compiles the `.proto` files with protox, so that a build needs no `protoc`.
 
 mod rust_names;
+mod schema;
 mod services;
 
 use std::path::PathBuf;
@@ -83,10 +84,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 || !at.leading_detached_comments.is_empty()
         });
     }
-    std::fs::write(out.join("descriptors.bin"), embedded.encode_to_vec())?;
+    let descriptors = embedded.encode_to_vec();
+    let constants = schema::constants(&set, &descriptors);
+    std::fs::write(out.join("descriptors.bin"), descriptors)?;
     rust_names::rename(&mut set);
     let tonic = tonic_prost_build::configure().service_generator();
-    let services = services::Services { tonic, rpc_names: Vec::new() };
+    let services = services::Services { tonic, constants, rpc_names: Vec::new() };
     prost_build::Config::new()
         .service_generator(Box::new(services))
         .bytes(["."])

@@ -8,6 +8,8 @@ const IMPORTS: &str = "use tonic::{IntoRequest, Streaming};\nuse crate::grpc;";
 
 pub struct Services {
     pub tonic: Box<dyn ServiceGenerator>,
+    /// Code for the end of the admin package.
+    pub constants: String,
     /// Each admin `Service/Method` generated so far.
     pub rpc_names: Vec<String>,
 }
@@ -34,6 +36,7 @@ impl ServiceGenerator for Services {
 
     fn finalize_package(&mut self, package: &str, out: &mut String) {
         if package == ADMIN_PACKAGE {
+            *out += &self.constants;
             *out += &format!(
                 "/// Every `Service/Method`.\npub const RPC_NAMES: &[&str] = &{:?};\n",
                 self.rpc_names

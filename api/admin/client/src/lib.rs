@@ -21,6 +21,7 @@ pub mod progress;
 pub mod provisioning;
 mod query;
 mod review;
+pub mod schema;
 pub mod tool_changes;
 mod transport;
 pub mod undeclared;

@@ -109,7 +109,6 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 expires_at_ms: expires,
                 observe,
             };
-            session.require_known_fields(&pb::record::Kind::Deny(rule.clone())).await?;
             let request = pb::PutDenyRequest { options: write.options(), deny: Some(rule) };
             let send = || async { session.roles().put_deny(request.clone()).await };
             session.report_write(

@@ -103,7 +103,6 @@ async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
         expires_at_ms: args.expires,
         ..Default::default()
     };
-    session.require_known_fields(&pb::record::Kind::Grant(grant.clone())).await?;
     let request = pb::CreateGrantRequest { options: args.write.options(), grant: Some(grant) };
     let send = || async { session.roles().create_grant(request.clone()).await };
     let answer = session.send(send).await?;

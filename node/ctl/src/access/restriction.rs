@@ -119,10 +119,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 when: when.message(),
                 everyone,
                 observe,
-                approvers: Some(approvers),
+                // The first release has no such field.
+                approvers: Some(approvers).filter(|approvers| *approvers != m::Approvers::default()),
                 approval_ms: approval_lasts.unwrap_or(0),
             };
-            session.require_known_fields(&pb::record::Kind::Restriction(rule.clone())).await?;
             let request = pb::PutRestrictionRequest { options: write.options(), restriction: Some(rule) };
             let send = || async { session.roles().put_restriction(request.clone()).await };
             let result = session.send(send).await?.result;

@@ -104,7 +104,6 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         constraints: Some(args.conditions.message()),
         ..Default::default()
     };
-    session.require_known_fields(&pb::record::Kind::Role(role.clone())).await?;
     let request = pb::PutRoleRequest { options: args.write.options(), role: Some(role) };
     let send = || async { session.roles().put_role(request.clone()).await };
     session.report_write(&format!("role {id} is set"), session.send(send).await?.result, json!({"role": id}))

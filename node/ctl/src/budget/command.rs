@@ -165,7 +165,6 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let (id, tenant) = (args.id.clone(), args.tenant.clone());
     let (options, budget) = (args.write.options(), to_message(args));
-    session.require_known_fields(&pb::record::Kind::Budget(budget.clone())).await?;
     let request = pb::PutBudgetRequest { options, budget: Some(budget) };
     let send = || async { session.budgets().put_budget(request.clone()).await };
     session.write_record(("budget", &id), "set", send).await?;

@@ -7,16 +7,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
+use bytes::Bytes;
+use http::request::Parts;
 use http::{Request, Response};
 use http_body_util::{BodyExt as _, Full};
 use only1mcp_proto::admin::tools_methods::CALL_TOOL;
 use tokio::sync::Mutex;
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::{Service, StdError};
 use tonic::transport::Channel;
+use tonic_types::StatusExt as _;
 use tower::ServiceExt as _;
 
 use super::session::Connection;
+use super::write_check::{self, WriteCheck};
 
 #[derive(Clone)]
 pub struct Nodes(Arc<FailoverState>);
@@ -25,12 +30,15 @@ struct FailoverState {
     nodes: Vec<Node>,
     /// The position of the node that answered last.
     current: AtomicUsize,
+    /// The body of the last write that a node was sent. Each attempt of a write has the same body.
+    last_write: parking_lot::Mutex<Bytes>,
 }
 
 struct Node {
     /// The arguments of the command, with this node as the only endpoint.
     connection: Connection,
     channel: Mutex<Option<Channel>>,
+    write_check: WriteCheck,
 }
 
 impl Node {
@@ -55,9 +63,10 @@ impl Nodes {
         let node = |endpoint: String| Node {
             connection: Connection { endpoint: vec![endpoint], ..connection.clone() },
             channel: Mutex::default(),
+            write_check: WriteCheck::default(),
         };
         let nodes: Vec<Node> = connection.endpoints().into_iter().map(node).collect();
-        let shared = FailoverState { nodes, current: AtomicUsize::new(0) };
+        let shared = FailoverState { nodes, current: AtomicUsize::new(0), last_write: Default::default() };
         let mut failed: Option<anyhow::Error> = None;
         for (position, node) in shared.nodes.iter().enumerate() {
             if let Some(failure) = failed.take() {
@@ -76,7 +85,7 @@ impl Nodes {
     }
 
     async fn send(&self, request: Request<Body>) -> Result<Response<Body>, StdError> {
-        let FailoverState { nodes, current } = &*self.0;
+        let FailoverState { nodes, current, .. } = &*self.0;
         let (parts, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
         let first = current.load(Ordering::Relaxed);
@@ -84,12 +93,11 @@ impl Nodes {
         for step in 0..nodes.len() {
             let position = (first + step) % nodes.len();
             let Some(node) = nodes.get(position) else { continue };
-            let request = Request::from_parts(parts.clone(), Body::new(Full::new(body.clone())));
             let answered = match node.channel().await {
                 Ok(channel) if parts.uri.path().ends_with(CALL_TOOL.name) => {
-                    return Ok(channel.oneshot(request).await?);
+                    return Ok(channel.oneshot(assemble(&parts, &body)).await?);
                 }
-                Ok(channel) => Box::pin(super::progress::send(channel, request)).await,
+                Ok(channel) => Box::pin(self.send_to(node, channel, &parts, &body)).await,
                 Err(failure) => Err(failure.into()),
             };
             match answered {
@@ -109,6 +117,56 @@ impl Nodes {
         }
         Err(first_failure.unwrap_or_else(|| "no endpoint was given".into()))
     }
+
+    /// Sends a request to one node, unless it is a write with a setting that this node would drop. A refusal is a
+    /// response. Errors: the node does not answer.
+    async fn send_to(
+        &self,
+        node: &Node,
+        channel: Channel,
+        head: &Parts,
+        body: &Bytes,
+    ) -> Result<Response<Body>, StdError> {
+        let (check, timeout) = (&node.write_check, node.connection.request_timeout());
+        let refusal = |dropped: &[String], was_sent| {
+            write_check::refusal(&node.endpoint(), dropped, was_sent).into_http()
+        };
+        if write_check::is_write(head) {
+            let dropped = match check.dropped_settings(&channel, (head, body), timeout).await {
+                Ok(dropped) => dropped,
+                Err(failure) => return node_error(&failure).map(Status::into_http).ok_or(failure),
+            };
+            let mut last_write = self.0.last_write.lock();
+            if !dropped.is_empty() {
+                return Ok(refusal(&dropped, *last_write == body));
+            }
+            *last_write = body.clone();
+        }
+        let answered = super::progress::send(channel.clone(), assemble(head, body)).await;
+        let has_changed = check.observe(answered.as_ref().ok().map(Response::headers));
+        let response = answered?;
+        // A channel reconnects silently, so another version than the one that was checked may have made the change.
+        if has_changed && write_check::is_write(head) && Status::from_header_map(response.headers()).is_none()
+        {
+            let dropped = check.dropped_settings(&channel, (head, body), timeout).await?;
+            if !dropped.is_empty() {
+                return Ok(refusal(&dropped, true));
+            }
+        }
+        Ok(response)
+    }
+}
+
+fn assemble(head: &Parts, body: &Bytes) -> Request<Body> {
+    Request::from_parts(head.clone(), Body::new(Full::new(body.clone())))
+}
+
+/// Returns the error if it is a node's own, such as a refusal of the credentials.
+fn node_error(failure: &StdError) -> Option<Status> {
+    failure
+        .downcast_ref::<Status>()
+        .filter(|status| status.get_error_details().error_info().is_some())
+        .cloned()
 }
 
 /// Returns the text of an error and its causes.

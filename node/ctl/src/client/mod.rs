@@ -2,9 +2,9 @@
 
 mod failover;
 pub(crate) mod long_operation;
-pub(crate) mod newer_fields;
 pub(crate) mod outbound;
 mod progress;
 pub(crate) mod session;
 pub(crate) mod write;
+mod write_check;
 pub(crate) mod wrong_port;

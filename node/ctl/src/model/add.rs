@@ -166,7 +166,6 @@ async fn store(
     } else {
         (args.record(models)?, 0)
     };
-    session.require_known_fields(&pb::record::Kind::Upstream(upstream.clone())).await?;
     let options =
         args.write.options().map(|options| pb::WriteOptions { if_revision: Some(revision), ..options });
     let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };

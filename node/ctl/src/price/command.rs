@@ -191,7 +191,6 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         args.write.options()
     };
     let price = to_message(args, before.and_then(|record| record.price))?;
-    session.require_known_fields(&pb::record::Kind::Price(price.clone())).await?;
     let request = pb::PutPriceRequest { options, price: Some(price), imported: false };
     let send = || async { session.prices().put_price(request.clone()).await };
     session.write_record(("price", &id), "set", send).await?;

@@ -155,7 +155,6 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         bounds: args.bound,
         tags: args.tag.into_iter().collect(),
     };
-    session.require_known_fields(&pb::record::Kind::Metering(metering.clone())).await?;
     let request = pb::PutMeteringRequest { options: args.write.options(), metering: Some(metering) };
     let send = || async { session.prices().put_metering(request.clone()).await };
     session.write_record(("metering", &id), "set", send).await

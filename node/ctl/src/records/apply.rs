@@ -125,7 +125,6 @@ pub(super) async fn rehearse(
     document: &Document,
     request: &pb::ApplyRequest,
 ) -> anyhow::Result<pb::ApplyResponse> {
-    session.require_all_known_fields(request).await?;
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let send = || async { session.records().apply(request.clone()).await };

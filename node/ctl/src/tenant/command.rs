@@ -292,7 +292,6 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
         tenant.quotas = Some(quotas_of(&tiers, tier)?);
     }
     fields.set_completely(&mut tenant)?;
-    session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
     let request = pb::CreateTenantRequest { options: write.options(), tenant: Some(tenant) };
     let send = || async { session.tenants().create_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
@@ -370,7 +369,6 @@ async fn update(
     fields.set_completely(&mut tenant)?;
     let quotas = new_tier.map(|_| quotas::to_json(tenant.quotas.as_ref()));
     let options = write.options_or(present.revision);
-    session.require_known_fields(&pb::record::Kind::Tenant(tenant.clone())).await?;
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
     let send = || async { session.tenants().update_tenant(request.clone()).await };
     let result = session.send(send).await?.result;

@@ -48,9 +48,6 @@ pub(super) fn everywhere() -> Option<pb::WriteOptions> {
 }
 
 pub(super) async fn apply(session: &Session, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
-    session.require_all_known_fields(&request).await.map_err(|error| {
-        error.downcast::<Status>().unwrap_or_else(|error| Status::failed_precondition(error.to_string()))
-    })?;
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request =
         pb::ApplyRequest { options: request.options.clone().or(WriteArgs::default().options()), ..request };

@@ -346,7 +346,6 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         &[pb::WantedRecord { record, only_if_missing: false }],
     )
     .await?;
-    session.require_known_fields(&pb::record::Kind::Upstream(upstream.clone())).await?;
     // Revision 0 means that no upstream with this id may exist yet.
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };

@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn_with_state};
+use axum::http::HeaderValue;
+use axum::middleware::{Next, from_fn_with_state, map_response};
 use axum::response::Response;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity, SourceAddress};
+use only1mcp_client::schema::DIGEST_HEADER;
 use only1mcp_cluster::Tasks;
 use only1mcp_network::{Guard, Port};
 use only1mcp_node_protocols::listener::listen;
+use only1mcp_proto::admin::SCHEMA_DIGEST;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
@@ -31,7 +34,7 @@ pub async fn serve(
     let port = Port::admin(ProxiesConfig::trusted(config.admin.trusted_proxies.as_ref()), guard.clone());
     let incoming =
         tls::accept_screened(listener, Some(server_tls), port.clone(), AcceptLimits::default(), stop.clone());
-    let routes = routes.into_axum_router().merge(console);
+    let routes = routes.into_axum_router().layer(map_response(add_schema_digest)).merge(console);
     let routes = routes.layer(from_fn_with_state(config.admin.certificates_are_second_factor, identify));
     let handler = port.handler(routes.into());
     tasks.essential(
@@ -39,6 +42,12 @@ pub async fn serve(
         tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()),
     );
     Ok(())
+}
+
+/// Spares a client of the same version the comparison of its writes with this node's schema.
+async fn add_schema_digest(mut response: Response) -> Response {
+    response.headers_mut().insert(DIGEST_HEADER, HeaderValue::from_static(SCHEMA_DIGEST));
+    response
 }
 
 /// Passes on the identity of an administrative client, in the types that administration expects.
