@@ -1,10 +1,22 @@
-//! Generates method descriptors and clients for the admin services on top of `src/grpc`, and leaves all other services
+//! Generates method descriptors, clients and `Rpc` for the admin services on top of `src/grpc`, and leaves all other services
 //! to tonic. The server side needs no generated code: `only1mcp-admin` registers a handler for each descriptor.
 
 use prost_build::{Comments, Method, Service, ServiceGenerator};
 
 const ADMIN_PACKAGE: &str = "only1mcp.admin.v1";
 const IMPORTS: &str = "use tonic::{IntoRequest, Streaming};\nuse crate::grpc;";
+const RPC_TRAIT: &str = "/// The request of an RPC. Its type selects the method.
+pub trait Rpc: Clone + Send + Sync + 'static {
+    /// A message, or a stream of them.
+    type Response: Send + 'static;
+
+    fn send<T: crate::grpc::Transport + 'static>(
+        transport: T,
+        response_bytes_max: usize,
+        request: tonic::Request<Self>,
+    ) -> crate::grpc::Pending<'static, Self::Response>;
+}
+";
 
 pub struct Services {
     pub tonic: Box<dyn ServiceGenerator>,
@@ -32,10 +44,12 @@ impl ServiceGenerator for Services {
                 "#[allow(unused_imports)]\npub mod {prefix}_{suffix} {{\n{IMPORTS}\n{imports}\n{items}}}\n"
             );
         }
+        out.extend(service.methods.iter().map(|method| rpc(&service, method)));
     }
 
     fn finalize_package(&mut self, package: &str, out: &mut String) {
         if package == ADMIN_PACKAGE {
+            *out += RPC_TRAIT;
             *out += &self.constants;
             *out += &format!(
                 "/// Every `Service/Method`.\npub const RPC_NAMES: &[&str] = &{:?};\n",
@@ -87,6 +101,35 @@ fn client(service: &Service) -> String {
          Self(self.0.max_decoding_message_size(limit))\n}}\n\
          {functions}}}\n",
         docs(&service.comments),
+    )
+}
+
+/// Implements `Rpc`. A method that shares another's request gets a type of its own around it.
+fn rpc(service: &Service, method: &Method) -> String {
+    let Method { name, proto_name, input_type, output_type, .. } = method;
+    let request = format!("{proto_name}Request");
+    let (wrapper, unwrap) = if *input_type == request {
+        (String::new(), "")
+    } else {
+        (
+            format!("#[derive(Clone, Debug)]\npub struct {request}(pub {input_type});\n"),
+            ".map(|request| request.0)",
+        )
+    };
+    let response = if method.server_streaming {
+        format!("tonic::Streaming<{output_type}>")
+    } else {
+        output_type.clone()
+    };
+    format!(
+        "{wrapper}impl Rpc for {request} {{\n\
+         type Response = {response};\n\
+         fn send<T: crate::grpc::Transport + 'static>(transport: T, limit: usize, request: tonic::Request<Self>)\n\
+         -> crate::grpc::Pending<'static, Self::Response> {{\n\
+         let mut client = {}_client::{}Client::new(transport).max_decoding_message_size(limit);\n\
+         Box::pin(async move {{ client.{name}(request{unwrap}).await }})\n}}\n}}\n",
+        snake_case(&service.name),
+        service.name,
     )
 }
 

@@ -114,8 +114,7 @@ pub(super) async fn run(
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
-            args.tenant =
-                Some(session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner().tenant);
+            args.tenant = Some(session.call_once(pb::WhoAmIRequest::default()).await?.tenant);
         }
         if let Some(tenant) = args.tenant.as_deref().filter(|_| args.model.is_some()) {
             models = readable(Box::pin(known_models(&session, tenant)).await)?.unwrap_or_default();
@@ -175,9 +174,9 @@ fn text<'r>(record: &'r Value, field: &str) -> Option<&'r str> {
 
 /// Returns the caller's own models, or all of another tenant's.
 async fn known_models(session: &Session, tenant: &str) -> Result<Vec<pb::OwnModel>, Status> {
-    if session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner().tenant == tenant {
-        let own = session.self_service().list_own_models(pb::ListOwnModelsRequest::default()).await;
-        return Ok(own?.into_inner().models);
+    if session.call_once(pb::WhoAmIRequest::default()).await?.tenant == tenant {
+        let own = session.call_once(pb::ListOwnModelsRequest::default()).await;
+        return Ok(own?.models);
     }
     let (providers, aliases) = (session.model_providers(tenant).await?, session.model_aliases(tenant).await?);
     let declared = providers
@@ -199,7 +198,7 @@ async fn known_address(
 ) -> anyhow::Result<String> {
     let tenant = args.tenant.as_deref().unwrap_or_default();
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant: tenant.to_owned() };
-    let record = readable(session.tenants().get_tenant(request).await)?;
+    let record = readable(session.call_once(request).await)?;
     let catalogs = list(session, "catalogue", tenant).await?;
     if let (Some(id), Some(catalogs)) = (&args.server, &catalogs)
         && let Some(servers) = list(session, "virtual_server", tenant).await?
@@ -229,7 +228,7 @@ async fn known_address(
     {
         return Ok(address);
     }
-    match record.and_then(|answer| answer.into_inner().record?.tenant?.custom_domain) {
+    match record.and_then(|answer| answer.record?.tenant?.custom_domain) {
         Some(domain) => Ok(format!("https://{domain}")),
         None => node_address(connection, session).await,
     }
@@ -237,17 +236,17 @@ async fn known_address(
 
 /// Returns the address that any member of the tenant may know.
 async fn own_address(session: &Session, tenant: &str, login: bool) -> Option<String> {
-    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await.ok()?.into_inner();
+    let caller = session.call_once(pb::WhoAmIRequest::default()).await.ok()?;
     let request = pb::GetOwnEndpointsRequest { consistency: session.consistency() };
-    let known = session.self_service().get_own_endpoints(request).await.ok()?.into_inner();
+    let known = session.call_once(request).await.ok()?;
     let address = if login { known.login_address } else { known.address };
     (caller.tenant == tenant && !address.is_empty()).then_some(address)
 }
 
 async fn node_address(connection: &Connection, session: &Session) -> anyhow::Result<String> {
-    let status = readable(session.cluster().status(pb::StatusRequest {}).await)?;
+    let status = readable(session.call_once(pb::StatusRequest {}).await)?;
     let is_any = |address: &str, starts: &[&str]| starts.iter().any(|start| address.starts_with(start));
-    let mut members = status.into_iter().flat_map(|status| status.into_inner().members);
+    let mut members = status.into_iter().flat_map(|status| status.members);
     let member =
         members.find(|one| one.role != "removed" && !is_any(&one.http_address, &["0.0.0.0:", "[::]:"]));
     let address = member

@@ -27,7 +27,7 @@ impl Session {
         principals: Vec<String>,
     ) -> Option<Vec<pb::get_names_response::Name>> {
         let request = pb::GetNamesRequest { tenant: tenant.to_owned(), principals };
-        let response = self.principals().get_names(request).await.ok()?.into_inner();
+        let response = self.call_once(request).await.ok()?;
         response.permitted.then_some(response.names)
     }
 
@@ -45,9 +45,9 @@ impl Session {
             tenant: tenant.to_owned(),
             principal: name.to_owned(),
         };
-        match self.subjects().get_subject(request).await {
+        match self.call_once(request).await {
             Err(status) if status.code() == tonic::Code::InvalidArgument => Err(status.into()),
-            Ok(subject) => Ok(subject.into_inner().principal),
+            Ok(subject) => Ok(subject.principal),
             Err(_) => {
                 let found = self.names(tenant, vec![name.to_owned()]).await.and_then(|mut names| names.pop());
                 Ok(found.map_or_else(|| name.to_owned(), |found| found.id))

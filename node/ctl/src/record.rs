@@ -1,11 +1,8 @@
 //! Arguments and code shared by all commands that set, get and delete named records.
 
-use std::future::Future;
-
 use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::json;
-use tonic::{Response, Status};
 
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -59,16 +56,13 @@ responses! {
 impl Session {
     /// Sends the write of one record, and prints a sentence such as "budget monthly is deleted", of `kind`, `id` and
     /// `done`.
-    pub(super) async fn write_record<T: WriteResponse, F>(
+    pub(super) async fn write_record(
         &self,
         (kind, id): (&str, &str),
         done: &str,
-        attempt: impl Fn() -> F,
-    ) -> anyhow::Result<()>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        let result = self.send(attempt).await?.result();
+        request: impl pb::Rpc<Response: WriteResponse>,
+    ) -> anyhow::Result<()> {
+        let result = self.send(request).await?.result();
         self.report_write(&format!("{kind} {id} is {done}"), result, json!({kind: id}))
     }
 }

@@ -53,8 +53,7 @@ pub(crate) async fn run(session: &Session, Command::Show(args): Command) -> anyh
         call: args.call,
         admission_index: args.index.unwrap_or(0),
     };
-    let found =
-        session.repeat(|| async { session.recordings().read_recording(request.clone()).await }).await?;
+    let found = session.call(request).await?;
     let (arguments, result) =
         (found.arguments.clone().unwrap_or_default(), found.result.clone().unwrap_or_default());
     match args.raw {

@@ -72,8 +72,7 @@ pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<
         top_max,
         zone: String::new(),
     };
-    let summary =
-        session.repeat(|| async { session.traffic().summarize_calls(request.clone()).await }).await?;
+    let summary = session.call(request).await?;
     let (name, calls, refusals, errors) =
         (("NAME", "name"), ("CALLS", "calls"), ("REFUSALS", "refusals"), ("ERRORS", "errors"));
     let timed = [

@@ -1,42 +1,13 @@
-//! The clients of all admin services over one transport.
+//! The client of all admin services. The type of a request selects its method.
 
 use std::time::Duration;
 
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::admin::access_reviews_client::AccessReviewsClient;
-use only1mcp_proto::admin::approvals_client::ApprovalsClient;
-use only1mcp_proto::admin::audit_client::AuditClient;
-use only1mcp_proto::admin::backups_client::BackupsClient;
-use only1mcp_proto::admin::budgets_client::BudgetsClient;
-use only1mcp_proto::admin::cluster_client::ClusterClient;
-use only1mcp_proto::admin::controls_client::ControlsClient;
-use only1mcp_proto::admin::costs_client::CostsClient;
-use only1mcp_proto::admin::data_access_reports_client::DataAccessReportsClient;
-use only1mcp_proto::admin::decisions_client::DecisionsClient;
-use only1mcp_proto::admin::evidence_packs_client::EvidencePacksClient;
-use only1mcp_proto::admin::forecasts_client::ForecastsClient;
-use only1mcp_proto::admin::incidents_client::IncidentsClient;
-use only1mcp_proto::admin::policy_client::PolicyClient;
-use only1mcp_proto::admin::prices_client::PricesClient;
-use only1mcp_proto::admin::principals_client::PrincipalsClient;
-use only1mcp_proto::admin::privacy_client::PrivacyClient;
-use only1mcp_proto::admin::recordings_client::RecordingsClient;
-use only1mcp_proto::admin::records_client::RecordsClient;
-use only1mcp_proto::admin::roles_client::RolesClient;
-use only1mcp_proto::admin::schedules_client::SchedulesClient;
-use only1mcp_proto::admin::self_service_client::SelfServiceClient;
-use only1mcp_proto::admin::sinks_client::SinksClient;
-use only1mcp_proto::admin::sql_client::SqlClient;
-use only1mcp_proto::admin::statements_client::StatementsClient;
-use only1mcp_proto::admin::subjects_client::SubjectsClient;
-use only1mcp_proto::admin::tenants_client::TenantsClient;
-use only1mcp_proto::admin::tools_client::ToolsClient;
-use only1mcp_proto::admin::traffic_client::TrafficClient;
-use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
-use only1mcp_proto::admin::webhooks_client::WebhooksClient;
+use futures_util::TryFutureExt as _;
+use futures_util::future::BoxFuture;
+use only1mcp_proto::admin::{self as pb, Rpc};
 use only1mcp_proto::grpc::progress::ID_HEADER;
 use tokio::time::{Instant, sleep};
-use tonic::{Response, Status};
+use tonic::{Request, Response, Status};
 use tonic_types::StatusExt as _;
 
 use crate::Api;
@@ -50,54 +21,30 @@ const RETRY: Duration = Duration::from_millis(250);
 #[derive(Clone)]
 pub struct AdminClient {
     api: Api,
-    /// How long [`AdminClient::repeat`] keeps trying.
+    /// How long [`AdminClient::call`] keeps trying.
     pub timeout: Duration,
     consistency: pb::Consistency,
 }
 
-macro_rules! clients {
-    ($($name:ident $client:ident;)*) => {
-        impl AdminClient {
-            $(pub fn $name(&self) -> $client<Api> {
-                $client::new(self.api.clone()).max_decoding_message_size(ANSWER_BYTES_MAX)
-            })*
-        }
-    };
+/// A request message, alone or in a [`Request`] with a timeout or metadata.
+pub trait IntoRequest<Q: Rpc> {
+    fn into_request(self) -> Request<Q>;
 }
 
-clients! {
-    cluster ClusterClient;
-    tenants TenantsClient;
-    principals PrincipalsClient;
-    self_service SelfServiceClient;
-    roles RolesClient;
-    records RecordsClient;
-    decisions DecisionsClient;
-    approvals ApprovalsClient;
-    access_reviews AccessReviewsClient;
-    policy PolicyClient;
-    upstreams UpstreamsClient;
-    tools ToolsClient;
-    traffic TrafficClient;
-    budgets BudgetsClient;
-    webhooks WebhooksClient;
-    sinks SinksClient;
-    schedules SchedulesClient;
-    subjects SubjectsClient;
-    privacy PrivacyClient;
-    prices PricesClient;
-    costs CostsClient;
-    forecasts ForecastsClient;
-    sql SqlClient;
-    audit AuditClient;
-    incidents IncidentsClient;
-    recordings RecordingsClient;
-    data_access DataAccessReportsClient;
-    evidence_packs EvidencePacksClient;
-    controls ControlsClient;
-    statements StatementsClient;
-    backups BackupsClient;
+impl<Q: Rpc> IntoRequest<Q> for Q {
+    fn into_request(self) -> Request<Q> {
+        Request::new(self)
+    }
 }
+
+impl<Q: Rpc> IntoRequest<Q> for Request<Q> {
+    fn into_request(self) -> Self {
+        self
+    }
+}
+
+/// The response to a request of type `Q`. It is boxed, which keeps the futures of its callers small.
+pub type PendingResponse<Q> = BoxFuture<'static, Result<<Q as Rpc>::Response, Status>>;
 
 impl AdminClient {
     /// Creates a client whose reads are linearizable. `api` adds the credentials.
@@ -121,26 +68,32 @@ impl AdminClient {
         Some(self.consistency)
     }
 
-    /// Repeats a request for as long as the server asks for that, up to the timeout.
-    pub async fn repeat<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Status>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        let until = Instant::now() + self.timeout;
-        loop {
-            let status = match attempt().await {
-                Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => status,
-            };
-            let details = status.get_error_details();
-            let Some(retry) = details.retry_info() else { return Err(status) };
-            let pause = retry.retry_delay.unwrap_or(RETRY);
-            if Instant::now() + pause >= until {
-                return Err(status);
+    /// Sends a request, and repeats it for as long as the server asks for that, up to the timeout.
+    pub fn call<Q: Rpc>(&self, request: impl IntoRequest<Q>) -> PendingResponse<Q> {
+        let (client, (metadata, extensions, message)) = (self.clone(), request.into_request().into_parts());
+        Box::pin(async move {
+            let until = Instant::now() + client.timeout;
+            loop {
+                let attempt = Request::from_parts(metadata.clone(), extensions.clone(), message.clone());
+                match client.call_once::<Q>(attempt).await {
+                    Ok(response) => return Ok(response),
+                    Err(status) => sleep(retry_pause(&status, until).ok_or(status)?).await,
+                }
             }
-            sleep(pause).await;
-        }
+        })
     }
+
+    /// Sends a request without repeating it.
+    pub fn call_once<Q: Rpc>(&self, request: impl IntoRequest<Q>) -> PendingResponse<Q> {
+        let response = Q::send(self.api.clone(), ANSWER_BYTES_MAX, request.into_request());
+        Box::pin(response.map_ok(Response::into_inner))
+    }
+}
+
+/// Returns the pause before the next attempt, if the server asks for one and there is time for it.
+pub fn retry_pause(status: &Status, until: Instant) -> Option<Duration> {
+    let pause = status.get_error_details().retry_info()?.retry_delay.unwrap_or(RETRY);
+    (Instant::now() + pause < until).then_some(pause)
 }
 
 /// Returns the stable code of an error, or gRPC's code if the error is not the product's own.

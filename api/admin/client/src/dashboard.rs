@@ -26,18 +26,18 @@ impl AdminClient {
         if !tenant.is_empty() {
             return Ok(tenant.to_owned());
         }
-        Ok(Box::pin(self.principals().who_am_i(pb::WhoAmIRequest::default())).await?.into_inner().tenant)
+        Ok(self.call_once(pb::WhoAmIRequest::default()).await?.tenant)
     }
 
     pub async fn dashboard(&self, tenant: &str, id: &str) -> Result<Dashboard, Status> {
         let name =
             pb::RecordName { kind: "dashboard".to_owned(), tenant: tenant.to_owned(), name: id.to_owned() };
         let request = pb::GetRecordRequest { consistency: self.consistency(), name: Some(name) };
-        match self.records().get_record(request).await {
+        match self.call_once(request).await {
             Err(status) if status.code() == Code::NotFound && id == Dashboard::BUILT_IN_ID => {
                 built_in(&self.tenant_or_own(tenant).await?, id).ok_or(status)
             }
-            response => decode_dashboard(response?.into_inner().record.unwrap_or_default()),
+            response => decode_dashboard(response?.record.unwrap_or_default()),
         }
     }
 

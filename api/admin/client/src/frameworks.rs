@@ -57,17 +57,12 @@ fn decode(known: pb::KnownRecord) -> Result<Framework, Status> {
 
 impl AdminClient {
     pub async fn frameworks(&self, tenant: &str) -> Result<Vec<Framework>, Status> {
-        let fetch = |page_token: String| async move {
-            let request = pb::ListRecordsRequest {
-                consistency: self.consistency(),
-                kind: "framework".to_owned(),
-                tenant: tenant.to_owned(),
-                page_token,
-                ..Default::default()
-            };
-            self.records().list_records(request).await
+        let request = pb::ListRecordsRequest {
+            kind: "framework".to_owned(),
+            tenant: tenant.to_owned(),
+            ..Default::default()
         };
-        Box::pin(self.pages(fetch)).await?.into_iter().map(decode).collect()
+        self.list_all(request).await?.into_iter().map(decode).collect()
     }
 
     /// Returns the reports of `frameworks`, or only those with the id `only`.
@@ -100,7 +95,7 @@ impl AdminClient {
     async fn scheduled_report(&self, tenant: &str, id: &str) -> Result<FrameworkReport, Status> {
         let (tenant, schedule) = (tenant.to_owned(), id.to_owned());
         let request = pb::ListSchedulesRequest { consistency: self.consistency(), tenant, schedule };
-        let status = self.schedules().list_schedules(request).await?.into_inner().schedules.pop();
+        let status = self.call_once(request).await?.schedules.pop();
         let pb::ScheduleStatus { schedule, state, next_run_at_ms, problem, .. } = status.unwrap_or_default();
         let schedule = schedule.unwrap_or_default();
         let disabled = if schedule.enabled { "" } else { "the schedule is disabled" };

@@ -6,7 +6,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Incident, PlainRecord, plain_record};
 use tonic::Status;
 
-use crate::{AdminClient, PAGE_SIZE};
+use crate::AdminClient;
 
 pub const KIND: &str = "incident";
 /// The time that an investigation takes depends on the length of the trail. Callers may give up earlier.
@@ -68,12 +68,9 @@ impl AdminClient {
         scope: pb::IncidentScope,
         mut progress: impl FnMut(u64, u64),
     ) -> Result<pb::IncidentReport, Status> {
-        let open = || async {
-            let mut request = tonic::Request::new(pb::InvestigateRequest { scope: Some(scope.clone()) });
-            request.set_timeout(INVESTIGATION_TIMEOUT);
-            self.incidents().investigate(request).await
-        };
-        let mut stream = Box::pin(self.repeat(open)).await?;
+        let mut request = tonic::Request::new(pb::InvestigateRequest { scope: Some(scope) });
+        request.set_timeout(INVESTIGATION_TIMEOUT);
+        let mut stream = self.call(request).await?;
         while let Some(message) = stream.message().await? {
             match message.report {
                 Some(report) => return Ok(report),
@@ -87,24 +84,15 @@ impl AdminClient {
     pub async fn get_incident(&self, tenant: &str, id: &str) -> Result<(Incident, u64), Status> {
         let name = pb::RecordName { kind: KIND.to_owned(), tenant: tenant.to_owned(), name: id.to_owned() };
         let request = pb::GetRecordRequest { consistency: self.consistency(), name: Some(name) };
-        let known = self.records().get_record(request).await?.into_inner().record;
+        let known = self.call_once(request).await?.record;
         known.and_then(incident_in).ok_or_else(|| Status::internal("the server's answer is incomplete"))
     }
 
     /// Returns the open incidents and then the closed ones, each by their deadline.
     pub async fn list_incidents(&self, tenant: &str) -> Result<Vec<Incident>, Status> {
-        let pages = self.pages(|page_token| async move {
-            let request = pb::ListRecordsRequest {
-                consistency: self.consistency(),
-                kind: KIND.to_owned(),
-                tenant: tenant.to_owned(),
-                page_size: PAGE_SIZE,
-                page_token,
-                search: String::new(),
-            };
-            self.records().list_records(request).await
-        });
-        let known = pages.await?.into_iter().filter_map(incident_in);
+        let request =
+            pb::ListRecordsRequest { kind: KIND.to_owned(), tenant: tenant.to_owned(), ..Default::default() };
+        let known = self.list_all(request).await?.into_iter().filter_map(incident_in);
         let mut incidents: Vec<Incident> = known.map(|(incident, _)| incident).collect();
         incidents.sort_by_key(|incident| (incident.closed_at_ms > 0, incident.aware_at_ms));
         Ok(incidents)

@@ -1,4 +1,4 @@
-//! What `ctl` and the console share as clients of the admin API: the service clients, pagination, and the reports that
+//! What `ctl` and the console share as clients of the admin API: typed calls, pagination, and the reports that
 //! are put together from several RPCs.
 //!
 //! This crate prints nothing, renders nothing and opens no socket. Start at `client.rs`.
@@ -26,10 +26,10 @@ pub mod tool_changes;
 mod transport;
 pub mod undeclared;
 
-pub use client::{AdminClient, error_code};
+pub use client::{AdminClient, IntoRequest, PendingResponse, error_code, retry_pause};
 pub use dashboard::decode_dashboard;
 pub use frameworks::FrameworkReport;
 pub use only1mcp_text::period;
-pub use pager::{PAGE_SIZE, Page, Pager, RecordPage};
+pub use pager::{ListRequest, PAGE_SIZE, Page, Pager};
 pub use query::{QueryRows, csv_header, csv_row};
 pub use transport::Api;

@@ -1,8 +1,8 @@
-//! Pagination of list RPCs. [`AdminClient::pages`] collects a whole list; [`Pager`] is for callers that process each page
+//! Pagination of list RPCs. [`AdminClient::list_all`] collects a whole list; [`Pager`] is for callers that process each page
 //! as it arrives or stop early.
 
-use only1mcp_proto::admin as pb;
-use tonic::{Response, Status};
+use only1mcp_proto::admin::{self as pb, Rpc};
+use tonic::Status;
 
 use crate::AdminClient;
 
@@ -15,56 +15,65 @@ pub trait Page {
     fn next_page_token(&self) -> &str;
 }
 
-/// A page whose content is a single list of records.
-pub trait RecordPage: Page {
+/// The request for a list whose pages hold nothing but records.
+pub trait ListRequest: Rpc<Response: Page> {
     type Record;
 
-    fn into_records(self) -> Vec<Self::Record>;
+    fn page(&self, consistency: Option<pb::Consistency>, page_token: String) -> Self;
+    fn records(page: Self::Response) -> Vec<Self::Record>;
 }
 
 macro_rules! pages {
-    ($($response:ident $({ $field:ident: $record:ident })?,)*) => {$(
+    ($($response:ident),*) => {$(
         impl Page for pb::$response {
             fn next_page_token(&self) -> &str {
                 &self.next_page_token
             }
         }
-
-        $(impl RecordPage for pb::$response {
-            type Record = pb::$record;
-
-            fn into_records(self) -> Vec<pb::$record> {
-                self.$field
-            }
-        })?
     )*};
 }
 
-pages! {
-    ListAccountsResponse { accounts: Account },
-    ListApprovalsResponse { approvals: ApprovalInfo },
-    ListBudgetsResponse { records: BudgetRecord },
-    ListDeniesResponse { records: DenyRecord },
-    ListDiscountsResponse { records: DiscountRecord },
-    ListExchangeRatesResponse { records: ExchangeRateRecord },
-    ListGrantsResponse { records: GrantRecord },
-    ListGroupsResponse { groups: GroupInfo },
-    ListKeysResponse { records: KeyRecord },
-    ListMeteringsResponse { records: MeteringRecord },
-    ListPricesResponse { records: PriceRecord },
-    ListPrincipalsResponse { records: PrincipalRecord },
-    ListRecordsResponse { records: KnownRecord },
-    ListRestrictionsResponse { records: RestrictionRecord },
-    ListReviewItemsResponse { items: ReviewItem },
-    ListRolesResponse { records: RoleRecord },
-    ListTenantsResponse { records: TenantRecord },
-    ListToolsResponse,
-    ListUpstreamsResponse { records: UpstreamRecord },
-    ListWebhooksResponse { records: WebhookRecord },
-    QueryAuditResponse,
-    ReadKeyTableResponse,
-    WhatCanResponse,
-    WhoCanResponse,
+macro_rules! lists {
+    ($($request:ident => $response:ident { $field:ident: $record:ident },)*) => {$(
+        pages!($response);
+
+        impl ListRequest for pb::$request {
+            type Record = pb::$record;
+
+            fn page(&self, consistency: Option<pb::Consistency>, page_token: String) -> Self {
+                let page_size = if self.page_size == 0 { PAGE_SIZE } else { self.page_size };
+                Self { consistency, page_size, page_token, ..self.clone() }
+            }
+
+            fn records(page: pb::$response) -> Vec<pb::$record> {
+                page.$field
+            }
+        }
+    )*};
+}
+
+pages!(ListToolsResponse, QueryAuditResponse, ReadKeyTableResponse, WhatCanResponse, WhoCanResponse);
+
+lists! {
+    ListAccountsRequest => ListAccountsResponse { accounts: Account },
+    ListApprovalsRequest => ListApprovalsResponse { approvals: ApprovalInfo },
+    ListBudgetsRequest => ListBudgetsResponse { records: BudgetRecord },
+    ListDeniesRequest => ListDeniesResponse { records: DenyRecord },
+    ListDiscountsRequest => ListDiscountsResponse { records: DiscountRecord },
+    ListExchangeRatesRequest => ListExchangeRatesResponse { records: ExchangeRateRecord },
+    ListGrantsRequest => ListGrantsResponse { records: GrantRecord },
+    ListGroupsRequest => ListGroupsResponse { groups: GroupInfo },
+    ListKeysRequest => ListKeysResponse { records: KeyRecord },
+    ListMeteringsRequest => ListMeteringsResponse { records: MeteringRecord },
+    ListPricesRequest => ListPricesResponse { records: PriceRecord },
+    ListPrincipalsRequest => ListPrincipalsResponse { records: PrincipalRecord },
+    ListRecordsRequest => ListRecordsResponse { records: KnownRecord },
+    ListRestrictionsRequest => ListRestrictionsResponse { records: RestrictionRecord },
+    ListReviewItemsRequest => ListReviewItemsResponse { items: ReviewItem },
+    ListRolesRequest => ListRolesResponse { records: RoleRecord },
+    ListTenantsRequest => ListTenantsResponse { records: TenantRecord },
+    ListUpstreamsRequest => ListUpstreamsResponse { records: UpstreamRecord },
+    ListWebhooksRequest => ListWebhooksResponse { records: WebhookRecord },
 }
 
 /// The position in a list.
@@ -89,9 +98,8 @@ impl Pager {
         self.token.take()
     }
 
-    /// Moves past the page in `response`, and returns that page.
-    pub fn advance<T: Page>(&mut self, response: Response<T>) -> T {
-        let page = response.into_inner();
+    /// Moves past `page`, and returns it.
+    pub fn advance<T: Page>(&mut self, page: T) -> T {
         self.token = Some(page.next_page_token().to_owned()).filter(|token| !token.is_empty());
         page
     }
@@ -102,14 +110,12 @@ impl Pager {
 }
 
 impl AdminClient {
-    /// Fetches every record of a list. `fetch` requests the page with the given token.
-    pub async fn pages<T: RecordPage, F>(&self, fetch: impl Fn(String) -> F) -> Result<Vec<T::Record>, Status>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
+    /// Fetches every record of a list. It sets the request's consistency and page token, and the page size if that is 0.
+    pub async fn list_all<Q: ListRequest>(&self, request: Q) -> Result<Vec<Q::Record>, Status> {
         let (mut records, mut pager) = (Vec::new(), Pager::new());
         while let Some(token) = pager.next_token() {
-            records.extend(pager.advance(fetch(token).await?).into_records());
+            let page = self.call_once::<Q>(request.page(self.consistency(), token)).await?;
+            records.extend(Q::records(pager.advance(page)));
         }
         Ok(records)
     }

@@ -14,10 +14,9 @@ impl AdminClient {
     /// Returns the progress of the request that has `id` in its header `x-progress-id`. `None` if it makes none, or if the
     /// node does not say, as older versions do not.
     pub async fn progress(&self, id: &str) -> Option<pb::ReadProgress> {
-        let mut client = self.self_service();
         let response =
-            timeout(self.timeout, client.get_progress(pb::GetProgressRequest { id: id.to_owned() })).await;
-        response.ok()?.ok()?.into_inner().progress
+            timeout(self.timeout, self.call_once(pb::GetProgressRequest { id: id.to_owned() })).await;
+        response.ok()?.ok()?.progress
     }
 }
 

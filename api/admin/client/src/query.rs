@@ -20,7 +20,7 @@ pub struct QueryRows {
 impl AdminClient {
     /// Runs a query until its columns are known.
     pub async fn query(&self, request: Request<pb::RunQueryRequest>) -> Result<QueryRows, Status> {
-        let mut parts = self.sql().run_query(request).await?.into_inner();
+        let mut parts = self.call_once(request).await?;
         let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
             return Err(Status::data_loss("the result begins without a header"));
         };

@@ -18,12 +18,9 @@ impl AdminClient {
         request: pb::ReportCampaignRequest,
         progress: impl Fn(u64),
     ) -> Result<(pb::CampaignReport, Vec<u8>), Status> {
-        let open = || async {
-            let mut request = tonic::Request::new(request.clone());
-            request.set_timeout(REPORT_TIMEOUT);
-            self.access_reviews().report_campaign(request).await
-        };
-        let (mut stream, mut file) = (Box::pin(self.repeat(open)).await?, Vec::new());
+        let mut request = tonic::Request::new(request);
+        request.set_timeout(REPORT_TIMEOUT);
+        let (mut stream, mut file) = (self.call(request).await?, Vec::new());
         while let Some(message) = stream.message().await? {
             match message.part {
                 Some(Part::Progress(reached)) => progress(reached.events),

@@ -50,7 +50,7 @@ pub async fn find_undeclared(
             page_token,
             ..Default::default()
         };
-        let records = pager.advance(client.audit().query_audit(request).await?).records;
+        let records = pager.advance(client.call_once(request).await?).records;
         let events = records.into_iter().map(Event::decode).collect::<Result<Vec<_>, _>>()?;
         for found in wanted.select(&events) {
             let Some(class) = DataClass::of_finding(&found.finding) else { continue };
@@ -80,18 +80,12 @@ pub async fn find_undeclared(
 }
 
 async fn declarations(client: &AdminClient, tenant: &str) -> Result<Vec<DataDeclaration>, AuditError> {
-    let page = |page_token: String| {
-        let request = pb::ListRecordsRequest {
-            consistency: client.consistency(),
-            kind: "data_declaration".to_owned(),
-            tenant: tenant.to_owned(),
-            page_size: PAGE_SIZE,
-            page_token,
-            search: String::new(),
-        };
-        async move { client.records().list_records(request).await }
+    let request = pb::ListRecordsRequest {
+        kind: "data_declaration".to_owned(),
+        tenant: tenant.to_owned(),
+        ..Default::default()
     };
-    client.pages(page).await?.into_iter().filter_map(decode).collect()
+    client.list_all(request).await?.into_iter().filter_map(decode).collect()
 }
 
 fn decode(known: pb::KnownRecord) -> Option<Result<DataDeclaration, AuditError>> {

@@ -58,8 +58,7 @@ async fn is_taken(ctx: &Context, kind: &str, id: &str) -> Result<bool, ConsoleEr
                 upstream: id.to_owned(),
                 ..Default::default()
             };
-            let send = || async { ctx.admin.upstreams().get_upstream(request.clone()).await };
-            Box::pin(ctx.admin.repeat(send)).await.map(|_| true).map_err(ConsoleError::from)
+            ctx.admin.call(request).await.map(|_| true).map_err(ConsoleError::from)
         }
         _ => task::get(ctx, kind, id).await.map(|found| found.is_some()),
     };

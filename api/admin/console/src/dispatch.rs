@@ -12,13 +12,13 @@ use futures_util::StreamExt as _;
 use http::Method;
 use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
-use only1mcp_client::{AdminClient, Api};
+use only1mcp_client::{AdminClient, Api, retry_pause};
 use only1mcp_design::format;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_login::{ConsoleLogins, SessionError};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::period::ReportingCalendar;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status};
 
 use crate::context::Context;
@@ -182,8 +182,8 @@ impl Console {
     }
 
     pub(crate) async fn who_am_i(admin: &AdminClient, tenant: &str) -> Result<pb::WhoAmIResponse, Status> {
-        let request = || pb::WhoAmIRequest { tenant: tenant.to_owned(), consistency: None };
-        admin.repeat(|| async { admin.principals().who_am_i(request()).await }).await
+        let request = pb::WhoAmIRequest { tenant: tenant.to_owned(), consistency: None };
+        admin.call(request).await
     }
 
     /// Returns a client whose calls carry `authorization`, and the browser's address and name. A client certificate is
@@ -248,13 +248,15 @@ async fn handle(ctx: &mut Context, method: &Method) -> Outcome {
         return (route.handler)(ctx).await;
     }
     // A GET changes nothing, so the whole page is repeated while the cluster elects a leader.
-    let attempt = || async {
+    let until = Instant::now() + ctx.admin.timeout;
+    loop {
         match (route.handler)(ctx).await {
-            Err(ConsoleError::Api(status)) if status.code() == Code::Unavailable => Err(status),
-            outcome => Ok(tonic::Response::new(outcome)),
+            Err(ConsoleError::Api(status)) if status.code() == Code::Unavailable => {
+                sleep(retry_pause(&status, until).ok_or(status)?).await;
+            }
+            outcome => return outcome,
         }
-    };
-    ctx.admin.repeat(attempt).await?
+    }
 }
 
 /// Reads this node's state, which `WhoAmI` has just confirmed to be current.
@@ -264,7 +266,7 @@ async fn list_kinds(
 ) -> Result<Vec<pb::list_kinds_response::Kind>, ConsoleError> {
     let consistency = pb::Consistency { level: pb::consistency::Level::Local.into(), ..Default::default() };
     let request = pb::ListKindsRequest { consistency: Some(consistency), tenant: tenant.to_owned() };
-    Ok(admin.repeat(|| async { admin.records().list_kinds(request.clone()).await }).await?.kinds)
+    Ok(admin.call(request).await?.kinds)
 }
 
 fn within_session(reply: Reply, session: &Session) -> Reply {

@@ -30,8 +30,8 @@ impl Names {
         let (ids, mut names) = (Vec::from_iter(ids), BTreeMap::new());
         for batch in ids.chunks(NAMES_PER_REQUEST) {
             let request = pb::GetNamesRequest { tenant: tenant.to_owned(), principals: batch.to_vec() };
-            let Ok(response) = admin.principals().get_names(request).await else { break };
-            for name in response.into_inner().names {
+            let Ok(response) = admin.call_once(request).await else { break };
+            for name in response.names {
                 let text = [name.display_name, name.email].into_iter().find(|text| !text.is_empty());
                 names.extend(text.map(|text| (name.asked, text)));
             }

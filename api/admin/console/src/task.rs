@@ -148,7 +148,7 @@ impl<'v> Task<'v> {
 
     async fn apply(&self, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
         let admin = &self.ctx.admin;
-        Box::pin(admin.repeat(|| async { admin.records().apply(request.clone()).await })).await
+        admin.call(request).await
     }
 
     fn saved(&self, response: pb::ApplyResponse, is_repeat: bool) -> Step {
@@ -251,7 +251,7 @@ pub(crate) async fn get(
     let admin = &ctx.admin;
     let request =
         pb::GetRecordRequest { consistency: admin.consistency(), name: Some(record_name(ctx, kind, name)) };
-    match Box::pin(admin.repeat(|| async { admin.records().get_record(request.clone()).await })).await {
+    match admin.call(request).await {
         Err(status) if status.code() == Code::NotFound => Ok(None),
         found => Ok(found?.record),
     }

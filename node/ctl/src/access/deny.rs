@@ -10,7 +10,6 @@ use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -110,20 +109,18 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 observe,
             };
             let request = pb::PutDenyRequest { options: write.options(), deny: Some(rule) };
-            let send = || async { session.roles().put_deny(request.clone()).await };
             session.report_write(
                 &format!("deny {id} is set"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"rule": id}),
             )
         }
         Command::List { tenant } => list(session, tenant).await,
         Command::Delete { id, tenant, write } => {
             let request = pb::DeleteDenyRequest { options: write.options(), tenant, rule: id.clone() };
-            let send = || async { session.roles().delete_deny(request.clone()).await };
             session.report_write(
                 &format!("deny {id} is deleted"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"rule": id}),
             )
         }
@@ -131,13 +128,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request =
-            pb::ListDeniesRequest { consistency, tenant: tenant.clone(), page_size: PAGE_SIZE, page_token };
-        session.roles().list_denies(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListDeniesRequest { tenant, ..Default::default() };
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("TOOLS", "tools"),

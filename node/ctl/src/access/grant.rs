@@ -10,7 +10,6 @@ use super::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse::{future_time, time_text};
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -79,10 +78,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::List { tenant, principal, role } => list(session, tenant, principal, role).await,
         Command::Revoke { id, tenant, write } => {
             let request = pb::RevokeGrantRequest { options: write.options(), tenant, grant: id.clone() };
-            let send = || async { session.roles().revoke_grant(request.clone()).await };
             session.report_write(
                 &format!("grant {id} is revoked"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"grant": id}),
             )
         }
@@ -104,25 +102,14 @@ async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
         ..Default::default()
     };
     let request = pb::CreateGrantRequest { options: args.write.options(), grant: Some(grant) };
-    let send = || async { session.roles().create_grant(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let record = json!({"grant": answer.grant_id});
     session.report_write(&format!("{sentence} by grant {0}\n{0}", answer.grant_id), answer.result, record)
 }
 
 async fn list(session: &Session, tenant: String, principal: String, role: String) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let request = pb::ListGrantsRequest {
-            consistency: session.consistency(),
-            tenant: tenant.clone(),
-            principal: principal.clone(),
-            role: role.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.roles().list_grants(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListGrantsRequest { tenant, principal, role, ..Default::default() };
+    let records: Vec<_> = session.list_all(request.clone()).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("PRINCIPAL", "principal"),
@@ -136,8 +123,8 @@ async fn list(session: &Session, tenant: String, principal: String, role: String
         ("LAST USE", "last_use"),
         ("NEVER USED", "unused_permissions"),
     ];
-    session.require_match(&records, &tenant, &principal).await?;
-    session.list_with_names(&tenant, &columns, records).await
+    session.require_match(&records, &request.tenant, &request.principal).await?;
+    session.list_with_names(&request.tenant, &columns, records).await
 }
 
 fn to_json(record: &pb::GrantRecord) -> Value {

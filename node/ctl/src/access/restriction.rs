@@ -10,7 +10,6 @@ use super::call_conditions::{self, CallArgs};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::conventions::verbs::create_only;
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -124,32 +123,21 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 approval_ms: approval_lasts.unwrap_or(0),
             };
             let request = pb::PutRestrictionRequest { options: write.options(), restriction: Some(rule) };
-            let send = || async { session.roles().put_restriction(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("restriction {id} is set"), result, json!({"rule": id}))
         }
         Command::List { tenant } => list(session, tenant).await,
         Command::Delete { id, tenant, write } => {
             let request = pb::DeleteRestrictionRequest { options: write.options(), tenant, rule: id.clone() };
-            let send = || async { session.roles().delete_restriction(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("restriction {id} is deleted"), result, json!({"rule": id}))
         }
     }
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListRestrictionsRequest {
-            consistency,
-            tenant: tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.roles().list_restrictions(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListRestrictionsRequest { tenant, ..Default::default() };
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("TOOLS", "tools"),

@@ -11,7 +11,6 @@ use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse::time_text;
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -77,15 +76,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::List { tenant } => list(session, tenant).await,
         Command::Show { id, tenant } => {
             let request = pb::GetRoleRequest { consistency: session.consistency(), tenant, role: id };
-            let answer = session.roles().get_role(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
         }
         Command::Delete { id, tenant, write } => {
             let request = pb::DeleteRoleRequest { options: write.options(), tenant, role: id.clone() };
-            let send = || async { session.roles().delete_role(request.clone()).await };
             session.report_write(
                 &format!("role {id} is deleted"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"role": id}),
             )
         }
@@ -105,23 +103,16 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         ..Default::default()
     };
     let request = pb::PutRoleRequest { options: args.write.options(), role: Some(role) };
-    let send = || async { session.roles().put_role(request.clone()).await };
-    session.report_write(&format!("role {id} is set"), session.send(send).await?.result, json!({"role": id}))
+    session.report_write(
+        &format!("role {id} is set"),
+        session.send(request).await?.result,
+        json!({"role": id}),
+    )
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListRolesRequest {
-            consistency,
-            tenant: tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-            ..Default::default()
-        };
-        session.roles().list_roles(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListRolesRequest { tenant, ..Default::default() };
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("BUILT IN", "built_in"),

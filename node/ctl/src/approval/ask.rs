@@ -58,7 +58,7 @@ struct RequestTerms {
 
 pub(crate) async fn offers(session: &Session, tenant: String) -> anyhow::Result<()> {
     let request = pb::ListOffersRequest { consistency: session.consistency(), tenant };
-    let offers = session.approvals().list_offers(request).await?.into_inner().offers;
+    let offers = session.call_once(request).await?.offers;
     let records = offers.iter().map(|offer| {
         json!({
             "id": offer.id,
@@ -93,8 +93,7 @@ pub(crate) async fn ask(session: &Session, args: AskArgs) -> anyhow::Result<()> 
         for_ms: for_ms.unwrap_or_default(),
         reason,
     };
-    let send = || async { session.approvals().ask_for_access(request.clone()).await };
-    let pb::AskForAccessResponse { result, id, approval } = session.send(send).await?;
+    let pb::AskForAccessResponse { result, id, approval } = session.send(request).await?;
     let sentence = match &approval {
         Some(asked) if asked.status == "waiting" => {
             format!("approval {id} is pending until {}", time_text(asked.ends_at_ms))
@@ -115,8 +114,7 @@ pub(crate) async fn break_glass(session: &Session, args: BreakGlassArgs) -> anyh
         for_ms: for_ms.unwrap_or_default(),
         reason,
     };
-    let send = || async { session.approvals().break_glass(request.clone()).await };
-    let pb::BreakGlassResponse { result, id, approval } = session.send(send).await?;
+    let pb::BreakGlassResponse { result, id, approval } = session.send(request).await?;
     let sentence = match &approval {
         Some(taken) => format!("{}; this is recorded as a critical event", allows(taken)),
         None => format!("break-glass {id} has already ended"),

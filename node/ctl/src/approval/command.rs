@@ -143,8 +143,7 @@ async fn carry_out(session: &Session, command: Command) -> anyhow::Result<()> {
         Command::Wait { named, at_most } => wait::wait(session, &named, at_most).await,
         Command::Withdraw { named: ApprovalRef { id, tenant }, write } => {
             let request = pb::EndApprovalRequest { options: write.options(), tenant, id: id.clone() };
-            let send = || async { session.approvals().end_approval(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("approval {id} is withdrawn"), result, json!({"id": id}))
         }
     }
@@ -166,8 +165,7 @@ async fn decide(
         standing_ms,
         on_behalf_of: args.on_behalf_of.unwrap_or_default(),
     };
-    let send = || async { session.approvals().decide_approval(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let sentence = match (verdict, &answer.approval) {
         (Verdict::Approve, Some(approval)) => format!("approval {id} is granted: {}", allows(approval)),
         (Verdict::Approve, None) => format!("approval {id} is granted"),

@@ -85,10 +85,7 @@ pub(crate) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
         page_size: PAGE_SIZE,
         ..Default::default()
     };
-    let pages = session.pages(|page_token| async {
-        session.approvals().list_approvals(pb::ListApprovalsRequest { page_token, ..request.clone() }).await
-    });
-    let mut approvals = pages.await?;
+    let mut approvals = session.list_all(request.clone()).await?;
     approvals.sort_by_key(|approval| approval.asked_at_ms);
     let columns = [
         ("ID", "id"),
@@ -110,7 +107,7 @@ pub(crate) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
 pub(crate) async fn get(session: &Session, named: &ApprovalRef) -> Result<pb::GetApprovalResponse, Status> {
     let (tenant, id) = (named.tenant.clone(), named.id.clone());
     let request = pb::GetApprovalRequest { consistency: session.consistency(), tenant, id };
-    session.send(|| async { session.approvals().get_approval(request.clone()).await }).await
+    session.send(request).await
 }
 
 pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) -> anyhow::Result<()> {

@@ -55,7 +55,7 @@ pub(crate) async fn run(session: &Session, args: CheckArgs) -> anyhow::Result<()
         if args.result.is_some() { index_of("completion", "call.complete").await? } else { 0 };
     let request =
         pb::CheckDigestRequest { tenant: args.tenant.clone(), admission_index, completion_index, digests };
-    let answer = session.audit().check_digest(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let (matches, index) = (answer.position.is_some(), admission_index.max(completion_index));
     if matches || !session.printer.is_table() {
         let record = json!({"call": args.call, "checked": what, "index": index, "matches": matches, "key_unavailable": answer.key_unavailable});

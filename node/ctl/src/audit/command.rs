@@ -216,7 +216,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Prove { receipt, index, file } => prove::prove(session, receipt, index, file).await,
         Command::Head => {
             let request = pb::GetAuditHeadRequest { consistency: session.consistency() };
-            let answer = session.audit().get_audit_head(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             let hash = hex::encode(&answer.hash);
             session
                 .printer
@@ -236,8 +236,10 @@ fn strip_tenant(filter: &mut pb::AuditFilter) {
 }
 
 /// Sets the deadline of a stream, because `--timeout` is meant for single answers.
-pub(crate) fn without_deadline<T>(request: &mut tonic::Request<T>) {
+pub(crate) fn without_deadline<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
     request.set_timeout(STREAM);
+    request
 }
 
 /// Reads page after page, until `limit` events are found.
@@ -318,9 +320,8 @@ pub(crate) async fn require_actor(session: &Session, filter: &pb::AuditFilter) -
 }
 
 async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Result<()> {
-    let mut request = tonic::Request::new(request);
-    without_deadline(&mut request);
-    let mut records = session.audit().watch_audit(request).await?.into_inner();
+    let request = without_deadline(request);
+    let mut records = session.call_once(request).await?;
     while let Some(event) = records.message().await? {
         let record = to_json(&event.record.context("the server's answer is incomplete")?)?;
         let field = |name: &str| {

@@ -44,9 +44,8 @@ pub(crate) async fn export_to_file(
 ) -> anyhow::Result<(String, serde_json::Value)> {
     let (point, token) = if resume { ResumePoint::read(path, &asked)? } else { None }.unzip();
     let resume_token = token.unwrap_or_default().into();
-    let mut request = tonic::Request::new(pb::ExportAuditRequest { resume_token, ..asked.clone() });
-    without_deadline(&mut request);
-    let mut stream = session.audit().export_audit(request).await?.into_inner();
+    let request = without_deadline(pb::ExportAuditRequest { resume_token, ..asked.clone() });
+    let mut stream = session.call_once(request).await?;
     let Some(Part::Header(header)) = stream.message().await?.and_then(|part| part.part) else {
         bail!("the export begins without a header");
     };

@@ -23,7 +23,7 @@ fn write(file: Option<&Path>, content: &str, session: &Session, sentence: &str) 
 
 pub(crate) async fn keys(session: &Session, file: Option<PathBuf>) -> anyhow::Result<()> {
     let request = pb::GetSignersRequest { consistency: session.consistency() };
-    let answer = session.audit().get_signers(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let pinned = pinned(&answer)?;
     let (count, origin) = (pinned.signers.0.len(), pinned.origin);
     let shown = file.as_deref().map(|file| file.display().to_string()).unwrap_or_default();
@@ -50,7 +50,7 @@ pub(crate) async fn checkpoint(
     let old = old.transpose()?;
     let old_size = old.as_ref().map_or(0, |(_, _, tree)| tree.size);
     let request = pb::GetCheckpointRequest { size_min, old_size };
-    let answer = session.audit().get_checkpoint(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let sentence = format!("a checkpoint of {} events", answer.size);
     let Some((kept, old, before)) = old else {
         return write(file.as_deref(), &answer.checkpoint, session, &sentence);
@@ -111,7 +111,7 @@ pub(crate) async fn prove(
     let receipt = receipt.as_deref().map(read_receipt).transpose()?;
     let from_receipt = receipt.as_ref().map(|receipt| receipt.audit_index);
     let index = from_receipt.or(index).context("name a receipt, or an event with --index")?;
-    let answer = session.audit().prove_audit(pb::ProveAuditRequest { index }).await?.into_inner();
+    let answer = session.call_once(pb::ProveAuditRequest { index }).await?;
     let bundle = bundle(index, answer)?;
     let hash = &bundle.hash;
     if let Some(receipt) = receipt.filter(|receipt| receipt.event_hash != *hash) {

@@ -110,16 +110,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 bail!("a class is named twice");
             }
             let request = pb::SetRetentionRequest { options: write.options(), days: named };
-            let send = || async { session.audit().set_retention(request.clone()).await };
-            let pb::SetRetentionResponse { result, warnings } = session.send(send).await?;
+            let pb::SetRetentionResponse { result, warnings } = session.send(request).await?;
             crate::output::warn(&warnings);
             session.report_write("retention is set; `ctl audit retention show` shows it", result, json!({}))
         }
         Command::Run(RunArgs { dry_run: true, .. }) => plan(session).await,
         Command::Run(RunArgs { write, .. }) => {
             let request = pb::RunRetentionRequest { options: write.options() };
-            let send = || async { session.audit().run_retention(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(
                 "a run has begun; `ctl audit retention show` shows its progress",
                 result,
@@ -131,7 +129,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 
 async fn show(session: &Session) -> anyhow::Result<()> {
     let request = pb::GetRetentionRequest { consistency: session.consistency() };
-    let answer = session.audit().get_retention(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let mut record = json!({"revision": answer.revision});
     if let Some(record) = record.as_object_mut() {
         record.extend(answer.classes.iter().map(|class| (class.name.clone(), json!(class.days))));
@@ -157,7 +155,7 @@ async fn plan(session: &Session) -> anyhow::Result<()> {
     loop {
         let mut request = tonic::Request::new(pb::PlanRetentionRequest { from_index });
         request.set_timeout(session.timeout.max(WALK));
-        let page = session.audit().plan_retention(request).await?.into_inner();
+        let page = session.call_once(request).await?;
         for segment in &page.segments {
             let mut record = json!({"first": segment.first, "last": segment.last});
             if let Some(record) = record.as_object_mut() {

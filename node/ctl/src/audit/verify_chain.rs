@@ -69,7 +69,7 @@ pub(super) async fn run(session: &Session, args: VerifyArgs) -> anyhow::Result<(
         None => (checkpoint, None),
     };
     let request = pb::GetAuditHeadRequest { consistency: None };
-    let head = session.audit().get_audit_head(request).await?.into_inner().index;
+    let head = session.call_once(request).await?.index;
     if let Some(checkpoint) = checkpoint.filter(|checkpoint| checkpoint.index > 0)
         && let Some(failure) = walk.check_start(&checkpoint, head).await?
     {
@@ -179,7 +179,7 @@ impl Walk<'_> {
         let answer = loop {
             let mut request = tonic::Request::new(pb::VerifyAuditRequest { from_index, to_index });
             request.set_timeout(self.session.timeout.max(WALK));
-            match self.session.audit().verify_audit(request).await {
+            match self.session.call_once(request).await {
                 Err(status)
                     if retries > 0
                         // The node has waited for such a segment itself.
@@ -189,7 +189,7 @@ impl Walk<'_> {
                     retries -= 1;
                     sleep(Duration::from_secs(1)).await;
                 }
-                answer => break answer?.into_inner(),
+                answer => break answer?,
             }
         };
         let answered = answer.read.as_ref().map_or(0, |read| read.node);

@@ -328,7 +328,7 @@ pub(super) async fn fetch(
             recovery_public: recovery_public.to_owned(),
             page_token,
         };
-        pages.push(pager.advance(session.subjects().read_key_table(request).await?));
+        pages.push(pager.advance(session.call_once(request).await?));
     }
     let table = KeyTable::from_pages(pages)?;
     table.save(to)?;

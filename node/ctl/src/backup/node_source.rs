@@ -9,7 +9,6 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
 use only1mcp_storage::StoredFile;
 use parking_lot::Mutex;
-use tonic::Request;
 
 use super::copy::{Chunks, Origin, Replaced, Source};
 use super::transfer::{SegmentChunk, SegmentChunks};
@@ -50,13 +49,13 @@ impl NodeSource {
         if here {
             return Ok(Self::of(session, write));
         }
-        let status = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
+        let status = session.call_once(pb::StatusRequest {}).await?;
         for address in followers(&status) {
             let endpoint = format!("https://{address}");
             let other = Connection { endpoint: vec![endpoint.clone()], ..connection.clone() };
             let opened = Session::open(&other, output).await;
             match opened {
-                Ok(session) if session.cluster().status(pb::StatusRequest {}).await.is_ok() => {
+                Ok(session) if session.call_once(pb::StatusRequest {}).await.is_ok() => {
                     return Ok(Self::of(session, write));
                 }
                 Ok(_) => eprintln!("warning: {endpoint} does not answer; trying another node"),
@@ -111,12 +110,8 @@ impl Source for NodeSource {
             let request =
                 pb::CreateBackupRequest { options: write.options(), recordings: self.includes_recordings };
             // All attempts have the same command id. Once the stream has begun, it is not requested again.
-            let send = || async {
-                let mut request = Request::new(request.clone());
-                without_deadline(&mut request);
-                self.session.backups().create_backup(request).await
-            };
-            let mut parts = self.session.send(send).await?;
+            let request = without_deadline(request);
+            let mut parts = self.session.send(request).await?;
             let first = parts.message().await?.and_then(|part| part.header);
             let header = first.ok_or_else(|| anyhow::anyhow!("the backup begins without a header"))?;
             anyhow::ensure!(
@@ -151,10 +146,9 @@ impl Source for NodeSource {
     fn recording_file(&self, id: Digest) -> BoxFuture<'_, anyhow::Result<Bytes>> {
         Box::pin(async move {
             let address = Bytes::copy_from_slice(&id.0);
-            let mut request =
-                Request::new(pb::ReadSegmentRequest { address, recordings: true, ..Default::default() });
-            without_deadline(&mut request);
-            let mut responses = self.session.backups().read_segment(request).await?.into_inner();
+            let request =
+                without_deadline(pb::ReadSegmentRequest { address, recordings: true, ..Default::default() });
+            let mut responses = self.session.call_once(request).await?;
             let mut content = Vec::new();
             while let Some(response) = responses.message().await? {
                 content.extend_from_slice(&response.chunk);
@@ -170,16 +164,15 @@ impl Source for NodeSource {
     ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>> {
         Box::pin(async move {
             let (first, address) = (name.first.0, Bytes::copy_from_slice(&name.address.0));
-            let mut request = Request::new(pb::ReadSegmentRequest {
+            let request = without_deadline(pb::ReadSegmentRequest {
                 first,
                 address,
                 offset,
                 accept_compressed: true,
                 recordings: false,
             });
-            without_deadline(&mut request);
-            let answer = self.session.backups().read_segment(request).await;
-            let responses = answer.map_err(|status| failed(status, name))?.into_inner();
+            let answer = self.session.call_once(request).await;
+            let responses = answer.map_err(|status| failed(status, name))?;
             let name = *name;
             Ok(responses
                 .map(move |response| response.map(SegmentChunk::from).map_err(|status| failed(status, &name)))

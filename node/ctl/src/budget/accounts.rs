@@ -19,7 +19,6 @@ use super::command::amount_text;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse;
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Args, Debug)]
 pub(crate) struct ShowArgs {
@@ -133,13 +132,7 @@ pub(crate) fn limit_text(text: &str) -> String {
 }
 
 async fn all(session: &Session, request: pb::ListAccountsRequest) -> anyhow::Result<Vec<pb::Account>> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request =
-            pb::ListAccountsRequest { consistency, page_size: PAGE_SIZE, page_token, ..request.clone() };
-        session.budgets().list_accounts(request).await
-    });
-    Ok(pages.await?)
+    Ok(session.list_all(request).await?)
 }
 
 fn to_json(account: &pb::Account, drawn: bool) -> Value {
@@ -222,15 +215,11 @@ pub(crate) async fn force_close(session: &Session, args: ForceCloseArgs) -> anyh
     // The request carries the command id as its own id, too. So the answer to a repeated attempt still has the amounts
     // if the first answer was lost.
     let id = options.as_ref().map(|options| hex::encode(&options.command_id)).unwrap_or_default();
-    let message = pb::ForceCloseRequest { options, node, account };
-    let send = || async {
-        let mut request = Request::new(message.clone());
-        if let Ok(id) = id.parse() {
-            request.metadata_mut().insert("x-request-id", id);
-        }
-        session.budgets().force_close(request).await
-    };
-    let answer = session.send(send).await?;
+    let mut request = Request::new(pb::ForceCloseRequest { options, node, account });
+    if let Ok(id) = id.parse() {
+        request.metadata_mut().insert("x-request-id", id);
+    }
+    let answer = session.send(request).await?;
     let posted: Vec<String> =
         answer.posted.iter().map(|posted| amount_text(&posted.measure, &posted.amount)).collect();
     let sentence = match (answer.told, posted.is_empty()) {
@@ -331,16 +320,8 @@ async fn held(
 }
 
 async fn tenants(session: &Session) -> anyhow::Result<Vec<String>> {
-    let pages = session.pages(|page_token| async {
-        let request = pb::ListTenantsRequest {
-            consistency: session.consistency(),
-            page_size: PAGE_SIZE,
-            page_token,
-            ..Default::default()
-        };
-        session.tenants().list_tenants(request).await
-    });
-    Ok(pages.await?.into_iter().filter_map(|record| Some(record.tenant?.id)).collect())
+    let request = pb::ListTenantsRequest::default();
+    Ok(session.list_all(request).await?.into_iter().filter_map(|record| Some(record.tenant?.id)).collect())
 }
 
 /// Asks for confirmation. Errors: the answer is not yes, or there is no terminal to ask on.

@@ -13,7 +13,6 @@ use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
-use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   A month's budget for all calls, by Berlin's calendar:
@@ -153,8 +152,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show(args) => accounts::show(session, args).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeleteBudgetRequest { options: write.options(), tenant, budget: id.clone() };
-            let send = || async { session.budgets().delete_budget(request.clone()).await };
-            session.write_record(("budget", &id), "deleted", send).await
+            session.write_record(("budget", &id), "deleted", request).await
         }
         Command::Forecast(args) => forecast::run(session, args).await,
         Command::Recall(args) => recall::run(session, args).await,
@@ -166,8 +164,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let (id, tenant) = (args.id.clone(), args.tenant.clone());
     let (options, budget) = (args.write.options(), to_message(args));
     let request = pb::PutBudgetRequest { options, budget: Some(budget) };
-    let send = || async { session.budgets().put_budget(request.clone()).await };
-    session.write_record(("budget", &id), "set", send).await?;
+    session.write_record(("budget", &id), "set", request).await?;
     Box::pin(super::earlier::report_after_set(session, &tenant, &id)).await;
     Ok(())
 }
@@ -215,13 +212,8 @@ fn to_message(args: SetArgs) -> pb::Budget {
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request =
-            pb::ListBudgetsRequest { consistency, tenant: tenant.clone(), page_size: PAGE_SIZE, page_token };
-        session.budgets().list_budgets(request).await
-    });
-    let records: Vec<Value> = records.await?.iter().map(to_json).collect();
+    let request = pb::ListBudgetsRequest { tenant, ..Default::default() };
+    let records: Vec<Value> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("AMOUNT", "allowed"),

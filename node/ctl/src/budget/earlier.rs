@@ -26,7 +26,7 @@ pub(super) async fn find(session: &Session, tenant: &str, id: &str) -> Option<pb
         tenant: tenant.to_owned(),
         budget: id.to_owned(),
     };
-    session.budgets().get_budget(request).await.ok()?.into_inner().record?.budget
+    session.call_once(request).await.ok()?.record?.budget
 }
 
 /// Waits until earlier usage is counted, if it is to be, and prints a note.

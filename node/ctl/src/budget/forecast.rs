@@ -42,7 +42,7 @@ pub(super) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
     });
     // The node may have to compute daily totals first.
     request.set_timeout(session.long_timeout());
-    let forecast = session.forecasts().forecast_budgets(request).await?.into_inner();
+    let forecast = session.call_once(request).await?;
     let columns = [
         ("BUDGET", "budget"),
         ("OF", "subject"),

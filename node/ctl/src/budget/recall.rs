@@ -29,7 +29,7 @@ pub(crate) struct RecallArgs {
 pub(crate) async fn run(session: &Session, args: RecallArgs) -> anyhow::Result<()> {
     let limit = args.limit.as_deref().map(limit_text).unwrap_or_default();
     let request = pb::RecallRequest { tenant: args.tenant, limit };
-    let nodes = session.budgets().recall(request).await?.into_inner().nodes;
+    let nodes = session.call_once(request).await?.nodes;
     let columns = [("NODE", "node"), ("CAME BACK", "came_back"), ("ACCOUNTS", "accounts")];
     session.printer.list(&columns, nodes.iter().map(to_json).collect())
 }

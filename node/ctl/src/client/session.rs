@@ -357,8 +357,8 @@ mod tests {
         });
         let client =
             AdminClient::new(Credentials { bearer: None, timeout: None }.added_to(echo), TIMEOUT_DEFAULT);
-        let long = client.records().apply(pb::ApplyRequest::default()).await.unwrap_err();
-        let short = client.records().get_record(pb::GetRecordRequest::default()).await.unwrap_err();
+        let long = client.call_once(pb::ApplyRequest::default()).await.unwrap_err();
+        let short = client.call_once(pb::GetRecordRequest::default()).await.unwrap_err();
         assert_eq!([long.message(), short.message()], ["110000m", "10000000u"]);
     }
 }

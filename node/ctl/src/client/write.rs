@@ -1,15 +1,15 @@
 //! Arguments of every write (command id, condition, `--wait`), and how writes are sent and reported. A write whose
 //! outcome is unknown is sent again under the same command id, which is safe, until `--timeout` has passed.
 
-use std::future::Future;
-
 use anyhow::Context as _;
 use clap::Args;
+use futures_util::TryFutureExt as _;
+use only1mcp_client::{IntoRequest, PendingResponse};
 use only1mcp_domain::hex;
-use only1mcp_proto::admin as pb;
+use only1mcp_proto::admin::{self as pb, Rpc};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tonic::{Code, Response, Status};
+use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use super::session::Session;
@@ -89,11 +89,8 @@ fn unanswered(status: Status) -> Status {
 
 impl Session {
     /// Sends a write, again and again until its outcome is known or the timeout has passed.
-    pub(crate) async fn send<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Status>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        self.repeat(attempt).await.map_err(unanswered)
+    pub(crate) fn send<Q: Rpc>(&self, request: impl IntoRequest<Q>) -> PendingResponse<Q> {
+        Box::pin(self.call(request).map_err(unanswered))
     }
 
     /// Prints the result of a write. Errors: not every node applied it in time, though `--wait` asked for that; the

@@ -36,18 +36,16 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     let or_now = |time: Option<u64>| time.unwrap_or_else(|| HostClock.now_ms());
     let (done, time_ms, result) = match command {
         Command::Show => {
-            let status = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
+            let status = session.call_once(pb::StatusRequest {}).await?;
             return session.printer.record(&to_json(&status));
         }
         Command::Confirm(AdjustArgs { time, write }) => {
             let request = pb::ConfirmClockRequest { options: write.options(), time_ms: or_now(time) };
-            let send = || async { session.cluster().confirm_clock(request.clone()).await };
-            ("the time is confirmed as", request.time_ms, session.send(send).await?.result)
+            ("the time is confirmed as", request.time_ms, session.send(request).await?.result)
         }
         Command::Repair(AdjustArgs { time, write }) => {
             let request = pb::RepairClockRequest { options: write.options(), time_ms: or_now(time) };
-            let send = || async { session.cluster().repair_clock(request.clone()).await };
-            ("log time is set back to", request.time_ms, session.send(send).await?.result)
+            ("log time is set back to", request.time_ms, session.send(request).await?.result)
         }
     };
     let time = time_text(time_ms);

@@ -154,24 +154,21 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::JoinToken { ttl, write } => join_token(session, ttl, write).await,
         Command::Remove { node, lose_journal, write } => {
             let request = pb::RemoveNodeRequest { options: write.options(), node, lose_journal };
-            let send = || async { session.cluster().remove_node(request.clone()).await };
             session.report_write(
                 &format!("node {node} is removed"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"node": node}),
             )
         }
         Command::Transfer { node } => {
-            let answer =
-                session.cluster().transfer_leader(pb::TransferLeaderRequest { node }).await?.into_inner();
+            let answer = session.call_once(pb::TransferLeaderRequest { node }).await?;
             session.printer.done(&format!("node {} leads", answer.leader), &json!({"leader": answer.leader}))
         }
         Command::Promote { node, write } => {
             let request = pb::PromoteNodeRequest { options: write.options(), node };
-            let send = || async { session.cluster().promote_node(request.clone()).await };
             session.report_write(
                 &format!("node {node} is a voter"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"node": node}),
             )
         }
@@ -185,7 +182,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn status(session: &Session) -> anyhow::Result<()> {
-    let answer = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    let answer = session.call_once(pb::StatusRequest {}).await?;
     let members: Vec<Value> = answer.members.iter().map(member).collect();
     if !session.printer.is_table() {
         return session.printer.record(&json!({
@@ -297,8 +294,7 @@ fn certificate_text(days_left: i64) -> String {
 
 async fn join_token(session: &Session, ttl_ms: u64, write: WriteArgs) -> anyhow::Result<()> {
     let request = pb::CreateJoinTokenRequest { options: write.options(), ttl_ms };
-    let send = || async { session.cluster().create_join_token(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let until = time_text(answer.expires_at_ms);
     let record = json!({"token_id": answer.token_id, "token": answer.token, "expires_at": until});
     session.report_write(
@@ -310,15 +306,14 @@ async fn join_token(session: &Session, ttl_ms: u64, write: WriteArgs) -> anyhow:
 
 async fn finish_upgrade(session: &Session, write: WriteArgs) -> anyhow::Result<()> {
     let request = pb::FinishUpgradeRequest { options: write.options() };
-    let send = || async { session.cluster().finish_upgrade(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let text = format!("the cluster is at feature level {}", answer.feature_level);
     session.report_write(&text, answer.result, json!({"feature_level": answer.feature_level}))
 }
 
 async fn settings(session: &Session) -> anyhow::Result<pb::GetSettingsResponse> {
     let request = pb::GetSettingsRequest { consistency: session.consistency() };
-    Ok(session.cluster().get_settings(request).await?.into_inner())
+    Ok(session.call_once(request).await?)
 }
 
 async fn show_settings(session: &Session) -> anyhow::Result<()> {
@@ -354,14 +349,12 @@ async fn set_settings(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     take! { heartbeat_ms election_ms_min election_ms_max staleness_ms_max stale_wait_ms_max feature_level cluster_name stable_ms leader_region leader_zone }
     let options = args.write.options_or(present.revision);
     let request = pb::SetSettingsRequest { options, settings: Some(settings) };
-    let send = || async { session.cluster().set_settings(request.clone()).await };
-    session.report_write("the settings are changed", session.send(send).await?.result, json!({}))
+    session.report_write("the settings are changed", session.send(request).await?.result, json!({}))
 }
 
 async fn watch(session: &Session, from_revision: u64, tenant: String) -> anyhow::Result<()> {
-    let mut request = tonic::Request::new(pb::WatchConfigurationRequest { from_revision, tenant });
-    crate::audit::without_deadline(&mut request);
-    let mut changes = session.cluster().watch_configuration(request).await?.into_inner();
+    let request = crate::audit::without_deadline(pb::WatchConfigurationRequest { from_revision, tenant });
+    let mut changes = session.call_once(request).await?;
     while let Some(change) = changes.message().await? {
         let kind = match change.kind() {
             Kind::Reset => "reset",

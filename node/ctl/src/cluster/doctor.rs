@@ -63,7 +63,7 @@ pub(super) async fn examine(
     let endpoints = connection.endpoints();
     let asked = join_all(endpoints.iter().map(async |endpoint| {
         let session = Session::open(&connection.only(endpoint), Output::Table).await?;
-        let status = async { Ok(session.cluster().status(pb::StatusRequest {}).await?.into_inner()) };
+        let status = async { Ok(session.call_once(pb::StatusRequest {}).await?) };
         anyhow::Ok((endpoint, within(connection, status).await?))
     }));
     let (answers, failures): (Vec<_>, Vec<_>) = asked.await.into_iter().partition(Result::is_ok);

@@ -24,7 +24,7 @@ pub(crate) struct Args {
 /// Removes the dead node before its replacement joins. To add the replacement first would gain nothing: four voters
 /// with one dead survive no more losses than three with one dead. Three live voters survive one.
 pub(crate) async fn run(session: &Session, args: Args) -> anyhow::Result<()> {
-    let status = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    let status = session.call_once(pb::StatusRequest {}).await?;
     let member = status.members.iter().find(|member| member.id == args.node && member.role != "removed");
     let member = member.with_context(|| format!("node {} is not a member", args.node))?;
     anyhow::ensure!(
@@ -34,12 +34,10 @@ pub(crate) async fn run(session: &Session, args: Args) -> anyhow::Result<()> {
     );
     let write = WriteArgs::default();
     let request = pb::CreateJoinTokenRequest { options: write.options(), ttl_ms: args.ttl };
-    let send = || async { session.cluster().create_join_token(request.clone()).await };
-    let token = session.send(send).await?;
+    let token = session.send(request).await?;
     let write = WriteArgs::default();
     let request = pb::RemoveNodeRequest { options: write.options(), node: args.node, lose_journal: true };
-    let send = || async { session.cluster().remove_node(request.clone()).await };
-    let removed = session.send(send).await?;
+    let removed = session.send(request).await?;
     let until = time_text(token.expires_at_ms);
     let text = format!(
         "node {} is removed, and its name is barred; its successor joins under a new name with this token, valid \

@@ -86,9 +86,7 @@ pub(super) async fn access(session: &Session, args: AccessArgs) -> anyhow::Resul
     };
     let (mut rows, mut unattributed) = (Vec::new(), Vec::new());
     loop {
-        let page = session
-            .repeat(|| async { session.data_access().list_data_access(request.clone()).await })
-            .await?;
+        let page = session.call(request.clone()).await?;
         rows.extend(page.accesses.iter().map(|entry| row(entry, Some(&page.subject_hash))));
         unattributed.extend(page.unattributed.iter().map(|entry| row(entry, None)));
         if page.next_page_token.is_empty() {

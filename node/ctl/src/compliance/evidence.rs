@@ -79,8 +79,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
             let request = pb::DeleteRecordRequest { options: write.options(), name };
-            let send = || async { session.records().delete_record(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("evidence {id} is removed"), result, json!({KIND: id}))
         }
     }
@@ -114,8 +113,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         records: vec![pb::WantedRecord { record, only_if_missing: false }],
         ..Default::default()
     };
-    let send = || async { session.records().apply(request.clone()).await };
-    match session.send(send).await?.result {
+    match session.send(request).await?.result {
         None => session.printer.done(&format!("evidence {id} is unchanged"), &done),
         result => session.report_write(&format!("evidence {id} is attached"), result, done),
     }

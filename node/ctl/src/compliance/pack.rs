@@ -61,10 +61,9 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     if let Some(notice) = calendar.exclusion_notice(&period, now_ms) {
         eprintln!("note: {notice}");
     }
-    let mut request =
-        tonic::Request::new(pb::ExportEvidencePackRequest { tenant, framework, period, without_calls });
-    without_deadline(&mut request);
-    let mut stream = session.evidence_packs().export_evidence_pack(request).await?.into_inner();
+    let request =
+        without_deadline(pb::ExportEvidencePackRequest { tenant, framework, period, without_calls });
+    let mut stream = session.call_once(request).await?;
     let name = match stream.message().await?.and_then(|message| message.part) {
         Some(Part::Name(name)) if is_file_name(&name) => name,
         _ => bail!("the pack begins without a valid name"),

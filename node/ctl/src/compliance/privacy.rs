@@ -36,14 +36,12 @@ pub(crate) struct ReportArgs {
 
 pub(super) async fn processing(session: &Session, args: ReportArgs) -> anyhow::Result<()> {
     let request = pb::GetProcessingRecordRequest { consistency: session.consistency(), tenant: args.tenant };
-    let get = || async { session.privacy().get_processing_record(request.clone()).await };
-    output(session, session.repeat(get).await?, args.file.as_deref())
+    output(session, session.call(request).await?, args.file.as_deref())
 }
 
 pub(super) async fn impact(session: &Session, args: ReportArgs) -> anyhow::Result<()> {
     let request = pb::GetImpactInputRequest { consistency: session.consistency(), tenant: args.tenant };
-    let get = || async { session.privacy().get_impact_input(request.clone()).await };
-    output(session, session.repeat(get).await?, args.file.as_deref())
+    output(session, session.call(request).await?, args.file.as_deref())
 }
 
 fn output(

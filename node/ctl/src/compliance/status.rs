@@ -33,7 +33,7 @@ pub(super) async fn fetch(
         tenant: tenant.to_owned(),
         framework: framework.to_owned(),
     };
-    Ok(session.send(|| async { session.controls().get_control_status(request.clone()).await }).await?)
+    Ok(session.send(request).await?)
 }
 
 pub(super) async fn run(session: &Session, args: StatusArgs) -> anyhow::Result<()> {

@@ -14,9 +14,8 @@ use crate::output::line;
 /// Returns the tenant's reporting zone and the first month of its fiscal year. For all tenants, they are the caller's.
 pub(crate) async fn calendar_settings(session: &Session, tenant: &str) -> anyhow::Result<(String, u32)> {
     let tenant = if tenant == "*" { "" } else { tenant };
-    let request = || pb::WhoAmIRequest { tenant: tenant.to_owned(), consistency: session.consistency() };
-    let caller =
-        Box::pin(session.repeat(|| async { session.principals().who_am_i(request()).await })).await?;
+    let request = pb::WhoAmIRequest { tenant: tenant.to_owned(), consistency: session.consistency() };
+    let caller = session.call(request).await?;
     Ok((caller.reporting_zone, caller.fiscal_year_start))
 }
 

@@ -70,8 +70,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeleteRecordRequest { options: write.options(), name: name(&tenant, &id) };
-            let send = || async { session.records().delete_record(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("attribution {id} is deleted"), result, json!({KIND: id}))
         }
     }
@@ -91,8 +90,8 @@ fn attribution(known: pb::KnownRecord) -> Option<m::Attribution> {
 async fn stored(session: &Session, args: &SetArgs) -> anyhow::Result<m::Attribution> {
     let request =
         pb::GetRecordRequest { consistency: session.consistency(), name: name(&args.tenant, &args.id) };
-    match session.records().get_record(request).await {
-        Ok(found) => Ok(found.into_inner().record.and_then(attribution).unwrap_or_default()),
+    match session.call_once(request).await {
+        Ok(found) => Ok(found.record.and_then(attribution).unwrap_or_default()),
         Err(status) if status.code() == tonic::Code::NotFound => Ok(m::Attribution::default()),
         Err(status) => Err(status.into()),
     }
@@ -115,9 +114,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         records: vec![pb::WantedRecord { record, only_if_missing: false }],
         ..Default::default()
     };
-    let send = || async { session.records().apply(request.clone()).await };
     let id = args.id;
-    match session.send(send).await?.result {
+    match session.send(request).await?.result {
         None => session.printer.done(&format!("attribution {id} is unchanged"), &json!({KIND: id})),
         result => session.report_write(&format!("attribution {id} is set"), result, json!({KIND: id})),
     }

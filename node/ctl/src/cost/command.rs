@@ -99,7 +99,6 @@ async fn correct(session: &Session, args: CorrectArgs) -> anyhow::Result<()> {
         refund: Some(args.refund.map_or(Refund::Full(true), Refund::Amount)),
         reason: args.reason,
     };
-    let send = || async { session.costs().correct_cost(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("record {record} is corrected"), result, json!({"record": record}))
 }

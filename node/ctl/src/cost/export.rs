@@ -79,7 +79,7 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     };
 
     // What the options leave open, such as the tenant or the days of `this-month`, must be the same too.
-    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
+    let caller = session.call_once(pb::WhoAmIRequest::default()).await?;
     // A period such as `7d` moves with the clock, and continues as it began.
     let flags = args.time.text();
     let begins_ms = if flags.is_some() || duration(&args.period).is_ok() { 0 } else { from_ms };
@@ -174,7 +174,7 @@ impl Export<'_> {
             own: self.args.scope.mine,
             ..Default::default()
         };
-        let total = self.session.costs().report_costs(request).await.ok()?.into_inner().total?;
+        let total = self.session.call_once(request).await.ok()?.total?;
         (total.records == records && total.cost == cost).then_some(total.shares)
     }
 
@@ -216,10 +216,9 @@ impl Export<'_> {
         let (tenant, scope) = (self.args.tenant.clone(), &self.args.scope);
         let asked =
             pb::ExportCostsRequest { tenant, from_ms, to_ms, filter: scope.filter.clone(), own: scope.mine };
-        let mut request = tonic::Request::new(asked);
-        audit::without_deadline(&mut request);
-        let parts = self.session.costs().export_costs(request).await;
-        let mut parts = parts.map_err(|status| scope.explain(status))?.into_inner();
+        let request = audit::without_deadline(asked);
+        let parts = self.session.call_once(request).await;
+        let mut parts = parts.map_err(|status| scope.explain(status))?;
         let Some(Part::Header(Header { expired_before_ms, supports_filter, .. })) =
             parts.message().await?.and_then(|part| part.part)
         else {

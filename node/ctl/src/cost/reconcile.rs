@@ -181,9 +181,8 @@ async fn read_recorded(
                 from_ms: period.from_ms,
                 to_ms: period.to_ms,
             };
-            let mut request = tonic::Request::new(message);
-            audit::without_deadline(&mut request);
-            let mut stream = session.statements().sum_provider_usage(request).await?.into_inner();
+            let request = audit::without_deadline(message);
+            let mut stream = session.call_once(request).await?;
             while let Some(message) = stream.message().await? {
                 match message.part {
                     Some(Part::RecordsRead(read)) => records.store(read, Relaxed),

@@ -120,13 +120,9 @@ async fn send(
     message: &pb::RepairCostsRequest,
 ) -> anyhow::Result<pb::RepairCostsResponse> {
     let (sender, latest) = watch::channel(pb::RepairCostsResponse::default());
-    let attempt = || async {
-        let mut request = tonic::Request::new(message.clone());
-        crate::audit::without_deadline(&mut request);
-        session.costs().repair_costs(request).await
-    };
+    let request = crate::audit::without_deadline(message.clone());
     let receive = async {
-        let mut parts = session.repeat(attempt).await?;
+        let mut parts = session.call(request).await?;
         while let Some(part) = parts.message().await? {
             if part.done {
                 return anyhow::Ok(part);

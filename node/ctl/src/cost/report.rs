@@ -96,8 +96,8 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     let mut request = tonic::Request::new(request);
     // The node may have to compute daily totals first.
     request.set_timeout(session.long_timeout());
-    let report = session.costs().report_costs(request).await;
-    let report = report.map_err(|status| args.scope.explain(status))?.into_inner();
+    let report = session.call_once(request).await;
+    let report = report.map_err(|status| args.scope.explain(status))?;
     ensure!(
         report.supports_breakdown || (is_plain && compared.is_none()),
         "this node is too old for several dimensions, --where, --mine and --compare; upgrade it or use another"

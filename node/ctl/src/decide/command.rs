@@ -77,7 +77,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 question: Some(question),
                 with_outlook: true,
             };
-            let answer = session.decisions().check(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session
                 .printer
                 .record(&to_json(session, &answer.verdict.context("the server's answer is incomplete")?))
@@ -105,7 +105,7 @@ async fn explain(session: &Session, question: pb::Question, event_index: u64) ->
     let is_present = question.as_of_ms == 0 && event_index == 0;
     let request =
         pb::ExplainRequest { consistency: session.consistency(), question: Some(question), event_index };
-    let answer = session.decisions().explain(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let verdict = answer.verdict.context("the server's answer is incomplete")?;
     let paths: Vec<Value> = answer.paths.iter().map(considered).collect();
     if !session.printer.is_table() {

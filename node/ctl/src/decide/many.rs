@@ -116,11 +116,11 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
             questions: batch.to_vec(),
             with_outlook: true,
         };
-        let answer = session.decisions().check_many(request).await;
+        let answer = session.call_once(request).await;
         if answer.is_err() && !rows.is_empty() {
             eprintln!("the failing batch starts at question {}, which is its questions[0]", rows.len() + 1);
         }
-        let verdicts = answer?.into_inner().verdicts;
+        let verdicts = answer?.verdicts;
         ensure!(verdicts.len() == batch.len(), "the server's answer is incomplete");
         for (question, verdict) in batch.iter().zip(&verdicts) {
             rows.push(joined(asked(rows.len() + 1, question), to_json(session, verdict)));

@@ -56,7 +56,7 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
     let mut pager = Pager::new();
     while let Some(page_token) = pager.next_token() {
         request.page_token = page_token;
-        let page = pager.advance(session.decisions().who_can(request.clone()).await?);
+        let page = pager.advance(session.call_once(request.clone()).await?);
         for entry in &page.entries {
             rows.extend(entry.periods.iter().map(|period| {
                 let row =
@@ -90,7 +90,7 @@ pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Resul
     let mut pager = Pager::new();
     while let Some(page_token) = pager.next_token() {
         request.page_token = page_token;
-        let page = pager.advance(session.decisions().what_can(request.clone()).await?);
+        let page = pager.advance(session.call_once(request.clone()).await?);
         tools.extend(
             page.tools
                 .iter()

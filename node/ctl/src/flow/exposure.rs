@@ -81,8 +81,8 @@ pub(super) async fn show(session: &Session, key: &KeyArgs) -> anyhow::Result<()>
     let id = without_secret(&key.id);
     let request =
         pb::GetRecordRequest { consistency: session.consistency(), name: record_name(KIND, &key.tenant, id) };
-    let found = match session.records().get_record(request).await {
-        Ok(found) => found.into_inner().record.and_then(exposure),
+    let found = match session.call_once(request).await {
+        Ok(found) => found.record.and_then(exposure),
         Err(status) if status.code() == tonic::Code::NotFound => None,
         Err(status) => return Err(status.into()),
     };
@@ -104,7 +104,6 @@ pub(super) async fn clear(session: &Session, key: &KeyArgs, write: WriteArgs) ->
     let id = without_secret(&key.id);
     let request =
         pb::DeleteRecordRequest { options: write.options(), name: record_name(KIND, &key.tenant, id) };
-    let send = || async { session.records().delete_record(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("the exposure of key {id} is cleared"), result, json!({"key_id": id}))
 }

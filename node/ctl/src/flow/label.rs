@@ -63,8 +63,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request =
                 pb::DeleteRecordRequest { options: write.options(), name: record_name(KIND, &tenant, &id) };
-            let send = || async { session.records().delete_record(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("tool label {id} is deleted"), result, json!({KIND: id}))
         }
     }
@@ -82,8 +81,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         records: vec![pb::WantedRecord { record, only_if_missing: false }],
         ..Default::default()
     };
-    let send = || async { session.records().apply(request.clone()).await };
-    match session.send(send).await?.result {
+    match session.send(request).await?.result {
         None => session.printer.done(&format!("tool label {id} is unchanged"), &json!({KIND: id})),
         result => session.report_write(&format!("tool label {id} is set"), result, json!({KIND: id})),
     }

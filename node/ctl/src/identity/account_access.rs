@@ -76,8 +76,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         invite,
         invite_to_provider: String::new(),
     };
-    let answer =
-        session.send(|| async { session.principals().reset_credential(request.clone()).await }).await?;
+    let answer = session.send(request).await?;
     let link = invite.then_some(answer.invitation);
     let shown =
         link.as_ref().map(|link| format!("; the link is shown only once\n{link}")).unwrap_or_default();
@@ -94,7 +93,7 @@ async fn run_as(
 ) -> anyhow::Result<()> {
     let request =
         pb::RunAsRequest { options: write.options(), tenant, principal: id.clone(), reason, ttl_ms };
-    let answer = session.send(|| async { session.principals().run_as(request.clone()).await }).await?;
+    let answer = session.send(request).await?;
     let (until, mailed) = (time_text(answer.expires_at_ms), was_mailed(&id, &answer.not_mailed));
     let record = json!({"id": answer.key_id, "key": answer.key, "expires_at": until, "mailed": mailed});
     let sentence = format!("key {} acts as {id} until {until}\n{}", answer.key_id, answer.key);

@@ -33,10 +33,7 @@ pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
         role: args.role.unwrap_or_default(),
         ..Default::default()
     };
-    let pages = session.pages(|page_token| async {
-        session.principals().list_groups(pb::ListGroupsRequest { page_token, ..request.clone() }).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("NAME", "name"),
         ("PROVIDER", "provider"),

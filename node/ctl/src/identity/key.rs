@@ -11,7 +11,6 @@ use tonic::Code;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse::{lifetime_ms, time_text};
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -146,8 +145,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 projects: project,
                 tools: tool,
             };
-            let send = || async { session.self_service().create_own_key(request.clone()).await };
-            report_created(session, session.send(send).await?, None)
+            report_created(session, session.send(request).await?, None)
         }
         Command::Create {
             principal: Some(principal),
@@ -171,8 +169,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 token: token.rule()?,
                 renewable_for_ms: renewable_until.unwrap_or_default(),
             };
-            let send = || async { session.principals().create_key(request.clone()).await };
-            report_created(session, session.send(send).await?, request.token.as_ref())
+            report_created(session, session.send(request.clone()).await?, request.token.as_ref())
         }
         Command::List { tenant, principal, status } => list(session, tenant, principal, &status).await,
         Command::Rotate { id, tenant, overlap, ttl, write } => {
@@ -183,8 +180,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 overlap_ms: overlap,
                 ttl_ms: ttl.unwrap_or_default(),
             };
-            let send = || async { session.principals().rotate_key(request.clone()).await };
-            let answer = session.send(send).await?;
+            let answer = session.send(request).await?;
             let until = time_text(answer.old_valid_until_ms);
             let record = json!({
                 "id": answer.key_id, "key": answer.key, "old_valid_until": until,
@@ -202,10 +198,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         }
         Command::Revoke { id, tenant, write } => {
             let request = pb::RevokeKeyRequest { options: write.options(), tenant, key_id: id.clone() };
-            let send = || async { session.principals().revoke_key(request.clone()).await };
             session.report_write(
                 &format!("key {id} is revoked"),
-                session.send(send).await?.result,
+                session.send(request).await?.result,
                 json!({"id": id}),
             )
         }
@@ -228,7 +223,7 @@ fn report_created(
 
 /// Ends the sessions that have no key to revoke. Returns false if the cluster is too old for that.
 async fn end_sessions(session: &Session, request: pb::EndSessionsRequest) -> anyhow::Result<bool> {
-    match session.send(|| async { session.principals().end_sessions(request.clone()).await }).await {
+    match session.send(request).await {
         Ok(_) => Ok(true),
         Err(status)
             if status.code() == Code::Unimplemented || status.message().contains("needs feature level") =>
@@ -267,7 +262,7 @@ pub(crate) async fn end_logins(
         let write = if position == 0 && !sessions_ended { write } else { write.with_new_command_id() };
         let request =
             pb::RevokeKeyRequest { options: write.options(), tenant: tenant.clone(), key_id: key_id.clone() };
-        session.send(|| async { session.principals().revoke_key(request.clone()).await }).await?;
+        session.send(request).await?;
     }
     let sentence = format!("{} logins of {principal} are ended", logins.len());
     session
@@ -283,7 +278,7 @@ async fn list(
 ) -> anyhow::Result<()> {
     let keys = if principal.is_empty() && sees_only_own_keys(session, &tenant).await {
         let request = pb::ListOwnKeysRequest { consistency: session.consistency() };
-        session.repeat(|| async { session.self_service().list_own_keys(request).await }).await?.records
+        session.call(request).await?.records
     } else {
         all(session, &tenant, &principal).await?
     };
@@ -306,8 +301,8 @@ async fn list(
 }
 
 async fn sees_only_own_keys(session: &Session, tenant: &str) -> bool {
-    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await;
-    let caller = caller.ok().map(tonic::Response::into_inner);
+    let caller = session.call_once(pb::WhoAmIRequest::default()).await;
+    let caller = caller.ok();
     let methods = caller
         .filter(|caller| tenant.is_empty() || caller.tenant == tenant)
         .map(|caller| caller.methods)
@@ -317,18 +312,12 @@ async fn sees_only_own_keys(session: &Session, tenant: &str) -> bool {
 }
 
 async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result<Vec<pb::KeyRecord>> {
-    let pages = session.pages(|page_token| async {
-        let request = pb::ListKeysRequest {
-            consistency: session.consistency(),
-            tenant: tenant.to_owned(),
-            principal: principal.to_owned(),
-            page_size: PAGE_SIZE,
-            page_token,
-            ..Default::default()
-        };
-        session.principals().list_keys(request).await
-    });
-    let records = pages.await?;
+    let request = pb::ListKeysRequest {
+        tenant: tenant.to_owned(),
+        principal: principal.to_owned(),
+        ..Default::default()
+    };
+    let records = session.list_all(request).await?;
     Ok(records)
 }
 

@@ -10,7 +10,6 @@ use super::{account_access, group, key};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{pair, set_pairs};
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -179,8 +178,7 @@ async fn create(
     };
     fields.set(&mut principal);
     let request = pb::CreatePrincipalRequest { options: write.options(), principal: Some(principal) };
-    let send = || async { session.principals().create_principal(request.clone()).await };
-    let created = session.send(send).await?;
+    let created = session.send(request).await?;
     // Older nodes do not return the id.
     let id = Some(created.principal).filter(|id| !id.is_empty()).unwrap_or_else(|| who.id.clone());
     let sentence = if id == who.id {
@@ -194,7 +192,7 @@ async fn create(
 async fn get(session: &Session, who: &PrincipalRef) -> anyhow::Result<pb::PrincipalRecord> {
     let (tenant, principal) = (who.tenant.clone(), who.id.clone());
     let request = pb::GetPrincipalRequest { consistency: session.consistency(), tenant, principal };
-    let answer = session.principals().get_principal(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     answer.record.context("the server's answer is incomplete")
 }
 
@@ -209,8 +207,7 @@ async fn update(
     change(&mut principal);
     let options = write.options_or(present.revision);
     let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
-    let send = || async { session.principals().update_principal(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("principal {} is changed", who.id), result, json!({"principal": who.id}))
 }
 
@@ -219,28 +216,20 @@ async fn delete(session: &Session, who: PrincipalRef, write: ConditionalArgs) ->
     let id = session.id_of(&who.tenant, &who.id).await?;
     let request =
         pb::DeletePrincipalRequest { options: write.options(), tenant: who.tenant, principal: who.id };
-    let send = || async { session.principals().delete_principal(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("principal {id} is deleted"), result, json!({"principal": id}))
 }
 
 async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListPrincipalsRequest {
-            consistency,
-            tenant: args.tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-            search: args.search.clone().unwrap_or_default(),
-            kind: args.kind.map(Kind::to_wire).unwrap_or_default(),
-            role: args.role.clone().unwrap_or_default(),
-            group: args.group.clone().unwrap_or_default(),
-            ..Default::default()
-        };
-        session.principals().list_principals(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListPrincipalsRequest {
+        tenant: args.tenant.clone(),
+        search: args.search.clone().unwrap_or_default(),
+        kind: args.kind.map(Kind::to_wire).unwrap_or_default(),
+        role: args.role.clone().unwrap_or_default(),
+        group: args.group.clone().unwrap_or_default(),
+        ..Default::default()
+    };
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("KIND", "kind"),

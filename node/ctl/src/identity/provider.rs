@@ -22,8 +22,7 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     let Command::Test { id, tenant } = command;
     let request = pb::TryProviderRequest { tenant, provider: id.clone() };
-    let pb::TryProviderResponse { problems, warnings } =
-        session.records().try_provider(request).await?.into_inner();
+    let pb::TryProviderResponse { problems, warnings } = session.call_once(request).await?;
     let works = problems.is_empty();
     if !session.printer.is_table() {
         session

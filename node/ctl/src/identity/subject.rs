@@ -65,8 +65,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show(RecordArgs { id, tenant }) => show(session, tenant, id).await,
         Command::Erase(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::EraseSubjectRequest { options: write.options(), tenant, principal: id.clone() };
-            let send = || async { session.subjects().erase_subject(request.clone()).await };
-            session.write_record(("subject", &id), "erased", send).await
+            session.write_record(("subject", &id), "erased", request).await
         }
         Command::Hold { record, reason, write } => {
             hold(session, record, reason, write, "under legal hold").await
@@ -82,7 +81,7 @@ pub(crate) async fn run_erasure(session: &Session, command: ErasureCommand) -> a
     match command {
         ErasureCommand::Status => {
             let request = pb::GetErasureRequest { consistency: session.consistency() };
-            let answer = session.subjects().get_erasure(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             let held = answer.held.iter().map(
                 |held| json!({
                     "node": held.node,
@@ -105,8 +104,7 @@ pub(crate) async fn run_erasure(session: &Session, command: ErasureCommand) -> a
         }
         ErasureCommand::Renew(RenewArgs { write }) => {
             let request = pb::RenewErasureRequest { options: write.options() };
-            let send = || async { session.subjects().renew_erasure(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(
                 "the next generation is starting; `ctl erasure status` shows its progress",
                 result,
@@ -124,12 +122,11 @@ async fn hold(
     done: &str,
 ) -> anyhow::Result<()> {
     let request = pb::HoldSubjectRequest { options: write.options(), tenant, principal: id.clone(), hold };
-    let send = || async { session.subjects().hold_subject(request.clone()).await };
-    session.write_record(("subject", &id), done, send).await
+    session.write_record(("subject", &id), done, request).await
 }
 
 async fn show(session: &Session, tenant: String, principal: String) -> anyhow::Result<()> {
     let request = pb::GetSubjectRequest { consistency: session.consistency(), tenant, principal };
-    let found = session.subjects().get_subject(request).await?.into_inner();
+    let found = session.call_once(request).await?;
     session.printer.record(&only1mcp_privacy::json::subject(&found))
 }

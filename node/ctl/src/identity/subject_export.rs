@@ -9,7 +9,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::json;
-use tonic::{Code, Request, Status, Streaming};
+use tonic::{Code, Status, Streaming};
 
 use super::subject_export_basic;
 use crate::audit::without_deadline;
@@ -97,28 +97,26 @@ async fn open(session: &Session, args: &ExportArgs) -> anyhow::Result<Source> {
         tenant: args.tenant.clone(),
         principal: session.id_of(&args.tenant, name).await?,
     };
-    Ok(Source::OlderNode(Box::new(session.subjects().get_subject(request).await?.into_inner())))
+    Ok(Source::OlderNode(Box::new(session.call_once(request).await?)))
 }
 
 async fn request(session: &Session, args: &ExportArgs) -> Result<Parts, Status> {
     let (consistency, json, html) = (session.consistency(), args.file.is_some(), args.html.is_some());
-    let attempt = || async {
-        match &args.id {
-            Some(id) => {
-                let (tenant, principal) = (args.tenant.clone(), id.clone());
-                let mut request =
-                    Request::new(pb::ExportSubjectRequest { consistency, tenant, principal, json, html });
-                without_deadline(&mut request);
-                session.privacy().export_subject(request).await
-            }
-            None => {
-                let mut request = Request::new(pb::ExportOwnDataRequest { consistency, json, html });
-                without_deadline(&mut request);
-                session.self_service().export_own_data(request).await
-            }
+    match &args.id {
+        Some(id) => {
+            let (tenant, principal) = (args.tenant.clone(), id.clone());
+            session
+                .call(without_deadline(pb::ExportSubjectRequest {
+                    consistency,
+                    tenant,
+                    principal,
+                    json,
+                    html,
+                }))
+                .await
         }
-    };
-    session.repeat(attempt).await
+        None => session.call(without_deadline(pb::ExportOwnDataRequest { consistency, json, html })).await,
+    }
 }
 
 async fn receive(mut parts: Box<Parts>, files: &mut Files<'_>) -> anyhow::Result<pb::SubjectExportSummary> {

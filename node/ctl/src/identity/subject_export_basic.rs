@@ -61,8 +61,8 @@ impl Export<'_> {
             tenant: self.status.tenant.clone(),
             principal: self.status.principal.clone(),
         };
-        match self.session.principals().get_principal(request).await {
-            Ok(answer) => Ok(answer.into_inner().record),
+        match self.session.call_once(request).await {
+            Ok(answer) => Ok(answer.record),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status.into()),
         }
@@ -92,7 +92,7 @@ impl Export<'_> {
                 page_token,
                 ..Default::default()
             };
-            let page = pager.advance(session.audit().query_audit(request).await?);
+            let page = pager.advance(session.call_once(request).await?);
             for record in page.records {
                 let event = Event::decode(record)?;
                 while let Some(change) = changes.next_if(|change| change.index <= event.index) {
@@ -127,8 +127,7 @@ impl Export<'_> {
                 call: call.clone(),
                 admission_index: *index,
             };
-            let read = || async { session.recordings().read_recording(request.clone()).await };
-            let found = match session.repeat(read).await {
+            let found = match session.call(request).await {
                 Ok(found) => found,
                 Err(status) if list.is_none() && status.code() == Code::PermissionDenied => break,
                 Err(status) => return Err(status.into()),

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::client::session::Session;
 
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
-    let answer = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
+    let answer = session.call_once(pb::WhoAmIRequest::default()).await?;
     session.printer.record(&json!({
         "tenant": answer.tenant,
         "principal": answer.principal,

@@ -98,9 +98,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     };
     let (id, scope) = (args.id, scope_of(&exemption));
     let request = exemption_request(exemption, args.write.options());
-    let send = || async { session.records().apply(request.clone()).await };
     let fields = json!({EXEMPTION_KIND: id, "scope": scope});
-    match session.send(send).await?.result {
+    match session.send(request).await?.result {
         None => session.printer.done(&format!("exemption {id} is unchanged"), &fields),
         result => session.report_write(&format!("exemption {id} is set for {scope}"), result, fields),
     }

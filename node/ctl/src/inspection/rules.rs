@@ -99,8 +99,7 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
         records: vec![pb::WantedRecord { record, only_if_missing: false }],
         ..Default::default()
     };
-    let send = || async { session.records().apply(request.clone()).await };
-    let response = session.send(send).await?;
+    let response = session.send(request).await?;
     match response.result {
         None => session.printer.done(&format!("inspection rule {id} is unchanged"), &json!({KIND: id})),
         result => session.report_write(&format!("inspection rule {id} is set"), result, json!({KIND: id})),
@@ -149,7 +148,6 @@ pub(super) async fn delete(session: &Session, args: DeleteArgs) -> anyhow::Resul
     let DeleteArgs { record: RecordArgs { id, tenant }, write } = args;
     let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
     let request = pb::DeleteRecordRequest { options: write.options(), name };
-    let send = || async { session.records().delete_record(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("inspection rule {id} is deleted"), result, json!({KIND: id}))
 }

@@ -67,9 +67,9 @@ pub(super) async fn run(session: &Session, args: ReplayArgs) -> anyhow::Result<(
     let mut replays = Vec::new();
     for request in requests(session, args).await? {
         let name = request.definition.as_ref().map_or(&request.alert, |alert| &alert.id).clone();
-        let answer = session.sinks().replay_alert(patient(request)).await;
+        let answer = session.call_once(patient(request)).await;
         // The server's error names a field, but not which of several alerts has it.
-        let replay = answer.inspect_err(|_| eprintln!("cannot replay the alert {name}"))?.into_inner();
+        let replay = answer.inspect_err(|_| eprintln!("cannot replay the alert {name}"))?;
         replays.push((name, replay));
     }
     let firings = |(name, replay): &(String, pb::ReplayAlertResponse)| -> Vec<Value> {

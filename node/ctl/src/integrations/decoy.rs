@@ -84,7 +84,7 @@ async fn create_key(session: &Session, decoy: Decoy, write: WriteArgs) -> anyhow
         records: vec![pb::WantedRecord { record: Some(record), only_if_missing: true }],
         ..Default::default()
     };
-    let applied = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    let applied = session.send(request).await?;
     let result = applied.result.with_context(|| {
         format!("the decoy {id} already exists: choose another id, or run `ctl delete decoy {id}` first")
     })?;

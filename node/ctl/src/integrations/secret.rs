@@ -24,8 +24,7 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     let Command::List(TenantArgs { tenant }) = command;
-    let status =
-        session.records().get_secret_status(pb::GetSecretStatusRequest { tenant }).await?.into_inner();
+    let status = session.call_once(pb::GetSecretStatusRequest { tenant }).await?;
     let unknown = status.unreadable_upstreams.into_iter().map(|name| pb::SecretStatus {
         kind: "upstream".to_owned(),
         name,
@@ -70,8 +69,7 @@ pub(crate) async fn require_support(session: &Session, records: &[pb::WantedReco
     if !records.iter().filter_map(|wanted| wanted.record.as_ref()?.kind.clone()).any(has_reference) {
         return Ok(());
     }
-    let ask = || async { session.records().get_secret_status(pb::GetSecretStatusRequest::default()).await };
-    match Box::pin(session.repeat(ask)).await {
+    match session.call(pb::GetSecretStatusRequest::default()).await {
         Err(status) if status.code() == Code::Unimplemented => Err(Status::failed_precondition(
             "this node's version has no secret references, so nothing was changed: upgrade the cluster first",
         )),

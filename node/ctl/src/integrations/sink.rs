@@ -90,8 +90,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         }
         Command::Test(SinkRef { id, tenant }) => {
             let request = patient(pb::TestSinkRequest { tenant, sink: id.clone(), definition: None });
-            let pb::TestSinkResponse { problem, guarantee } =
-                session.sinks().test_sink(request).await?.into_inner();
+            let pb::TestSinkResponse { problem, guarantee } = session.call_once(request).await?;
             if !session.printer.is_table() {
                 session
                     .printer
@@ -114,12 +113,7 @@ pub(super) fn patient<T>(message: T) -> tonic::Request<T> {
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<Vec<pb::SinkStatus>> {
-    Ok(session
-        .sinks()
-        .list_sinks(pb::ListSinksRequest { consistency: session.consistency(), tenant })
-        .await?
-        .into_inner()
-        .sinks)
+    Ok(session.call_once(pb::ListSinksRequest { consistency: session.consistency(), tenant }).await?.sinks)
 }
 
 fn to_json(sink: &pb::SinkStatus) -> Value {
@@ -137,7 +131,7 @@ async fn reconcile(session: &Session, args: ReconcileArgs) -> anyhow::Result<()>
         pb::ReconcileSinkRequest { tenant, sink: id.clone(), from_index, to_index, from_ms, dry_run, all };
     let (mut compared, mut missing, mut indexes, mut reported_at) = (0, 0, Vec::new(), Instant::now());
     loop {
-        let part = session.sinks().reconcile_sink(patient(request.clone())).await?.into_inner();
+        let part = session.call_once(patient(request.clone())).await?;
         let again = if compared == 0 {
             String::new()
         } else {

@@ -10,7 +10,6 @@ use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse::{duration_or_seconds, time_text};
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
-use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Each event is a POST of JSON with the headers webhook-id, webhook-timestamp and webhook-signature, as the \
 Standard Webhooks specification defines them; libraries in most languages check them with the secret that is shown here, once. It is sent \
@@ -104,13 +103,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let request = pb::GetWebhookRequest { consistency: session.consistency(), tenant, webhook: id };
-            let answer = session.webhooks().get_webhook(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session.printer.record(&to_json(&answer.record.unwrap_or_default()))
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeleteWebhookRequest { options: write.options(), tenant, webhook: id.clone() };
-            let send = || async { session.webhooks().delete_webhook(request.clone()).await };
-            session.write_record(("webhook", &id), "deleted", send).await
+            session.write_record(("webhook", &id), "deleted", request).await
         }
     }
 }
@@ -135,8 +133,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         new_secret: args.new_secret,
         overlap_ms: args.overlap,
     };
-    let send = || async { session.webhooks().put_webhook(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let sentence = match answer.secret.as_str() {
         "" if new_secret => {
             format!(
@@ -157,13 +154,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request =
-            pb::ListWebhooksRequest { consistency, tenant: tenant.clone(), page_size: PAGE_SIZE, page_token };
-        session.webhooks().list_webhooks(request).await
-    });
-    let records: Vec<Value> = records.await?.iter().map(row).collect();
+    let request = pb::ListWebhooksRequest { tenant, ..Default::default() };
+    let records: Vec<Value> = session.list_all(request).await?.iter().map(row).collect();
     let columns = [
         ("ID", "id"),
         ("URL", "url"),

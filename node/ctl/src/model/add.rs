@@ -169,7 +169,7 @@ async fn store(
     let options =
         args.write.options().map(|options| pb::WriteOptions { if_revision: Some(revision), ..options });
     let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };
-    match session.send(|| async { session.upstreams().put_upstream(request.clone()).await }).await {
+    match session.send(request).await {
         Err(status) if !args.replace && error::code(&status) == "REVISION_MISMATCH" => {
             bail!("{} already exists; --replace replaces a provider's settings and key", args.id)
         }

@@ -62,7 +62,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: false }];
     let request = pb::ApplyRequest { options: write.options(), records, ..Default::default() };
-    let result = session.send(|| async { session.records().apply(request.clone()).await }).await?.result;
+    let result = session.send(request).await?.result;
     // The caller may lack the permission to read providers.
     let providers = Box::pin(session.model_providers(&tenant)).await;
     let warnings = providers.map(|all| warnings(&targets, &all)).unwrap_or_default();

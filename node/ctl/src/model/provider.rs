@@ -111,8 +111,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             }
             let request =
                 pb::DeleteUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
-            let send = || async { session.upstreams().delete_upstream(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("model provider {id} is deleted"), result, json!({"provider": id}))
         }
     }

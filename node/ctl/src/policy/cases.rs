@@ -80,8 +80,7 @@ impl<'d> Report<'d> {
     ) -> anyhow::Result<Self> {
         let cases = document.cases.iter().map(|one| one.case.clone()).collect();
         let request = pb::TestPolicyRequest { tenant: tenant.to_owned(), change, cases };
-        let send = || async { session.policy().test_policy(request.clone()).await };
-        let results = session.send(send).await.map_err(|status| with_place(document, status))?.results;
+        let results = session.send(request).await.map_err(|status| with_place(document, status))?.results;
         ensure!(results.len() == document.cases.len(), "the server's answer is incomplete");
         Ok(Self(document.cases.iter().zip(results).collect()))
     }

@@ -26,8 +26,7 @@ pub(crate) struct LintArgs {
 pub(super) async fn lint(session: &Session, args: LintArgs) -> anyhow::Result<()> {
     let (document, change) = args.change.load_if_any()?;
     let request = pb::LintPolicyRequest { tenant: args.change.tenant_of(&document)?, change };
-    let send = || async { session.policy().lint_policy(request.clone()).await };
-    let answer = session.send(send).await.map_err(|status| with_place(&document, status))?;
+    let answer = session.send(request).await.map_err(|status| with_place(&document, status))?;
     if answer.incomplete {
         eprintln!("note: there may be more warnings than these: fix them, and run the command again");
     }

@@ -46,9 +46,8 @@ async fn ask(
     session: &Session,
     period: pb::TrailPeriod,
 ) -> anyhow::Result<OpenStream<pb::SumObservedResponse>> {
-    let mut request = tonic::Request::new(pb::SumObservedRequest { period: Some(period) });
-    without_deadline(&mut request);
-    let mut stream = session.policy().sum_observed(request).await?.into_inner();
+    let request = without_deadline(pb::SumObservedRequest { period: Some(period) });
+    let mut stream = session.call_once(request).await?;
     Ok(match stream.message().await?.and_then(|message| message.part) {
         Some(Part::Reader(reader)) => (Some(reader), stream),
         _ => (None, stream),

@@ -47,10 +47,9 @@ pub(super) async fn rehearse(
             change: Some(change.clone()),
             duration_ms_max: 0,
         };
-        let mut request = tonic::Request::new(message);
-        without_deadline(&mut request);
-        let answer = session.policy().rehearse_policy(request).await;
-        let mut stream = answer.map_err(|status| with_place(&document, status))?.into_inner();
+        let request = without_deadline(message);
+        let answer = session.call_once(request).await;
+        let mut stream = answer.map_err(|status| with_place(&document, status))?;
         anyhow::Ok(match stream.message().await?.and_then(|message| message.part) {
             Some(Part::Reader(reader)) => (Some(reader), stream),
             _ => (None, stream),

@@ -15,7 +15,6 @@ use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
-use only1mcp_client::PAGE_SIZE;
 
 const EXAMPLE: &str = "From a price to a charge:
   1. A price says what the units of a meter cost, for a model or for the tools of a pattern:
@@ -160,8 +159,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeletePriceRequest { options: write.options(), tenant, price: id.clone() };
-            let send = || async { session.prices().delete_price(request.clone()).await };
-            session.write_record(("price", &id), "deleted", send).await
+            session.write_record(("price", &id), "deleted", request).await
         }
         Command::Import(args) => import::run(session, args).await,
         Command::Metering(command) => metering::run(session, *command).await,
@@ -173,7 +171,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 async fn get(session: &Session, tenant: &str, id: &str) -> Result<pb::PriceRecord, tonic::Status> {
     let consistency = session.consistency();
     let request = pb::GetPriceRequest { consistency, tenant: tenant.to_owned(), price: id.to_owned() };
-    let record = session.prices().get_price(request).await?.into_inner().record;
+    let record = session.call_once(request).await?.record;
     record.ok_or_else(|| tonic::Status::internal("the server's answer is incomplete"))
 }
 
@@ -192,8 +190,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     };
     let price = to_message(args, before.and_then(|record| record.price))?;
     let request = pb::PutPriceRequest { options, price: Some(price), imported: false };
-    let send = || async { session.prices().put_price(request.clone()).await };
-    session.write_record(("price", &id), "set", send).await?;
+    session.write_record(("price", &id), "set", request.clone()).await?;
     if let Some(price) = &request.price {
         crate::cost::note_if_backdated(price.valid_from_ms, &price.tenant);
     }
@@ -246,17 +243,8 @@ fn to_message(args: SetArgs, before: Option<pb::Price>) -> anyhow::Result<pb::Pr
 
 /// Fetches all prices of a tenant.
 pub(crate) async fn all(session: &Session, tenant: &str) -> anyhow::Result<Vec<pb::PriceRecord>> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListPricesRequest {
-            consistency,
-            tenant: tenant.to_owned(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.prices().list_prices(request).await
-    });
-    Ok(records.await?)
+    let request = pb::ListPricesRequest { tenant: tenant.to_owned(), ..Default::default() };
+    Ok(session.list_all(request).await?)
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {

@@ -11,7 +11,6 @@ use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
-use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   A tenth off calls with more than half of their input from a cache:
@@ -90,14 +89,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show(RecordArgs { id, tenant }) => {
             let consistency = session.consistency();
             let request = pb::GetDiscountRequest { consistency, tenant, discount: id };
-            let answer = session.prices().get_discount(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session.printer.record(&to_json(&answer.record.unwrap_or_default()))
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request =
                 pb::DeleteDiscountRequest { options: write.options(), tenant, discount: id.clone() };
-            let send = || async { session.prices().delete_discount(request.clone()).await };
-            session.write_record(("discount", &id), "deleted", send).await
+            session.write_record(("discount", &id), "deleted", request).await
         }
     }
 }
@@ -117,8 +115,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         version: 0,
     };
     let request = pb::PutDiscountRequest { options: args.write.options(), discount: Some(discount) };
-    let send = || async { session.prices().put_discount(request.clone()).await };
-    session.write_record(("discount", &id), "set", send).await?;
+    session.write_record(("discount", &id), "set", request.clone()).await?;
     if let Some(discount) = &request.discount {
         crate::cost::note_if_backdated(discount.valid_from_ms, &discount.tenant);
     }
@@ -126,17 +123,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListDiscountsRequest {
-            consistency,
-            tenant: tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.prices().list_discounts(request).await
-    });
-    let records: Vec<Value> = records.await?.iter().map(to_json).collect();
+    let request = pb::ListDiscountsRequest { tenant, ..Default::default() };
+    let records: Vec<Value> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("KIND", "kind"),

@@ -101,8 +101,7 @@ pub(crate) async fn run(session: &Session, args: ImportArgs) -> anyhow::Result<(
 
 /// An older node would drop variants, and report success.
 async fn knows_variants(session: &Session) -> anyhow::Result<bool> {
-    let send = || async { session.records().get_schema(pb::GetSchemaRequest {}).await };
-    Ok(Box::pin(session.repeat(send)).await?.json_schema.contains("\"input_above\":"))
+    Ok(session.call(pb::GetSchemaRequest {}).await?.json_schema.contains("\"input_above\":"))
 }
 
 fn needs_models_level(price: &pb::Price) -> bool {
@@ -208,8 +207,7 @@ async fn send(session: &Session, puts: Vec<pb::PutPriceRequest>) -> anyhow::Resu
     let mut writes = futures_util::stream::iter(puts)
         .map(|request| async move {
             let id = request.price.as_ref().map(|price| price.id.clone()).unwrap_or_default();
-            let send = || async { session.prices().put_price(request.clone()).await };
-            (id, session.send(send).await)
+            (id, session.send(request).await)
         })
         .buffered(AT_ONCE);
     let mut failed = Vec::new();

@@ -12,7 +12,6 @@ use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse::pair;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
-use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   Tools whose answers report their usage. The provider counts cached input as input, too, so it is subtracted:
@@ -125,14 +124,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show(RecordArgs { id, tenant }) => {
             let consistency = session.consistency();
             let request = pb::GetMeteringRequest { consistency, tenant, metering: id };
-            let answer = session.prices().get_metering(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session.printer.record(&to_json(&answer.record.unwrap_or_default()))
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request =
                 pb::DeleteMeteringRequest { options: write.options(), tenant, metering: id.clone() };
-            let send = || async { session.prices().delete_metering(request.clone()).await };
-            session.write_record(("metering", &id), "deleted", send).await
+            session.write_record(("metering", &id), "deleted", request).await
         }
     }
 }
@@ -156,22 +154,12 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         tags: args.tag.into_iter().collect(),
     };
     let request = pb::PutMeteringRequest { options: args.write.options(), metering: Some(metering) };
-    let send = || async { session.prices().put_metering(request.clone()).await };
-    session.write_record(("metering", &id), "set", send).await
+    session.write_record(("metering", &id), "set", request).await
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListMeteringsRequest {
-            consistency,
-            tenant: tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.prices().list_meterings(request).await
-    });
-    let records: Vec<Value> = records.await?.iter().map(to_json).collect();
+    let request = pb::ListMeteringsRequest { tenant, ..Default::default() };
+    let records: Vec<Value> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("TOOLS", "tools"),

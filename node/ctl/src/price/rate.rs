@@ -9,7 +9,6 @@ use super::text::decimal;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse;
-use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   The value of a euro from now on:
@@ -72,8 +71,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 version: 0,
             };
             let request = pb::PutExchangeRateRequest { options: write.options(), rate: Some(rate) };
-            let send = || async { session.prices().put_exchange_rate(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             crate::cost::note_if_backdated(valid_from, "system");
             session.report_write(&format!("rate of {currency} is set"), result, json!({"currency": currency}))
         }
@@ -86,8 +84,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 currency: currency.clone(),
                 valid_from_ms: valid_from,
             };
-            let send = || async { session.prices().delete_exchange_rate(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(
                 &format!("rate of {currency} is deleted"),
                 result,
@@ -98,17 +95,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn list(session: &Session, currency: String) -> anyhow::Result<()> {
-    let records = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListExchangeRatesRequest {
-            consistency,
-            currency: currency.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.prices().list_exchange_rates(request).await
-    });
-    let records: Vec<Value> = records.await?.iter().map(to_json).collect();
+    let request = pb::ListExchangeRatesRequest { currency: currency.clone(), ..Default::default() };
+    let records: Vec<Value> = session.list_all(request).await?.iter().map(to_json).collect();
     if records.is_empty() && !currency.is_empty() {
         bail!("there is no rate of {currency}; `ctl price rate set {currency} USD` sets one");
     }

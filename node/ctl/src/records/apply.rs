@@ -127,8 +127,7 @@ pub(super) async fn rehearse(
 ) -> anyhow::Result<pb::ApplyResponse> {
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
-    let send = || async { session.records().apply(request.clone()).await };
-    let mut planned = session.repeat(send).await.map_err(|status| with_place(document, status))?;
+    let mut planned = session.call(request).await.map_err(|status| with_place(document, status))?;
     planned.warnings.extend(document.remarks.iter().cloned());
     Ok(planned)
 }
@@ -145,8 +144,7 @@ pub(super) async fn make(
     request.options = write.options();
     let (mut attempts, mut all) = (1, pb::ApplyResponse::default());
     loop {
-        let send = || async { session.records().apply(request.clone()).await };
-        match session.send(send).await {
+        match session.send(request.clone()).await {
             Ok(part) => {
                 warn(&part);
                 let left = part.left;

@@ -9,7 +9,6 @@ use tonic::Status;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::output::line;
-use only1mcp_client::PAGE_SIZE;
 
 /// The longest summary of a record in a list.
 const SUMMARY_CHARS: usize = 100;
@@ -102,7 +101,7 @@ fn to_json(known: &pb::KnownRecord) -> Value {
 
 pub(super) async fn find(session: &Session, args: RecordArgs) -> anyhow::Result<pb::KnownRecord> {
     let request = pb::GetRecordRequest { consistency: session.consistency(), name: Some(args.name()) };
-    Ok(session.records().get_record(request).await?.into_inner().record.unwrap_or_default())
+    Ok(session.call_once(request).await?.record.unwrap_or_default())
 }
 
 /// Returns the records of a kind in a tenant.
@@ -111,25 +110,15 @@ pub(crate) async fn list(
     kind: &str,
     tenant: &str,
 ) -> Result<Vec<pb::KnownRecord>, Status> {
-    let pages = session.pages(|page_token| async {
-        let request = pb::ListRecordsRequest {
-            consistency: session.consistency(),
-            kind: kind.to_owned(),
-            tenant: tenant.to_owned(),
-            page_size: PAGE_SIZE,
-            page_token,
-            search: String::new(),
-        };
-        session.records().list_records(request).await
-    });
-    pages.await
+    let request =
+        pb::ListRecordsRequest { kind: kind.to_owned(), tenant: tenant.to_owned(), ..Default::default() };
+    session.list_all(request).await
 }
 
 pub(super) async fn delete(session: &Session, args: DeleteArgs) -> anyhow::Result<()> {
     let name = args.record.name();
     let request = pb::DeleteRecordRequest { options: args.write.options(), name: Some(name.clone()) };
-    let send = || async { session.records().delete_record(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     let sentence = format!("{} {} is deleted", name.kind, name.name);
     session.report_write(&sentence, result, json!({"kind": name.kind, "id": name.name}))
 }

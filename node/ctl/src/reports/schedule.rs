@@ -78,10 +78,7 @@ async fn statuses(session: &Session, tenant: &str, id: &str) -> anyhow::Result<V
         tenant: tenant.to_owned(),
         schedule: id.to_owned(),
     };
-    Ok(session
-        .repeat(|| async { session.schedules().list_schedules(request.clone()).await })
-        .await?
-        .schedules)
+    Ok(session.call(request).await?.schedules)
 }
 
 pub(super) async fn status(session: &Session, tenant: &str, id: &str) -> anyhow::Result<pb::ScheduleStatus> {
@@ -109,8 +106,7 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
         from_ms,
         to_ms,
     };
-    let send = || async { session.schedules().run_schedule(request.clone()).await };
-    let number = session.send(send).await?.result.context("the server's answer is incomplete")?.log_index;
+    let number = session.send(request).await?.result.context("the server's answer is incomplete")?.log_index;
     let waiting = async {
         loop {
             let state = status(session, &tenant, &id).await?.state.unwrap_or_default();

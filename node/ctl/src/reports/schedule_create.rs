@@ -140,7 +140,7 @@ pub(super) async fn run(session: &Session, args: CreateArgs) -> anyhow::Result<(
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: true }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
-    let answer = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    let answer = session.send(request).await?;
     ensure!(answer.unchanged == 0, "schedule {id} already exists: change it with `ctl edit schedule {id}`");
     let status = status(session, &tenant, &id).await?;
     if !status.problem.is_empty() {

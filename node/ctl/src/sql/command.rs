@@ -111,8 +111,7 @@ fn read_query(args: &SqlArgs) -> anyhow::Result<String> {
 }
 
 async fn query(session: &Session, request: pb::RunQueryRequest) -> anyhow::Result<()> {
-    let mut request = tonic::Request::new(request);
-    audit::without_deadline(&mut request);
+    let request = audit::without_deadline(request);
     let mut result = showing_progress(|| "running the query".to_owned(), session.query(request)).await?;
     let mut writer =
         ResultWriter::new(&session.printer, result.columns.clone(), BufWriter::new(std::io::stdout()))?;
@@ -127,7 +126,7 @@ async fn query(session: &Session, request: pb::RunQueryRequest) -> anyhow::Resul
 }
 
 async fn describe(session: &Session, only: &str) -> anyhow::Result<()> {
-    let mut tables = session.sql().describe_tables(pb::DescribeTablesRequest {}).await?.into_inner().tables;
+    let mut tables = session.call_once(pb::DescribeTablesRequest {}).await?.tables;
     let names = tables.iter().map(|table| table.name.as_str()).collect::<Vec<_>>().join(", ");
     tables.retain(|table| only.is_empty() || table.name == only);
     if tables.is_empty() {

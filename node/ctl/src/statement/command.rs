@@ -127,7 +127,7 @@ impl Selection {
             Format::Html => pb::StatementFormat::Html as i32,
             Format::Csv => pb::StatementFormat::Csv as i32,
         };
-        streamed(pb::GetStatementsRequest {
+        audit::without_deadline(pb::GetStatementsRequest {
             tenant: self.tenant.clone(),
             month: month.to_owned(),
             position,
@@ -137,18 +137,11 @@ impl Selection {
     }
 }
 
-fn streamed<T>(message: T) -> tonic::Request<T> {
-    let mut request = tonic::Request::new(message);
-    audit::without_deadline(&mut request);
-    request
-}
-
 pub(crate) fn print_template() -> anyhow::Result<()> {
     output::line(only1mcp_statements::BUILT_IN_TEMPLATE)
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
-    let mut client = session.statements();
     let (received, status): (Received, _) = match command {
         Command::Template => return print_template(),
         Command::Configure(args) => return configure::run(session, *args).await,
@@ -157,22 +150,27 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             if let Some(months) = several_months(session, &tenant, &month).await? {
                 return list_months(session, &tenant, Some(months)).await;
             }
-            let request = streamed(pb::GetStatementsRequest { tenant, month, ..Default::default() });
-            (receive(client.get_statements(request).await?, None).await?, "closed")
+            let request =
+                audit::without_deadline(pb::GetStatementsRequest { tenant, month, ..Default::default() });
+            (receive(session.call_once(request).await?, None).await?, "closed")
         }
         Command::Close(CloseArgs { month, tenant }) => (
-            receive(client.close_month(streamed(pb::CloseMonthRequest { tenant, month })).await?, None)
-                .await?,
+            receive(
+                session.call_once(audit::without_deadline(pb::CloseMonthRequest { tenant, month })).await?,
+                None,
+            )
+            .await?,
             "closed",
         ),
         Command::Preview(PreviewArgs { month, period, format, selection }) => {
             let month = month.or(period).unwrap_or_default();
-            let response = client.preview_month(selection.request(&month, 0, &format)).await?;
+            let response =
+                session.call_once(selection.request(&month, 0, &format).map(pb::PreviewMonthRequest)).await?;
             (receive(response, Some(&selection.dir)).await?, "open")
         }
         Command::Get(GetArgs { name, format, selection }) => {
             let (month, position) = month_and_position(&name)?;
-            let response = client.get_statements(selection.request(month, position, &format)).await?;
+            let response = session.call_once(selection.request(month, position, &format)).await?;
             (receive(response, Some(&selection.dir)).await?, "closed")
         }
     };

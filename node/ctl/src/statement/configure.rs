@@ -100,7 +100,7 @@ pub(super) async fn run(session: &Session, args: ConfigureArgs) -> anyhow::Resul
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: false }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
-    match session.send(|| async { session.records().apply(request.clone()).await }).await?.result {
+    match session.send(request).await?.result {
         None => session.printer.record(&shown),
         result => {
             session.report_write("the settings apply to months that are closed from now on", result, shown)

@@ -12,7 +12,7 @@ use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 use only1mcp_text::period::{ReportingCalendar, TimeRange};
 use pb::statements_response::Part;
 use serde_json::{Value, json};
-use tonic::{Response, Streaming};
+use tonic::Streaming;
 
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
@@ -34,7 +34,7 @@ struct Entry {
 }
 
 pub(super) async fn receive(
-    response: Response<Streaming<pb::StatementsResponse>>,
+    mut stream: Streaming<pb::StatementsResponse>,
     directory: Option<&Path>,
 ) -> anyhow::Result<Received> {
     let (records, statements) = (AtomicU64::new(0), AtomicU64::new(0));
@@ -43,7 +43,7 @@ pub(super) async fn receive(
         received => format!("received {} statements", count(received)),
     };
     let work = async {
-        let (mut stream, mut received) = (response.into_inner(), Received::default());
+        let mut received = Received::default();
         while let Some(message) = stream.message().await? {
             match message.part {
                 Some(Part::RecordsRead(read)) => records.store(read, Relaxed),

@@ -12,7 +12,6 @@ use crate::access::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{self, pair, time_text};
-use only1mcp_client::PAGE_SIZE;
 use only1mcp_client::provisioning::quotas;
 
 #[derive(Subcommand, Debug)]
@@ -283,7 +282,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     let mut tenant = m::Tenant { id: id.clone(), name: id.clone(), ..Default::default() };
     if !fields.quota.is_empty() {
         // Quotas that are given change the tier's template; they do not replace it.
-        let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+        let tiers = session.call_once(pb::ListTemplatesRequest {}).await?;
         let tier = match (fields.tier, tiers.default_tier()) {
             (Some(tier), _) => tier.into(),
             (None, m::TenantTier::Unspecified) => m::TenantTier::Starter,
@@ -293,8 +292,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     }
     fields.set_completely(&mut tenant)?;
     let request = pb::CreateTenantRequest { options: write.options(), tenant: Some(tenant) };
-    let send = || async { session.tenants().create_tenant(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     // The tenant exists, whether or not it can be read back.
     let created = get(session, id.clone()).await.ok().and_then(|record| record.tenant);
     let token_quota = created
@@ -339,13 +337,7 @@ fn print_quotas(id: &str, quotas: Option<&Value>, token_quota: Option<u64>) {
 
 pub(super) async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant };
-    session
-        .tenants()
-        .get_tenant(request)
-        .await?
-        .into_inner()
-        .record
-        .context("the server's answer is incomplete")
+    session.call_once(request).await?.record.context("the server's answer is incomplete")
 }
 
 async fn update(
@@ -362,7 +354,7 @@ async fn update(
     }
     let new_tier = fields.tier.map(m::TenantTier::from).filter(|tier| *tier != tenant.tier());
     if let Some(tier) = new_tier {
-        let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+        let tiers = session.call_once(pb::ListTemplatesRequest {}).await?;
         let (old, new) = (quotas_of(&tiers, tenant.tier())?, quotas_of(&tiers, tier)?);
         quotas::change_tier(tenant.quotas.get_or_insert_default(), old, new);
     }
@@ -370,8 +362,7 @@ async fn update(
     let quotas = new_tier.map(|_| quotas::to_json(tenant.quotas.as_ref()));
     let options = write.options_or(present.revision);
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
-    let send = || async { session.tenants().update_tenant(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))?;
     if session.printer.is_table() {
         print_quotas(&id, quotas.as_ref(), None);
@@ -388,22 +379,13 @@ async fn set_status(
     let id = args.id;
     let options = args.write.options();
     let request = pb::SetTenantStatusRequest { options, tenant: id.clone(), status: status.into() };
-    let send = || async { session.tenants().set_tenant_status(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("tenant {id} is {name}"), result, json!({"tenant": id, "status": name}))
 }
 
 async fn list(session: &Session) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let request = pb::ListTenantsRequest {
-            consistency: session.consistency(),
-            page_size: PAGE_SIZE,
-            page_token,
-            ..Default::default()
-        };
-        session.tenants().list_tenants(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListTenantsRequest::default();
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("NAME", "name"),
@@ -417,7 +399,7 @@ async fn list(session: &Session) -> anyhow::Result<()> {
 }
 
 async fn templates(session: &Session) -> anyhow::Result<()> {
-    let answer = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+    let answer = session.call_once(pb::ListTemplatesRequest {}).await?;
     let records = answer.templates.iter().map(|template| {
         json!({"tier": tier_name(template.tier()), "quotas": quotas::to_json(template.quotas.as_ref())})
     });

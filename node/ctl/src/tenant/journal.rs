@@ -51,7 +51,7 @@ pub(super) async fn apply(session: &Session, request: pb::ApplyRequest) -> Resul
     crate::integrations::secret::require_support(session, &request.records).await?;
     let request =
         pb::ApplyRequest { options: request.options.clone().or(WriteArgs::default().options()), ..request };
-    let answer = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    let answer = session.send(request).await?;
     crate::output::warn(&answer.warnings);
     Ok(answer)
 }

@@ -11,7 +11,7 @@ use crate::client::session::{Connection, Level, Session};
 use crate::output::Output;
 
 pub(super) async fn status(session: &Session) -> anyhow::Result<pb::StatusResponse> {
-    Ok(session.cluster().status(pb::StatusRequest {}).await?.into_inner())
+    Ok(session.call_once(pb::StatusRequest {}).await?)
 }
 
 /// Returns the connection to the tenant's own cluster, if it has one.

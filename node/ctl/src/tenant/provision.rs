@@ -171,7 +171,7 @@ async fn new_tenant(
     template: &Template,
     fields: TenantFields,
 ) -> anyhow::Result<m::Tenant> {
-    let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+    let tiers = session.call_once(pb::ListTemplatesRequest {}).await?;
     let mut tenant = template.new_tenant(id, &tiers)?;
     fields.set(&mut tenant)?;
     Ok(tenant)

@@ -33,8 +33,7 @@ pub(super) async fn run(session: &Session, PurgeArgs { id, yes, write }: PurgeAr
     );
     let request = pb::PurgeTenantRequest { options: write.options(), tenant: id.clone() };
     let waits = request.options.as_ref().is_some_and(|options| options.wait);
-    let send = || async { session.tenants().purge_tenant(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     if waits && session.printer.is_table() {
         eprintln!("waiting for the purge; `ctl audit retention show` reports errors that delay it");
     }

@@ -214,10 +214,7 @@ impl Run<'_> {
             invite: true,
             invite_to_provider: String::new(),
         };
-        let link = home
-            .send(|| async { home.principals().reset_credential(request.clone()).await })
-            .await?
-            .invitation;
+        let link = home.send(request).await?.invitation;
         if let Some(hook) = plan.hook(WELCOME) {
             self.run_hook(hook, Some(&link), interrupts).await?;
         } else if let Some(to) = options.admin_email.as_ref().filter(|_| plan.has(WELCOME)) {
@@ -241,7 +238,7 @@ impl Run<'_> {
             ttl_ms,
             ..Default::default()
         };
-        Ok(Some(home.send(|| async { home.principals().create_key(request.clone()).await }).await?.key))
+        Ok(Some(home.send(request).await?.key))
     }
 
     fn report(

@@ -62,9 +62,8 @@ pub(crate) async fn list(session: &Session, args: ToolsArgs) -> anyhow::Result<(
     };
     let (mut pager, mut tools, mut unavailable) = (Pager::new(), Vec::new(), Vec::new());
     while let Some(page_token) = pager.next_token() {
-        let page = pager.advance(
-            session.tools().list_tools(pb::ListToolsRequest { page_token, ..request.clone() }).await?,
-        );
+        let page =
+            pager.advance(session.call_once(pb::ListToolsRequest { page_token, ..request.clone() }).await?);
         tools.extend(page.tools);
         unavailable = page.unavailable;
     }
@@ -93,7 +92,7 @@ pub(crate) async fn call(session: &Session, args: CallArgs) -> anyhow::Result<()
     };
     let mut request = Request::new(pb::CallToolRequest { tenant, name, arguments_json, project, purpose });
     request.set_timeout(Duration::from_millis(session.given_timeout_ms.unwrap_or(CALL_TIMEOUT_MS_MAX)));
-    let response = session.tools().call_tool(request).await?.into_inner();
+    let response = session.call_once(request).await?;
     let parse = |json: &str| serde_json::from_str::<Value>(json).unwrap_or_default();
     let (result, error) = match response.outcome.context("the server's answer is incomplete")? {
         Outcome::ResultJson(json) => (parse(&json), None),

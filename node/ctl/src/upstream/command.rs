@@ -16,7 +16,6 @@ use crate::client::session::{Connection, Session};
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::error;
 use crate::parse::{duration_or_seconds, duration_text, pair, time_text};
-use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -198,15 +197,14 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
         Command::Show(which) => {
             let (consistency, tenant, upstream) = (session.consistency(), which.tenant, which.id);
             let request = pb::GetUpstreamRequest { consistency, tenant, upstream, ..Default::default() };
-            let answer = session.upstreams().get_upstream(request).await?.into_inner();
+            let answer = session.call_once(request).await?;
             session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
         }
         Command::Delete { which, write } => {
             let UpstreamRef { id, tenant } = which;
             let request =
                 pb::DeleteUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
-            let send = || async { session.upstreams().delete_upstream(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("upstream {id} is removed"), result, json!({"upstream": id}))
         }
         Command::Enable { which, write } => set_enabled(session, which, true, write).await,
@@ -350,9 +348,8 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };
     let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };
-    let send = || async { session.upstreams().put_upstream(request.clone()).await };
     let UpstreamRef { id, tenant } = args.which;
-    let result = match session.send(send).await {
+    let result = match session.send(request).await {
         Err(status) if must_be_new && error::code(&status) == "REVISION_MISMATCH" => {
             bail!("upstream {id} already exists; --replace replaces it")
         }
@@ -381,8 +378,7 @@ async fn set_enabled(
     let UpstreamRef { id, tenant } = which;
     let options = write.options();
     let request = pb::SetUpstreamEnabledRequest { options, tenant, upstream: id.clone(), enabled };
-    let send = || async { session.upstreams().set_upstream_enabled(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     let state = if enabled { "enabled" } else { "disabled" };
     session.report_write(
         &format!("upstream {id} is {state}"),
@@ -401,26 +397,15 @@ async fn set_tool(
     let UpstreamRef { id, tenant } = which;
     let (options, upstream) = (write.options(), id.clone());
     let request = pb::SetToolEnabledRequest { options, tenant, upstream, tool: tool.clone(), enabled };
-    let send = || async { session.upstreams().set_tool_enabled(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     let state = if enabled { "enabled" } else { "disabled" };
     let record = json!({"upstream": id, "tool": tool, "enabled": enabled});
     session.report_write(&format!("tool {id}__{tool} is {state}"), result, record)
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let pages = session.pages(|page_token| async {
-        let consistency = session.consistency();
-        let request = pb::ListUpstreamsRequest {
-            consistency,
-            tenant: tenant.clone(),
-            page_size: PAGE_SIZE,
-            page_token,
-            ..Default::default()
-        };
-        session.upstreams().list_upstreams(request).await
-    });
-    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let request = pb::ListUpstreamsRequest { tenant, ..Default::default() };
+    let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("OWNER", "tenant"),

@@ -15,11 +15,8 @@ pub(super) async fn list(session: &Session, tenant: String) -> anyhow::Result<()
         page_size: PAGE_SIZE,
         ..Default::default()
     };
-    let records = session.pages(|page_token| async {
-        session.upstreams().list_upstreams(pb::ListUpstreamsRequest { page_token, ..request.clone() }).await
-    });
     let mut rows = Vec::new();
-    for record in records.await? {
+    for record in session.list_all(request).await? {
         let id = record.upstream.map(|upstream| upstream.id);
         for node in record.nodes {
             let health = node.health.unwrap_or_else(|| pb::UpstreamHealth {

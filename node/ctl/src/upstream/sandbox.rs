@@ -126,7 +126,7 @@ impl SandboxArgs {
 
 /// Fails unless every node applies sandboxes. An older one would ignore the field, and start the process without it.
 pub(super) async fn require_support(session: &Session, sandbox: &m::Sandbox) -> anyhow::Result<()> {
-    check_level(session.cluster().status(pb::StatusRequest {}).await?.into_inner().feature_level, sandbox)
+    check_level(session.call_once(pb::StatusRequest {}).await?.feature_level, sandbox)
 }
 
 fn check_level(level: u32, sandbox: &m::Sandbox) -> anyhow::Result<()> {
@@ -147,7 +147,7 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
         upstream: id.clone(),
         ..Default::default()
     };
-    let answer = session.upstreams().get_upstream(request).await?.into_inner();
+    let answer = session.call_once(request).await?;
     let record = answer.record.context("the server's answer is incomplete")?;
     let mut upstream = record.upstream.context("the server's answer is incomplete")?;
     let kind = upstream.transport.as_ref().and_then(|transport| transport.kind.as_ref());
@@ -162,8 +162,7 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
     // The answer has no secrets, and the node keeps the stored ones.
     let request =
         pb::PutUpstreamRequest { options: args.write.options_or(record.revision), upstream: Some(upstream) };
-    let send = || async { session.upstreams().put_upstream(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     let what = format!("the sandbox of upstream {id} is set, with mode {mode}");
     session.report_write(&what, result, json!({"upstream": id, "mode": mode}))
 }
@@ -179,14 +178,12 @@ pub(super) async fn reset(session: &Session, args: ResetArgs) -> anyhow::Result<
             principal_tenant: principal_tenant.unwrap_or_default(),
             node: node.unwrap_or_default(),
         };
-        let send = || async { session.upstreams().delete_homes(request.clone()).await };
-        let result = session.send(send).await?.result;
+        let result = session.send(request).await?.result;
         let what = format!("those home directories of upstream {id} are deleted");
         return session.report_write(&what, result, json!({"upstream": id}));
     }
     let request = pb::ResetUpstreamRequest { options: write.options(), tenant, upstream: id.clone() };
-    let send = || async { session.upstreams().reset_upstream(request.clone()).await };
-    let result = session.send(send).await?.result;
+    let result = session.send(request).await?.result;
     let what = format!(
         "upstream {id} is reset: its home directories are deleted, and its next start installs it again"
     );

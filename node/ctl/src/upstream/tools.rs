@@ -91,7 +91,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         records: pins.into_iter().map(approval).collect(),
         ..Default::default()
     };
-    let result = session.send(|| async { session.records().apply(request.clone()).await }).await?.result;
+    let result = session.send(request).await?.result;
     session.report_write(&format!("approved: {}", visible(&names.join(", "))), result, record)
 }
 
@@ -106,13 +106,7 @@ async fn pins(
         upstream: id.clone(),
         ..Default::default()
     };
-    let found = session
-        .upstreams()
-        .get_upstream(request)
-        .await?
-        .into_inner()
-        .record
-        .and_then(|record| record.upstream);
+    let found = session.call_once(request).await?.record.and_then(|record| record.upstream);
     let owner = found.context("the server's answer is incomplete")?.tenant;
     let pin = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(PlainRecord { kind: Some(Kind::ToolPin(pin)) }) if pin.upstream == *id => {

@@ -36,8 +36,7 @@ pub(crate) async fn try_upstream(session: &Session, tenant: &str, id: &str) -> T
         definition: None,
     });
     request.set_timeout(patience.max(session.timeout));
-    let mut client = session.upstreams();
-    let answer = client.try_upstream(request);
+    let answer = session.call_once(request);
     tokio::pin!(answer);
     let (begun, mut seconds) = (Instant::now(), interval(Duration::from_secs(1)));
     let answer = loop {
@@ -51,7 +50,7 @@ pub(crate) async fn try_upstream(session: &Session, tenant: &str, id: &str) -> T
         eprint!("\r\u{1b}[K");
     }
     match answer {
-        Ok(answer) => Trial::Answered(answer.into_inner()),
+        Ok(answer) => Trial::Answered(answer),
         // Nodes of older releases do not know the call, and answer without a message.
         Err(status) if status.message().is_empty() => {
             Trial::Untried { why: status.code().description().to_owned() }

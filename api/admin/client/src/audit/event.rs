@@ -118,7 +118,7 @@ pub async fn find(
             page_token,
             ..Default::default()
         };
-        let page = pager.advance(client.audit().query_audit(request).await?);
+        let page = pager.advance(client.call_once(request).await?);
         if !(page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty())) {
             return Err(AuditError::other(
                 "this node is too old to search by fields or words: ask an upgraded one",

@@ -37,12 +37,11 @@ impl Observation {
         names.extend(super::network::METRICS.map(str::to_owned));
         names.extend(super::next_start::METRICS.map(str::to_owned));
         names.extend(super::not_checked::METRICS.map(str::to_owned));
-        let (mut first, mut second) = (admin.cluster(), admin.cluster());
         let (status, metrics) = tokio::try_join!(
-            first.status(pb::StatusRequest {}),
-            second.read_metrics(pb::ReadMetricsRequest { names })
+            admin.call_once(pb::StatusRequest {}),
+            admin.call_once(pb::ReadMetricsRequest { names })
         )?;
-        Ok(Self { status: status.into_inner(), metrics: metrics.into_inner().members })
+        Ok(Self { status, metrics: metrics.members })
     }
 
     /// Returns the members that are not removed.

@@ -5,7 +5,7 @@ use only1mcp_proto::{admin as pb, model as m};
 use serde::Serialize;
 use tonic::Status;
 
-use crate::{AdminClient, PAGE_SIZE};
+use crate::AdminClient;
 
 /// A stored provider, as one tenant sees it.
 #[derive(Clone, Default)]
@@ -106,7 +106,7 @@ impl AdminClient {
             upstream: id.to_owned(),
             ..Default::default()
         };
-        let answer = self.upstreams().get_upstream(request).await?.into_inner();
+        let answer = self.call_once(request).await?;
         let record = answer.record.unwrap_or_default();
         match record.upstream.filter(|upstream| upstream.models.is_some()) {
             Some(upstream) => Ok(Provider {
@@ -126,24 +126,18 @@ impl AdminClient {
     ) -> Result<Vec<pb::list_model_aliases_response::Entry>, Status> {
         let request =
             pb::ListModelAliasesRequest { consistency: self.consistency(), tenant: tenant.to_owned() };
-        Ok(self.upstreams().list_model_aliases(request).await?.into_inner().entries)
+        Ok(self.call_once(request).await?.entries)
     }
 
     /// Returns the tenant's own providers and the shared ones that it may use.
     pub async fn model_providers(&self, tenant: &str) -> Result<Vec<Provider>, Status> {
-        let records = self.pages(|page_token| async {
-            let request = pb::ListUpstreamsRequest {
-                consistency: self.consistency(),
-                tenant: tenant.to_owned(),
-                page_size: PAGE_SIZE,
-                page_token,
-                model_providers_only: true,
-                ..Default::default()
-            };
-            self.upstreams().list_upstreams(request).await
-        });
+        let request = pb::ListUpstreamsRequest {
+            tenant: tenant.to_owned(),
+            model_providers_only: true,
+            ..Default::default()
+        };
         let mut providers = Vec::new();
-        for record in records.await? {
+        for record in self.list_all(request).await? {
             if let Some(m::Upstream { id, models: Some(_), .. }) = record.upstream {
                 providers.push(self.model_provider(tenant, &id).await?);
             }

@@ -139,7 +139,7 @@ impl AdminClient {
             definition: None,
         });
         request.set_timeout(TEST_TIMEOUT.max(self.timeout));
-        Ok(self.upstreams().try_upstream(request).await?.into_inner())
+        self.call_once(request).await
     }
 
     /// Updates a provider's models in at most two conditional writes, and can be repeated after any failure. `write`
@@ -180,7 +180,7 @@ impl AdminClient {
         let options =
             pb::WriteOptions { if_revision: Some(provider.revision), ..options.unwrap_or_default() };
         let request = pb::PutUpstreamRequest { options: Some(options), upstream: Some(upstream) };
-        let answer = self.repeat(|| async { self.upstreams().put_upstream(request.clone()).await }).await?;
+        let answer = self.call(request).await?;
         *provider = self.model_provider(tenant, &provider.upstream.id).await?;
         Ok(answer.result)
     }

@@ -23,7 +23,7 @@ pub fn progress_note(tenant: &str) -> pb::RecordName {
 /// Reads a record linearizably; `None` if it or its tenant does not exist.
 pub async fn find(admin: &AdminClient, name: pb::RecordName) -> Result<Option<pb::KnownRecord>, Status> {
     let request = pb::GetRecordRequest { consistency: Some(pb::Consistency::default()), name: Some(name) };
-    match admin.repeat(|| async { admin.records().get_record(request.clone()).await }).await {
+    match admin.call(request).await {
         Ok(answer) => Ok(answer.record),
         Err(status) if error_code(&status) == "NOT_FOUND" => Ok(None),
         Err(status) if error_code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => Ok(None),

@@ -6,7 +6,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 
-use crate::{AdminClient, PAGE_SIZE};
+use crate::AdminClient;
 
 #[derive(serde::Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
 #[serde(rename_all = "snake_case")]
@@ -53,11 +53,8 @@ pub async fn check_nodes(
     tenant: &m::Tenant,
     ids: &[u64],
 ) -> anyhow::Result<()> {
-    let page = |page_token| async move {
-        let request = pb::ListTenantsRequest { page_size: PAGE_SIZE, page_token, ..Default::default() };
-        admin.tenants().list_tenants(request).await
-    };
-    let tenants = admin.pages(page).await?;
+    let request = pb::ListTenantsRequest::default();
+    let tenants = admin.list_all(request).await?;
     let name_of = |id: &u64| status.members.iter().find(|member| member.id == *id).map(|member| &member.name);
     let members = || status.members.iter().filter(|member| member.role != "removed");
     let mut taken: Vec<(&String, String)> = Vec::new();

@@ -221,11 +221,9 @@ async fn send(ctx: &Context, wanted: Wanted<'_>, for_ms: u64) -> Result<String, 
         Wanted::Role(role) => Named::Role(role.to_owned()),
         Wanted::BreakGlass(role) => {
             let request = pb::BreakGlassRequest { options, tenant, role: role.to_owned(), for_ms, reason };
-            let send = || async { ctx.admin.approvals().break_glass(request.clone()).await };
-            return Ok(ctx.admin.repeat(send).await?.id);
+            return Ok(ctx.admin.call(request).await?.id);
         }
     };
     let request = pb::AskForAccessRequest { options, tenant, wanted: Some(wanted), for_ms, reason };
-    let send = || async { ctx.admin.approvals().ask_for_access(request.clone()).await };
-    Ok(ctx.admin.repeat(send).await?.id)
+    Ok(ctx.admin.call(request).await?.id)
 }

@@ -46,8 +46,7 @@ pub(super) async fn decide(ctx: &Context) -> Outcome {
                 standing_ms,
                 on_behalf_of: String::new(),
             };
-            let send = || async { ctx.admin.approvals().decide_approval(decision.clone()).await };
-            match Box::pin(ctx.admin.repeat(send)).await {
+            match ctx.admin.call(decision).await {
                 Ok(_) => {
                     return Reply::redirect(View::ToDecide.url(ctx), notice(verdict, before.as_deref()));
                 }
@@ -97,8 +96,7 @@ pub(super) async fn withdraw(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         id: ctx.params.get("id").to_owned(),
     };
-    let send = || async { ctx.admin.approvals().end_approval(request.clone()).await };
-    match ctx.admin.repeat(send).await {
+    match ctx.admin.call(request.clone()).await {
         Err(status) if status.code() == tonic::Code::NotFound => request::gone(ctx),
         Err(status) => Err(status.into()),
         Ok(_) => {

@@ -74,7 +74,7 @@ async fn query(
     ctx: &Context,
     request: pb::QueryAuditRequest,
 ) -> Result<pb::QueryAuditResponse, ConsoleError> {
-    Ok(ctx.admin.repeat(|| async { ctx.admin.audit().query_audit(request.clone()).await }).await?)
+    Ok(ctx.admin.call(request).await?)
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {

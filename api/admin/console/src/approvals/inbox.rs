@@ -65,7 +65,7 @@ impl View {
             page_token: page_token.to_owned(),
             ..Default::default()
         };
-        Ok(ctx.admin.approvals().list_approvals(request).await?.into_inner())
+        Ok(ctx.admin.call_once(request).await?)
     }
 
     fn empty(self, ctx: &Context) -> Empty {

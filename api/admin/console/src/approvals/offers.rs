@@ -66,7 +66,7 @@ impl<'o> Item<'o> {
 
 pub(super) async fn load(ctx: &Context) -> Result<Vec<pb::OfferInfo>, ConsoleError> {
     let request = pb::ListOffersRequest { tenant: ctx.tenant.clone(), ..Default::default() };
-    Ok(ctx.admin.approvals().list_offers(request).await?.into_inner().offers)
+    Ok(ctx.admin.call_once(request).await?.offers)
 }
 
 pub(super) fn frame(ctx: &Context, title: &str) -> Page {
@@ -155,8 +155,8 @@ fn with_table(card: Card, ctx: &Context, items: &[Item<'_>], empty: impl Render)
 async fn advice(ctx: &Context, tool: &str) -> Markup {
     let action = Some(pb::question::Action::Execute(tool.to_owned()));
     let question = Some(pb::Question { tenant: ctx.tenant.clone(), action, ..Default::default() });
-    let response = ctx.admin.decisions().check(pb::CheckRequest { question, ..Default::default() }).await;
-    let Some(verdict) = response.ok().and_then(|response| response.into_inner().verdict) else {
+    let response = ctx.admin.call_once(pb::CheckRequest { question, ..Default::default() }).await;
+    let Some(verdict) = response.ok().and_then(|response| response.verdict) else {
         return Markup::default();
     };
     match verdict.reason.as_str() {
@@ -211,6 +211,6 @@ async fn administrators(ctx: &Context) -> Result<Vec<String>, ConsoleError> {
         page_size: ADMINISTRATORS_NAMED,
         ..Default::default()
     };
-    let records = ctx.admin.principals().list_principals(request).await?.into_inner().records;
+    let records = ctx.admin.call_once(request).await?.records;
     Ok(records.iter().filter_map(|record| record.principal.as_ref()).map(crate::people::name).collect())
 }

@@ -33,11 +33,11 @@ impl Request {
             id: ctx.params.get("id").to_owned(),
             ..Default::default()
         };
-        let mut details = match ctx.admin.approvals().get_approval(request).await {
+        let mut details = match ctx.admin.call_once(request).await {
             Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => {
                 return Ok(None);
             }
-            response => response?.into_inner(),
+            response => response?,
         };
         Ok(details.approval.take().map(|approval| Box::new(Self { approval, details })))
     }
@@ -107,7 +107,7 @@ impl Request {
             page_size: OTHER_REQUESTS,
             ..Default::default()
         };
-        let mut others = ctx.admin.approvals().list_approvals(request).await?.into_inner().approvals;
+        let mut others = ctx.admin.call_once(request).await?.approvals;
         others.retain(|other| other.id != *id);
         let mut card = Card::new("Requester's history").body(html! {
             h3 { "Other open requests" }

@@ -88,7 +88,7 @@ async fn results(ctx: &Context, class: DataClass) -> Result<Markup, ConsoleError
         page_token: ctx.form.get("page").to_owned(),
         named_only,
     };
-    let found = ctx.admin.data_access().list_data_access(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let own =
         found.accesses.iter().chain(&found.unattributed).filter(|entry| entry.principal_tenant == ctx.tenant);
     let callers: BTreeSet<String> = own.map(|entry| entry.principal.clone()).collect();

@@ -93,8 +93,7 @@ async fn download(ctx: &Context) -> Outcome {
         period: ctx.form.get("period").to_owned(),
         without_calls: ctx.form.get("without_calls") == "true",
     };
-    let attempt = || async { ctx.admin.evidence_packs().export_evidence_pack(request.clone()).await };
-    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
+    let mut parts = ctx.admin.call(request).await?;
     let Some(Part::Name(directory)) = parts.message().await?.and_then(|message| message.part) else {
         return Err(Status::internal("the pack begins without its name").into());
     };

@@ -27,7 +27,7 @@ async fn show(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         framework: framework.to_owned(),
     };
-    let status = ctx.admin.controls().get_control_status(request).await?.into_inner();
+    let status = ctx.admin.call_once(request).await?;
     let standards = status.standards.iter().map(|one| (one.name.as_str(), one.id.as_str()));
     let links = [("Your frameworks", "")].into_iter().chain(standards);
     let links = links.map(|(name, id)| (name, ctx.url_with(PATH, &[(FRAMEWORK_PARAM, id)]), id == framework));

@@ -41,7 +41,7 @@ async fn list(ctx: &Context, refused_only: bool) -> Result<pb::ListOwnCallsRespo
         page_size: ROWS,
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
     };
-    Ok(ctx.admin.repeat(|| async { ctx.admin.self_service().list_own_calls(request.clone()).await }).await?)
+    Ok(ctx.admin.call(request).await?)
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {

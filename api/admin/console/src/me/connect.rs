@@ -17,9 +17,7 @@ use crate::widgets::ctl_command;
 const PLACEHOLDER: &str = "https://GATEWAY";
 
 pub(super) async fn endpoints(ctx: &Context) -> Result<pb::GetOwnEndpointsResponse, ConsoleError> {
-    let get =
-        || async { ctx.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await };
-    Ok(ctx.admin.repeat(get).await?)
+    Ok(ctx.admin.call(pb::GetOwnEndpointsRequest::default()).await?)
 }
 
 /// Returns the address for clients, and a warning if none is known.

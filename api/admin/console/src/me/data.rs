@@ -34,6 +34,5 @@ pub(super) fn show(ctx: &Context) -> Outcome {
 pub(super) async fn download(ctx: &Context) -> Outcome {
     let json = export::wants_json(ctx);
     let request = pb::ExportOwnDataRequest { consistency: ctx.admin.consistency(), json, html: !json };
-    let attempt = || async { ctx.admin.self_service().export_own_data(request).await };
-    export::download(Box::pin(ctx.admin.repeat(attempt)).await?, json)
+    export::download(ctx.admin.call(request).await?, json)
 }

@@ -18,8 +18,7 @@ use crate::widgets::{ctl_command, panel};
 pub(super) const DESCRIPTION: &str = "Everything that can act in your name.";
 
 pub(super) async fn own_keys(ctx: &Context) -> Result<pb::ListOwnKeysResponse, ConsoleError> {
-    let list = || async { ctx.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await };
-    Ok(ctx.admin.repeat(list).await?)
+    Ok(ctx.admin.call(pb::ListOwnKeysRequest::default()).await?)
 }
 
 pub(super) fn has_ended(record: &pb::KeyRecord) -> bool {
@@ -154,7 +153,7 @@ pub(super) async fn revoke(ctx: &Context) -> Outcome {
     let key = keys.find(|key| key.id == ctx.params.get("id")).ok_or(ConsoleError::NotFound)?;
     let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
     let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: key.id.clone() };
-    ctx.admin.repeat(|| async { ctx.admin.principals().revoke_key(request.clone()).await }).await?;
+    ctx.admin.call(request).await?;
     match key.login {
         Some(_) => Reply::redirect(ctx.url("me/logins"), format!("Ended the login of {}.", name(key))),
         None => Reply::redirect(ctx.url("me/keys"), format!("Revoked {}.", name(key))),

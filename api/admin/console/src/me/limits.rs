@@ -11,9 +11,7 @@ use crate::outlook::measured;
 use crate::time::relative_or_never;
 
 pub(super) async fn list(ctx: &Context) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
-    let list =
-        || async { ctx.admin.self_service().list_own_limits(pb::ListOwnLimitsRequest::default()).await };
-    Ok(ctx.admin.repeat(list).await?.limits)
+    Ok(ctx.admin.call(pb::ListOwnLimitsRequest::default()).await?.limits)
 }
 
 pub(super) fn card(ctx: &Context, limits: &[pb::OwnLimit]) -> Card {

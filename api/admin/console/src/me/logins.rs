@@ -15,8 +15,7 @@ use crate::reply::{Outcome, Reply};
 
 async fn connections(ctx: &Context) -> Result<Vec<pb::OwnConnection>, ConsoleError> {
     let request = pb::ListOwnConnectionsRequest::default();
-    let list = || async { ctx.admin.self_service().list_own_connections(request).await };
-    Ok(ctx.admin.repeat(list).await?.connections)
+    Ok(ctx.admin.call(request).await?.connections)
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
@@ -111,8 +110,6 @@ pub(super) async fn disconnect(ctx: &Context) -> Outcome {
     let upstream = ctx.params.get("id");
     let request =
         pb::DisconnectUpstreamRequest { options: Some(ctx.write_options()), upstream: upstream.to_owned() };
-    ctx.admin
-        .repeat(|| async { ctx.admin.self_service().disconnect_upstream(request.clone()).await })
-        .await?;
+    ctx.admin.call(request).await?;
     Reply::redirect(ctx.url("me/logins"), format!("Disconnected {upstream}."))
 }

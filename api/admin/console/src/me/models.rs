@@ -17,7 +17,7 @@ use crate::widgets::{ctl_command, panel};
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListOwnModelsRequest::default();
-    let models = ctx.admin.self_service().list_own_models(request).await?.into_inner().models;
+    let models = ctx.admin.call_once(request).await?.models;
     let page = Page::new("My models")
         .description(
             "The models that your roles give you through the gateway, with the same key as your tools.",

@@ -79,8 +79,7 @@ pub(super) async fn create(ctx: &Context) -> Outcome {
         projects: Vec::new(),
         tools: patterns.map(str::to_owned).collect(),
     };
-    let send = || async { ctx.admin.self_service().create_own_key(request.clone()).await };
-    match ctx.admin.repeat(send).await {
+    match ctx.admin.call(request).await {
         Ok(created) => shown_once(ctx, &created, &known.address).reply(),
         Err(status) if only1mcp_client::error_code(&status) == "SECRET_NOT_RECOVERABLE" => {
             let text = "A key is shown only once. If you did not copy it, revoke it and create another.";

@@ -88,7 +88,7 @@ async fn report(
         zone: ctx.calendar.zone_name().to_owned(),
         ..Default::default()
     };
-    Ok(ctx.admin.repeat(|| async { ctx.admin.costs().report_costs(request.clone()).await }).await?)
+    Ok(ctx.admin.call(request).await?)
 }
 
 fn cost(group: &pb::CostGroup) -> String {

@@ -22,7 +22,7 @@ const CHOICES_MAX: usize = 12;
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let name = ctx.params.raw("name").to_owned();
     let request = pb::ListToolsRequest { tenant: ctx.tenant.clone(), name, ..Default::default() };
-    let listed = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+    let listed = ctx.admin.call(request).await?;
     let outlooks = outlooks(ctx, &listed.tools).await?;
     let (tool, outlook) = listed.tools.first().zip(outlooks.first()).ok_or(ConsoleError::NotFound)?;
     let action = match outlook.status() {

@@ -37,10 +37,9 @@ pub(super) async fn outlooks(
         with_outlook: true,
         questions: tools.iter().map(question).collect(),
     };
-    let check = || async { ctx.admin.decisions().check_many(request.clone()).await };
     Ok(ctx
         .admin
-        .repeat(check)
+        .call(request)
         .await?
         .verdicts
         .into_iter()
@@ -77,7 +76,7 @@ async fn list(ctx: &Context) -> Result<Markup, ConsoleError> {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let listed = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+    let listed = ctx.admin.call(request).await?;
     let outlooks = outlooks(ctx, &listed.tools).await?;
     let mut table = Table::new("Tools").column("Tool").column("Description").column("Access").actions();
     for (tool, outlook) in listed.tools.iter().zip(&outlooks) {

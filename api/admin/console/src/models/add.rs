@@ -188,8 +188,8 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
 async fn is_shared(ctx: &Context) -> bool {
     let request =
         pb::GetUpstreamRequest { tenant: ctx.tenant.clone(), upstream: id(ctx), ..Default::default() };
-    let found = ctx.admin.upstreams().get_upstream(request).await.ok();
-    found.and_then(|found| found.into_inner().record?.upstream).is_some_and(|one| one.tenant != ctx.tenant)
+    let found = ctx.admin.call_once(request).await.ok();
+    found.and_then(|found| found.record?.upstream).is_some_and(|one| one.tenant != ctx.tenant)
 }
 
 #[cfg(test)]

@@ -64,8 +64,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
             price: Some(to_message(&one.entry, &ctx.tenant, None)),
             imported: true,
         };
-        let send = || async { ctx.admin.prices().put_price(request.clone()).await };
-        match Box::pin(ctx.admin.repeat(send)).await.map_err(ConsoleError::from) {
+        match ctx.admin.call(request).await.map_err(ConsoleError::from) {
             Ok(_) => imported += 1,
             Err(error) if error.status().is_server_error() => return Err(error),
             Err(error) => problems.push(format!("{}: {error}", one.entry.id)),

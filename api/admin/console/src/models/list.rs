@@ -26,7 +26,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let list = ctx.admin.upstreams().list_upstreams(request).await?.into_inner();
+    let list = ctx.admin.call_once(request).await?;
     let add = |class| ctx.link_button(add::PATH, class, html! { (icon(icons::LuPlus)) "Add provider" });
     let spend = ctx.link("costs", &[("request_type", "model"), ("by", "model")]);
     let mut page = Page::new("Models")

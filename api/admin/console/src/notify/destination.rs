@@ -142,8 +142,8 @@ impl Destination {
         });
         request.set_timeout(TEST_TIMEOUT);
         let is_plain = self.new.as_ref().is_some_and(|sink| sink.secret.starts_with("http://"));
-        let problem = match Box::pin(ctx.admin.sinks().test_sink(request)).await {
-            Ok(response) => response.into_inner().problem,
+        let problem = match ctx.admin.call_once(request).await {
+            Ok(response) => response.problem,
             Err(status) if is_plain && status.code() == Code::PermissionDenied => {
                 return Ok(Some(Rejection::at(
                     self.field,

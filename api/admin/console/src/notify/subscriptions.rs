@@ -27,7 +27,7 @@ pub(super) struct Subscription {
 
 pub(crate) async fn sinks(ctx: &Context) -> Result<Vec<pb::SinkStatus>, ConsoleError> {
     let request = pb::ListSinksRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
-    Ok(ctx.admin.sinks().list_sinks(request).await?.into_inner().sinks)
+    Ok(ctx.admin.call_once(request).await?.sinks)
 }
 
 /// Whether the alert is enabled, but none of its sinks is.
@@ -40,7 +40,7 @@ impl Subscription {
         let (tenant, kind) = (ctx.tenant.clone(), "alert".to_owned());
         // One page has more than a tenant can have.
         let request = pb::ListRecordsRequest { tenant, kind, page_size: PAGE_SIZE, ..Default::default() };
-        let records = ctx.admin.records().list_records(request).await?.into_inner().records;
+        let records = ctx.admin.call_once(request).await?.records;
         let mut all: Vec<Self> = records.into_iter().filter_map(|known| Self::stored(known, sinks)).collect();
         for (watch, id, label, hint) in USUAL {
             let like = || all.iter().map(|one| &one.alert).filter(|alert| alert.watch == watch);

@@ -28,7 +28,7 @@ const LABELS: [(&str, &str); 8] = [
 ];
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
-    let status = ctx.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    let status = ctx.admin.call_once(pb::StatusRequest {}).await?;
     let of_cluster =
         status.capacity.iter().filter(|usage| usage.tenant.is_empty()).map(|usage| ("Cluster", usage));
     let of_nodes =

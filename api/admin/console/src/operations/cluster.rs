@@ -109,8 +109,7 @@ fn upgrade(ctx: &Context, status: &pb::StatusResponse) -> Markup {
 
 pub(super) async fn finish_upgrade(ctx: &Context) -> Outcome {
     let request = pb::FinishUpgradeRequest { options: Some(ctx.write_options()) };
-    let send = || async { ctx.admin.cluster().finish_upgrade(request.clone()).await };
-    let level = ctx.admin.repeat(send).await?.feature_level;
+    let level = ctx.admin.call(request).await?.feature_level;
     Reply::redirect(ctx.url("cluster"), format!("The cluster is now at feature level {level}."))
 }
 

@@ -24,11 +24,11 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             return Ok::<_, Status>(None);
         }
         let request = pb::GetSignersRequest { consistency: ctx.admin.consistency() };
-        Ok(Some(ctx.admin.audit().get_signers(request).await?.into_inner()))
+        Ok(Some(ctx.admin.call_once(request).await?))
     };
     let erasure = async {
         let request = pb::GetErasureRequest { consistency: ctx.admin.consistency() };
-        ctx.admin.subjects().get_erasure(request).await
+        ctx.admin.call_once(request).await
     };
     let (observation, signers, erasure) =
         tokio::try_join!(Box::pin(Observation::read(&ctx.admin, &METRICS)), signers, erasure)?;
@@ -37,7 +37,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .add(certificates(ctx, &members))
         .add(encryption(ctx, &members))
         .add(html! { @if let Some(signers) = &signers { (signing(status, signers)) } })
-        .add(personal(ctx, erasure.get_ref()))
+        .add(personal(ctx, &erasure))
         .reply()
 }
 

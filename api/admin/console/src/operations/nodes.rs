@@ -128,7 +128,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 
 pub(super) async fn lead(ctx: &Context) -> Outcome {
     let request = pb::TransferLeaderRequest { node: id(ctx)? };
-    ctx.admin.repeat(|| async { ctx.admin.cluster().transfer_leader(request).await }).await?;
-    let status = ctx.admin.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    ctx.admin.call(request).await?;
+    let status = ctx.admin.call_once(pb::StatusRequest {}).await?;
     Reply::redirect(ctx.url("cluster"), format!("{} is now the leader.", name(&status, request.node)))
 }

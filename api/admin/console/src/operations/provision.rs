@@ -121,7 +121,7 @@ async fn create(
         dry_run,
         ..Default::default()
     };
-    admin.repeat(|| async { admin.records().apply(request.clone()).await }).await?;
+    admin.call(request).await?;
     Ok(())
 }
 
@@ -231,6 +231,5 @@ async fn create_key(
         ttl_ms: KEY_LIFETIME_MS,
         ..Default::default()
     };
-    let send = || async { ctx.admin.principals().create_key(request.clone()).await };
-    shown_once(ctx.admin.repeat(send).await.map(|response| response.key))
+    shown_once(ctx.admin.call(request).await.map(|response| response.key))
 }

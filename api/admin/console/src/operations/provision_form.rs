@@ -56,20 +56,18 @@ impl NewTenant {
 
 impl Choices {
     pub(super) async fn read(ctx: &Context) -> Result<Self, ConsoleError> {
-        let (mut cluster, mut tenants) = (ctx.admin.cluster(), ctx.admin.tenants());
         let (status, tiers) = tokio::try_join!(
-            cluster.status(pb::StatusRequest {}),
-            tenants.list_templates(pb::ListTemplatesRequest {})
+            ctx.admin.call_once(pb::StatusRequest {}),
+            ctx.admin.call_once(pb::ListTemplatesRequest {})
         )?;
         let templates = Recipe::built_in().and_then(|recipe| {
             let all = recipe.templates.iter();
-            all.map(|(name, template)| anyhow::Ok((name.clone(), template.new_tenant("", tiers.get_ref())?)))
-                .collect()
+            all.map(|(name, template)| anyhow::Ok((name.clone(), template.new_tenant("", &tiers)?))).collect()
         });
         let mut templates: Vec<(String, Tenant)> =
             templates.map_err(|error| tonic::Status::internal(error.to_string()))?;
-        templates.sort_by_key(|(_, tenant)| (tenant.tier != tiers.get_ref().default_tier, tenant.tier));
-        Ok(Self { status: status.into_inner(), templates })
+        templates.sort_by_key(|(_, tenant)| (tenant.tier != tiers.default_tier, tenant.tier));
+        Ok(Self { status, templates })
     }
 
     /// Returns the values of a new form. People usually reach the gateway where the operator reaches the console.

@@ -21,7 +21,7 @@ pub(super) async fn list(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         ..Default::default()
     };
-    let statuses = ctx.admin.schedules().list_schedules(request).await?.into_inner().schedules;
+    let statuses = ctx.admin.call_once(request).await?.schedules;
     let text = "Add a schedule to send a cost report, a dashboard or the result of a query every day, week or month.";
     let empty = Empty::new(icons::LuCalendarClock, "No schedules yet", text)
         .action(new_button(ctx, "schedule", PATH, ""));
@@ -100,6 +100,6 @@ pub(super) async fn run(ctx: &Context) -> Outcome {
         schedule: id.to_owned(),
         ..Default::default()
     };
-    ctx.admin.repeat(|| async { ctx.admin.schedules().run_schedule(request.clone()).await }).await?;
+    ctx.admin.call(request).await?;
     Reply::redirect(ctx.url(PATH), format!("A run of {id} has started. Reload this page to see its result."))
 }

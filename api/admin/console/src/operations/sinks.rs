@@ -101,7 +101,7 @@ pub(super) async fn test(ctx: &Context) -> Outcome {
         definition: None,
     });
     request.set_timeout(TEST_TIMEOUT);
-    let problem = ctx.admin.sinks().test_sink(request).await?.into_inner().problem;
+    let problem = ctx.admin.call_once(request).await?.problem;
     if problem.is_empty() {
         return Reply::redirect(ctx.url("sinks"), format!("{id} accepted the test."));
     }

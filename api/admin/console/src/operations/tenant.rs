@@ -32,11 +32,11 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 async fn page(ctx: &Context, notice: Markup) -> Result<Page, ConsoleError> {
     let id = id(ctx)?;
     let request = pb::GetTenantRequest { consistency: ctx.admin.consistency(), tenant: id.to_string() };
-    let response = match ctx.admin.tenants().get_tenant(request).await {
+    let response = match ctx.admin.call_once(request).await {
         Err(status) if error_code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => {
             return Err(ConsoleError::NotFound);
         }
-        response => response?.into_inner(),
+        response => response?,
     };
     let record = response.record.ok_or(ConsoleError::NotFound)?;
     let tenant = record.tenant.ok_or(ConsoleError::NotFound)?;
@@ -175,7 +175,7 @@ pub(super) async fn purge(ctx: &Context) -> Outcome {
         return Box::pin(page(ctx, notice)).await?.status(StatusCode::UNPROCESSABLE_ENTITY).reply();
     }
     let request = pb::PurgeTenantRequest { options: Some(ctx.write_options()), tenant: tenant.clone() };
-    ctx.admin.repeat(|| async { ctx.admin.tenants().purge_tenant(request.clone()).await }).await?;
+    ctx.admin.call(request).await?;
     Reply::redirect(ctx.url(&path(&tenant, "")), "The purge has begun.")
 }
 
@@ -183,7 +183,7 @@ async fn set_status(ctx: &Context, status: TenantStatus, notice: &str) -> Outcom
     let tenant = id(ctx)?.to_string();
     let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
     let request = pb::SetTenantStatusRequest { options, tenant: tenant.clone(), status: status.into() };
-    ctx.admin.repeat(|| async { ctx.admin.tenants().set_tenant_status(request.clone()).await }).await?;
+    ctx.admin.call(request).await?;
     Reply::redirect(ctx.url(&path(&tenant, "")), notice)
 }
 
@@ -202,8 +202,7 @@ pub(super) async fn create_invitation(
         invite: true,
         invite_to_provider: String::new(),
     };
-    let send = || async { ctx.admin.principals().reset_credential(request.clone()).await };
-    shown_once(ctx.admin.repeat(send).await.map(|response| response.invitation))
+    shown_once(ctx.admin.call(request).await.map(|response| response.invitation))
 }
 
 /// Returns a new secret, or an empty text if its write was repeated.

@@ -58,7 +58,7 @@ pub(super) async fn list(ctx: &Context) -> Outcome {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         search: search.to_owned(),
     };
-    let page = ctx.admin.tenants().list_tenants(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     let empty =
         Empty::new(icons::LuSearchX, "No tenant matches", "Search for a part of a tenant's name or ID.");
     let table = Table::new("Tenants").column("Tenant").column("Status").column("Tier").column("Runs on");

@@ -103,8 +103,7 @@ async fn upstreams(ctx: &Context) -> Findings {
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page =
-        ctx.admin.repeat(|| async { ctx.admin.upstreams().list_upstreams(request.clone()).await }).await?;
+    let page = ctx.admin.call(request).await?;
     let mut findings = Vec::new();
     for record in &page.records {
         let id = record.upstream.as_ref().map_or("", |upstream| upstream.id.as_str());
@@ -142,7 +141,7 @@ async fn alerts(ctx: &Context) -> Findings {
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page = ctx.admin.repeat(|| async { ctx.admin.records().list_records(request.clone()).await }).await?;
+    let page = ctx.admin.call(request).await?;
     let url = ctx.link("alerts", &[]).or_else(|| ctx.link("audit", &[("show", "alerts")]));
     let finding = |known: pb::KnownRecord| {
         let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
@@ -162,8 +161,7 @@ async fn sinks(ctx: &Context) -> Findings {
         return Ok(Vec::new());
     }
     let request = pb::ListSinksRequest { tenant: ctx.tenant.clone(), ..Default::default() };
-    let sinks =
-        ctx.admin.repeat(|| async { ctx.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+    let sinks = ctx.admin.call(request).await?.sinks;
     let url = ctx.link("sinks", &[]);
     let failing = sinks.into_iter().filter(|sink| sink.enabled && sink.attempts > 0).map(|sink| Finding {
         tone: Tone::Danger,
@@ -180,7 +178,7 @@ async fn quotas(ctx: &Context) -> Findings {
         return Ok(Vec::new());
     }
     let request = pb::GetTenantRequest { tenant: ctx.tenant.clone(), ..Default::default() };
-    let tenant = ctx.admin.repeat(|| async { ctx.admin.tenants().get_tenant(request.clone()).await }).await?;
+    let tenant = ctx.admin.call(request).await?;
     let nearly_full = tenant.capacity.into_iter().filter(|usage| usage.warning).map(|usage| {
         let (tone, state) = if usage.used >= usage.limit {
             (Tone::Danger, "reached")
@@ -214,11 +212,7 @@ async fn budgets(ctx: &Context) -> Findings {
         ..Default::default()
     };
     // A request examines a limited number of accounts, so the first page may be empty.
-    let fetch = |page_token: String| {
-        let request = pb::ListAccountsRequest { page_token, ..request.clone() };
-        async move { ctx.admin.budgets().list_accounts(request).await }
-    };
-    let mut accounts = Box::pin(ctx.admin.pages(fetch)).await?;
+    let mut accounts = ctx.admin.list_all(request).await?;
     accounts.sort_by_key(|account| Reverse(used_percent(account)));
     let subjects = accounts.iter().take(NAMED_MAX + 1).filter_map(|account| account.name.as_ref());
     let subjects =
@@ -257,8 +251,7 @@ async fn approvals(ctx: &Context) -> Findings {
         page_size: ROWS_MAX,
         ..Default::default()
     };
-    let page =
-        ctx.admin.repeat(|| async { ctx.admin.approvals().list_approvals(request.clone()).await }).await?;
+    let page = ctx.admin.call(request.clone()).await?;
     let oldest_ms = page.approvals.iter().map(|approval| approval.asked_at_ms).min();
     let finding = oldest_ms.map(|oldest_ms| Finding {
         tone: Tone::Info,
@@ -288,11 +281,7 @@ async fn keys(ctx: &Context) -> Findings {
         ..Default::default()
     };
     // A request examines a limited number of keys, including logins and those of other tenants.
-    let fetch = |page_token: String| {
-        let request = pb::ListKeysRequest { page_token, ..request.clone() };
-        async move { ctx.admin.principals().list_keys(request).await }
-    };
-    let records = Box::pin(ctx.admin.pages(fetch)).await?;
+    let records = ctx.admin.list_all(request).await?;
     let keys = records.iter().filter_map(|record| record.key.as_ref()).filter(|key| key.run_as.is_none());
     let expiries: Vec<u64> = keys.filter_map(|key| key.expires_at_ms).collect();
     let finding = expiries.iter().min().map(|first_ms| Finding {

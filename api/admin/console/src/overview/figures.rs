@@ -92,7 +92,7 @@ pub(super) async fn spend(ctx: &Context) -> Markup {
         compare_with: Some(pb::CostPeriod { from_ms: earlier(from_ms), to_ms: earlier(to_ms) }),
         ..Default::default()
     };
-    let report = ctx.admin.repeat(|| async { ctx.admin.costs().report_costs(request.clone()).await }).await;
+    let report = ctx.admin.call(request).await;
     let stat = match report {
         Ok(report) => spend_stat(report),
         Err(status) => Stat::new("Spend", "–")

@@ -155,6 +155,6 @@ async fn records(ctx: &Context, kind: &str) -> Result<Vec<Value>, ConsoleError> 
         page_size: EXAMINED_RECORDS,
         ..Default::default()
     };
-    let page = ctx.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     Ok(page.records.iter().filter_map(|known| to_complete_value(known.record.as_ref()?)).collect())
 }

@@ -41,13 +41,12 @@ fn request(ctx: &Context, days: u32) -> pb::SummarizeCallsRequest {
 
 /// Returns what the node has summarized so far.
 pub(crate) async fn summarize(ctx: &Context, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
-    let attempt = || async { ctx.admin.traffic().summarize_calls(without_waiting(request(ctx, days))).await };
-    Ok(ctx.admin.repeat(attempt).await?)
+    Ok(ctx.admin.call(without_waiting(request(ctx, days))).await?)
 }
 
 /// Waits while the node summarizes the period. Returns whether it has finished.
 pub(super) async fn wait_for_summaries(ctx: &Context, days: u32) -> Result<bool, ConsoleError> {
-    Ok(ctx.admin.traffic().summarize_calls(request(ctx, days)).await?.into_inner().missing_hours == 0)
+    Ok(ctx.admin.call_once(request(ctx, days)).await?.missing_hours == 0)
 }
 
 /// Formats a time as the pages of the audit log and of costs read it.

@@ -22,10 +22,7 @@ pub(super) async fn unpriced(ctx: &Context) -> Findings {
         return Ok(Vec::new());
     }
     let request = pb::ListUnpricedItemsRequest { tenant: ctx.tenant.clone(), ..Default::default() };
-    let found = ctx
-        .admin
-        .repeat(|| async { ctx.admin.decisions().list_unpriced_items(request.clone()).await })
-        .await?;
+    let found = ctx.admin.call(request).await?;
     let mut findings = Vec::new();
     for (is_model, total, [one, many]) in
         [(false, found.tools, ["tool is", "tools are"]), (true, found.models, ["model is", "models are"])]
@@ -69,8 +66,7 @@ pub(super) async fn silent_alerts(ctx: &Context) -> Findings {
     }
     let mut alerts = alerts_of(&ctx.admin, &ctx.tenant).await?;
     let request = pb::ListSinksRequest { tenant: ctx.tenant.clone(), ..Default::default() };
-    let sinks =
-        ctx.admin.repeat(|| async { ctx.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+    let sinks = ctx.admin.call(request).await?.sinks;
     alerts.retain(|alert| {
         alert.enabled && !sinks.iter().any(|sink| sink.enabled && alert.sinks.contains(&sink.id))
     });

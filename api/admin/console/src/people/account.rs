@@ -116,8 +116,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         invite: step == "invite",
         invite_to_provider: String::new(),
     };
-    let send = || async { ctx.admin.principals().reset_credential(request.clone()).await };
-    let done = Box::pin(ctx.admin.repeat(send)).await?;
+    let done = ctx.admin.call(request).await?;
     let mail = match done.not_mailed.as_str() {
         "" => "The person was notified by email.".to_owned(),
         why => format!("No email was sent: {why}."),

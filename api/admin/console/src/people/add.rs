@@ -79,8 +79,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         }
         Err(rejection) => return page(ctx, &rejection),
     };
-    let send = || async { ctx.admin.principals().create_principal(request.clone()).await };
-    let rejection = match Box::pin(ctx.admin.repeat(send)).await {
+    let rejection = match ctx.admin.call(request).await {
         Ok(created) => {
             let (url, notice) = match ctx.link(&person::path(&created.principal), &[]) {
                 Some(url) => (url, "The service account was added. Next, grant it a role and create a key."),

@@ -44,7 +44,7 @@ impl<'a> Grants<'a> {
             Side::OfPerson(id) => id.clone_into(&mut request.principal),
             Side::OfRole(id) => id.clone_into(&mut request.role),
         }
-        let list = ctx.admin.roles().list_grants(request).await?.into_inner();
+        let list = ctx.admin.call_once(request).await?;
         let mut ids = BTreeSet::new();
         for grant in list.records.iter().filter_map(|record| record.grant.as_ref()) {
             ids.insert(grant.principal.clone());

@@ -19,7 +19,7 @@ pub(super) async fn list(
     filter: pb::ListGroupsRequest,
 ) -> Result<pb::ListGroupsResponse, ConsoleError> {
     let request = pb::ListGroupsRequest { tenant: ctx.tenant.clone(), page_size: WINDOW_ROWS, ..filter };
-    Ok(ctx.admin.principals().list_groups(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 pub(super) fn name(group: &pb::GroupInfo) -> String {

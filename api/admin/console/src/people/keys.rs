@@ -23,7 +23,7 @@ async fn list(ctx: &Context, id: &str, logins: bool) -> Result<pb::ListKeysRespo
         order_by: "created desc".to_owned(),
         ..Default::default()
     };
-    Ok(ctx.admin.principals().list_keys(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 fn describe(key: &m::ApiKeyInfo) -> Markup {

@@ -64,7 +64,7 @@ async fn search(ctx: &Context) -> Result<pb::ListPrincipalsResponse, ConsoleErro
         order_by: order(ctx).order_by(ctx),
         ..Default::default()
     };
-    Ok(ctx.admin.principals().list_principals(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 /// Returns the name of the group in the URL.

@@ -82,8 +82,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         tools: comma_list(&ctx.form, "tools"),
         ..Default::default()
     };
-    let send = || async { ctx.admin.principals().create_key(request.clone()).await };
-    let created = match Box::pin(ctx.admin.repeat(send)).await {
+    let created = match ctx.admin.call(request).await {
         Ok(created) => created,
         Err(status) => {
             return form(ctx, &Rejection::of(status, &[("label", "label"), ("tools", "tools")])?).await;

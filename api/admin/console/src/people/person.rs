@@ -57,16 +57,14 @@ pub(super) async fn plain_record(
     name: &str,
 ) -> Result<Option<m::plain_record::Kind>, ConsoleError> {
     let name = pb::RecordName { kind: kind.to_owned(), tenant: ctx.tenant.clone(), name: name.to_owned() };
-    let response = match ctx
-        .admin
-        .records()
-        .get_record(pb::GetRecordRequest { name: Some(name), ..Default::default() })
-        .await
-    {
-        // Below its feature level, the kind is unknown.
-        Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => return Ok(None),
-        response => response?.into_inner(),
-    };
+    let response =
+        match ctx.admin.call_once(pb::GetRecordRequest { name: Some(name), ..Default::default() }).await {
+            // Below its feature level, the kind is unknown.
+            Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => {
+                return Ok(None);
+            }
+            response => response?,
+        };
     Ok(match response.record.and_then(|known| known.record?.kind) {
         Some(pb::record::Kind::Plain(plain)) => plain.kind,
         _ => None,
@@ -149,7 +147,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         principal: ctx.params.get("id").to_owned(),
         ..Default::default()
     };
-    let record = ctx.admin.principals().get_principal(request).await?.into_inner().record;
+    let record = ctx.admin.call_once(request).await?.record;
     let principal = &record.and_then(|record| record.principal).ok_or(ConsoleError::NotFound)?;
     let (id, name) = (principal.id.as_str(), name(principal));
     let (grants, keys, account, groups, attribution) = tokio::try_join!(

@@ -21,7 +21,7 @@ async fn load(ctx: &Context) -> Result<pb::GetRoleResponse, ConsoleError> {
         role: ctx.params.get("id").to_owned(),
         ..Default::default()
     };
-    Ok(ctx.admin.roles().get_role(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 fn permissions_card(ctx: &Context, role: &m::Role, ancestors: &[m::Role]) -> Card {

@@ -48,7 +48,7 @@ pub(crate) async fn list(
         skip_generated: true,
         ..Default::default()
     };
-    let mut found = ctx.admin.roles().list_roles(request).await?.into_inner();
+    let mut found = ctx.admin.call_once(request).await?;
     let roles = found.records.iter_mut().filter_map(|record| record.role.as_mut()).collect();
     name_owners(ctx, roles).await;
     Ok(found)

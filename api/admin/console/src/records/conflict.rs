@@ -128,8 +128,7 @@ async fn last_actor(ctx: &Context, kind: &str, name: &str) -> Option<(String, St
         search_ms: SEARCH_MS,
         ..Default::default()
     };
-    let found =
-        ctx.admin.audit().query_audit(crate::progress::without_waiting(request)).await.ok()?.into_inner();
+    let found = ctx.admin.call_once(crate::progress::without_waiting(request)).await.ok()?;
     let mut events =
         found.records.into_iter().filter_map(|record| Event::decode(record).ok()).map(|event| event.content);
     let change = events.find(|event| event.before_state.is_some() || event.after_state.is_some())?;

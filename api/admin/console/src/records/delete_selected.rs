@@ -118,5 +118,5 @@ async fn apply(
         if_revisions: records.iter().map(|record| record.revision).collect(),
         ..Default::default()
     };
-    Box::pin(ctx.admin.repeat(|| async { ctx.admin.records().apply(request.clone()).await })).await
+    ctx.admin.call(request).await
 }

@@ -112,8 +112,7 @@ async fn fetch(ctx: &Context, kind: RecordKind) -> Result<pb::ListRecordsRespons
             page_token: found.next_page_token,
             search: ctx.query.get("q").to_owned(),
         };
-        let page =
-            ctx.admin.repeat(|| async { ctx.admin.records().list_records(request.clone()).await }).await?;
+        let page = ctx.admin.call(request).await?;
         found.records.extend(page.records);
         found.next_page_token = page.next_page_token;
         if (!is_sorted && !found.records.is_empty()) || found.next_page_token.is_empty() {

@@ -107,7 +107,7 @@ async fn stored(ctx: &Context, kind: &str, fields: &[&str]) -> Vec<String> {
         page_size: SUGGESTIONS_MAX,
         ..Default::default()
     };
-    let records = ctx.admin.records().list_records(request).await.map(|found| found.into_inner().records);
+    let records = ctx.admin.call_once(request).await.map(|found| found.records);
     let text = |known: pb::KnownRecord| {
         let value = to_complete_value(&known.record?)?;
         fields.iter().find_map(|field| Some(value.get(*field)?.as_str()?.to_owned()))
@@ -121,17 +121,17 @@ async fn listed(ctx: &Context, kind: &str) -> Option<Vec<String>> {
     Some(match kind {
         "upstream" if ctx.may(&pb::upstreams_methods::LIST_UPSTREAMS) => {
             let request = pb::ListUpstreamsRequest { tenant, page_size, ..Default::default() };
-            let found = admin.upstreams().list_upstreams(request).await.ok()?.into_inner();
+            let found = admin.call_once(request).await.ok()?;
             found.records.into_iter().filter_map(|record| Some(record.upstream?.id)).collect()
         }
         "tool" if ctx.may(&pb::tools_methods::LIST_TOOLS) => {
             let request = pb::ListToolsRequest { tenant, page_size, ..Default::default() };
-            let found = admin.tools().list_tools(request).await.ok()?.into_inner();
+            let found = admin.call_once(request).await.ok()?;
             found.tools.into_iter().map(|tool| tool.name).collect()
         }
         "group" if ctx.may(&pb::principals_methods::LIST_GROUPS) => {
             let request = pb::ListGroupsRequest { tenant, page_size, ..Default::default() };
-            let found = admin.principals().list_groups(request).await.ok()?.into_inner();
+            let found = admin.call_once(request).await.ok()?;
             found.groups.into_iter().map(|group| group.name).collect()
         }
         "cost_center" if ctx.has(&Permission::CostView) => {
@@ -145,12 +145,7 @@ async fn listed(ctx: &Context, kind: &str) -> Option<Vec<String>> {
                 groups_max: page_size,
                 ..Default::default()
             };
-            let found = admin
-                .costs()
-                .report_costs(crate::progress::without_waiting(request))
-                .await
-                .ok()?
-                .into_inner();
+            let found = admin.call_once(crate::progress::without_waiting(request)).await.ok()?;
             found.groups.into_iter().map(|group| group.key).collect()
         }
         _ => return None,

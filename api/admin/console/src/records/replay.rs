@@ -42,8 +42,7 @@ pub(super) struct Replay {
 
 impl Replay {
     pub(super) async fn run(admin: &AdminClient, request: pb::RehearsePolicyRequest) -> Result<Self, Status> {
-        let mut stream =
-            admin.repeat(|| async { admin.policy().rehearse_policy(request.clone()).await }).await?;
+        let mut stream = admin.call(request).await?;
         let mut replay = Self::default();
         while let Some(message) = stream.message().await? {
             match message.part {

@@ -23,7 +23,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
     let record = edit.map(|(_, record)| record);
     let request =
         pb::ApplyRequest { dry_run: true, ..target.request(record, Some(pb::WriteOptions::default())) };
-    let dry_run = ctx.admin.repeat(|| async { ctx.admin.records().apply(request.clone()).await }).await?;
+    let dry_run = ctx.admin.call(request).await?;
     let difference = dry_run.differences.first();
     let result = difference.and_then(|difference| difference.after.as_ref().or(difference.before.as_ref()));
     let value = result.or(record).and_then(to_complete_value).unwrap_or_default();

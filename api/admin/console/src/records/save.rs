@@ -80,8 +80,8 @@ async fn apply(ctx: &Context, mut request: pb::ApplyRequest) -> Result<pb::Apply
     if free_prices::is_chosen(ctx) {
         request.if_revisions.extend(request.options.as_mut().and_then(|options| options.if_revision.take()));
         let trial = pb::ApplyRequest { dry_run: true, ..request.clone() };
-        let dry_run = admin.repeat(|| async { admin.records().apply(trial.clone()).await }).await?;
+        let dry_run = admin.call(trial).await?;
         free_prices::add(ctx, &dry_run, &mut request);
     }
-    admin.repeat(|| async { admin.records().apply(request.clone()).await }).await
+    admin.call(request).await
 }

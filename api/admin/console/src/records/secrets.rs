@@ -13,8 +13,7 @@ use crate::widgets::{ctl_command, panel};
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::GetSecretStatusRequest { tenant: ctx.tenant.clone() };
-    let status =
-        ctx.admin.repeat(|| async { ctx.admin.records().get_secret_status(request.clone()).await }).await?;
+    let status = ctx.admin.call(request).await?;
     let mut table = Table::new("Secret references")
         .column("Record")
         .column("Reference")

@@ -49,7 +49,7 @@ pub(super) async fn fetch(
     let name =
         pb::RecordName { kind: kind.name().to_owned(), tenant: ctx.tenant.clone(), name: name.to_owned() };
     let request = pb::GetRecordRequest { consistency: ctx.admin.consistency(), name: Some(name) };
-    Ok(ctx.admin.repeat(|| async { ctx.admin.records().get_record(request.clone()).await }).await?)
+    Ok(ctx.admin.call(request).await?)
 }
 
 fn submitted_base(ctx: &Context) -> Option<Box<pb::Record>> {

@@ -32,7 +32,7 @@ pub(super) async fn card(ctx: &Context, id: &str) -> Result<Markup, ConsoleError
         search_ms: SEARCH_MS,
         ..Default::default()
     };
-    let found = ctx.admin.audit().query_audit(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let all = ctx.url_with("audit", &[("show", "all"), ("q", part)]);
     if found.records.is_empty() {
         let advice = html! {

@@ -39,13 +39,12 @@ async fn of_kind(ctx: &Context, kind: &str, query: &str) -> Result<Vec<Hit>, Sta
             page_size: CANDIDATES,
             ..Default::default()
         };
-        page = Some(ctx.admin.records().list_records(request).await?.into_inner());
+        page = Some(ctx.admin.call_once(request).await?);
     }
     let is_complete = page.as_ref().is_some_and(|page| page.next_page_token.is_empty());
     let mut candidates = page.unwrap_or_default().records;
     if !is_complete {
-        let exact =
-            ctx.admin.records().get_record(pb::GetRecordRequest { consistency, name: Some(name) }).await;
+        let exact = ctx.admin.call_once(pb::GetRecordRequest { consistency, name: Some(name) }).await;
         candidates.extend(if_exists(exact)?.and_then(|found| found.record));
     }
     candidates.sort_by_key(|known| known.name.as_ref().is_none_or(|name| name.name != query));
@@ -65,15 +64,14 @@ async fn approval(ctx: &Context, id: &str) -> Result<Option<Hit>, Status> {
     let Some(url) = ctx.link(&format!("approvals/{}", segment(id)), &[]) else { return Ok(None) };
     let request =
         pb::GetApprovalRequest { tenant: ctx.tenant.clone(), id: id.to_owned(), ..Default::default() };
-    let found =
-        if_exists(ctx.admin.approvals().get_approval(request).await)?.and_then(|found| found.approval);
+    let found = if_exists(ctx.admin.call_once(request).await)?.and_then(|found| found.approval);
     Ok(found
         .map(|approval| Hit::new(url, icons::LuInbox, &format!("Approval request {id}"), &approval.status)))
 }
 
-fn if_exists<T>(response: Result<tonic::Response<T>, Status>) -> Result<Option<T>, Status> {
+fn if_exists<T>(response: Result<T, Status>) -> Result<Option<T>, Status> {
     match response {
         Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => Ok(None),
-        response => Ok(Some(response?.into_inner())),
+        response => response.map(Some),
     }
 }

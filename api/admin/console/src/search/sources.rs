@@ -30,7 +30,7 @@ pub(super) async fn people(ctx: &Context, query: &str) -> Result<Hits, Status> {
         page_size: HITS,
         ..Default::default()
     };
-    let found = ctx.admin.principals().list_principals(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let hit = |principal: &m::Principal| {
         let icon = if principal.kind() == m::PrincipalKind::Service { icons::LuBot } else { icons::LuUser };
         let note = if principal.email.is_empty() { &principal.id } else { &principal.email };
@@ -51,7 +51,7 @@ pub(super) async fn roles(ctx: &Context, query: &str) -> Result<Hits, Status> {
         page_size: HITS,
         ..Default::default()
     };
-    let found = ctx.admin.roles().list_roles(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let hit = |role: &m::Role| {
         Hit::new(
             ctx.url(&format!("roles/{}", segment(&role.id))),
@@ -77,7 +77,7 @@ pub(super) async fn upstreams(ctx: &Context, query: &str) -> Result<Hits, Status
         page_size: CANDIDATES,
         ..Default::default()
     };
-    let found = ctx.admin.records().list_records(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let hit = |known: &pb::KnownRecord| {
         let Some(pb::record::Kind::Upstream(upstream)) = &known.record.as_ref()?.kind else { return None };
         let (path, icon) = match upstream.models {
@@ -109,7 +109,7 @@ pub(super) async fn keys(ctx: &Context, query: &str) -> Result<Hits, Status> {
             page_size: HITS,
             ..Default::default()
         };
-        let found = ctx.admin.principals().list_keys(request).await?.into_inner();
+        let found = ctx.admin.call_once(request).await?;
         let list = found.records.iter().filter_map(|record| {
             let key = record.key.as_ref()?;
             Some(hit(ctx.link("keys", &[("key", &key.id)])?, key, &record.status))
@@ -117,7 +117,7 @@ pub(super) async fn keys(ctx: &Context, query: &str) -> Result<Hits, Status> {
         let more = ctx.link("keys", &[("key", query)]).filter(|_| !found.next_page_token.is_empty());
         return Ok(Hits { list: list.collect(), more });
     }
-    let own = ctx.admin.self_service().list_own_keys(pb::ListOwnKeysRequest::default()).await?.into_inner();
+    let own = ctx.admin.call_once(pb::ListOwnKeysRequest::default()).await?;
     let list = own.records.iter().filter_map(|record| {
         let key = record.key.as_ref().filter(|key| has_words(&format!("{} {}", key.id, key.label), query))?;
         Some(hit(
@@ -138,7 +138,7 @@ pub(super) async fn tools(ctx: &Context, query: &str) -> Result<Hits, Status> {
             page_size: HITS,
             ..Default::default()
         };
-        let found = ctx.admin.tools().survey_tools(request).await?.into_inner();
+        let found = ctx.admin.call_once(request).await?;
         let list = found.tools.iter().filter_map(|settings| {
             let tool = settings.tool.as_ref()?;
             Some(Hit::new(
@@ -156,7 +156,7 @@ pub(super) async fn tools(ctx: &Context, query: &str) -> Result<Hits, Status> {
         page_size: HITS,
         ..Default::default()
     };
-    let found = ctx.admin.tools().list_tools(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let hit = |tool: &pb::ListedTool| {
         let own = ctx.link(&format!("me/tools/{}", segment(&tool.name)), &[]);
         let url = own.or_else(|| ctx.link("playground", &[("tool", &tool.name)]))?;

@@ -112,7 +112,7 @@ pub(super) async fn who_can(ctx: &Context, inquiry: &Inquiry<'_>) -> Result<Mark
         from_ms,
         to_ms: inquiry.until_ms,
     };
-    let page = ctx.admin.decisions().who_can(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     let ids = page.entries.iter().map(|entry| entry.principal.clone()).collect();
     let names = Names::load(ctx, ids).await;
     let (can, next) = (inquiry.can(), page.next_page_token.as_str());
@@ -156,7 +156,7 @@ pub(super) async fn what_can(ctx: &Context, inquiry: &Inquiry<'_>) -> Result<Mar
         page_size: WINDOW_ROWS,
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
     };
-    let page = ctx.admin.decisions().what_can(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     let (can, person, next) = (inquiry.can(), inquiry.person, page.next_page_token.as_str());
     let empty =
         nothing(ctx, next, "No known tools", "Enter a tool to see what this account lacks to call it.");

@@ -16,8 +16,8 @@ pub(crate) async fn alerts_of(admin: &AdminClient, tenant: &str) -> Result<Vec<A
     // A refused read would be an audit event.
     let action = Some(pb::question::Action::Administer(Permission::GlobalRead.name().to_owned()));
     let question = Some(pb::Question { tenant: tenant.to_owned(), action, mfa: true, ..Default::default() });
-    let checked = admin.decisions().check(pb::CheckRequest { question, ..Default::default() }).await?;
-    if !checked.into_inner().verdict.is_some_and(|verdict| verdict.allowed) {
+    let checked = admin.call_once(pb::CheckRequest { question, ..Default::default() }).await?;
+    if !checked.verdict.is_some_and(|verdict| verdict.allowed) {
         return Ok(Vec::new());
     }
     let request = pb::ListRecordsRequest {
@@ -26,7 +26,7 @@ pub(crate) async fn alerts_of(admin: &AdminClient, tenant: &str) -> Result<Vec<A
         page_size: PAGE_SIZE,
         ..Default::default()
     };
-    let page = admin.repeat(|| async { admin.records().list_records(request.clone()).await }).await?;
+    let page = admin.call(request).await?;
     let alert = |known: pb::KnownRecord| {
         let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
         if let Kind::Alert(alert) = plain.kind? { Some(alert) } else { None }

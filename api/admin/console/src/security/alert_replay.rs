@@ -72,7 +72,7 @@ async fn result(
         from_ms,
     });
     request.set_timeout(REPLAY_TIMEOUT);
-    let replay = ctx.admin.sinks().replay_alert(request).await?.into_inner();
+    let replay = ctx.admin.call_once(request).await?;
     let own = replay.firings.iter().filter(|firing| firing.tenant == ctx.tenant);
     let names = Names::load(ctx, own.map(|firing| firing.principal.clone()).collect()).await;
     let empty = if replay.complete && replay.unreadable == 0 {

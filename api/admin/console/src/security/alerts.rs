@@ -107,7 +107,7 @@ async fn list(
         page_token: token.to_owned(),
         ..Default::default()
     };
-    let page = ctx.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     let content = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(plain) => plain.kind,
         _ => None,

@@ -34,12 +34,12 @@ fn with_timeout<T>(message: T, timeout: Duration) -> tonic::Request<T> {
 
 async fn signers(ctx: &Context) -> Result<Pinned, ConsoleError> {
     let request = pb::GetSignersRequest { consistency: ctx.admin.consistency() };
-    Ok(pinned(&ctx.admin.audit().get_signers(request).await?.into_inner())?)
+    Ok(pinned(&ctx.admin.call_once(request).await?)?)
 }
 
 async fn newest_checkpoint(ctx: &Context, timeout: Duration) -> Result<String, ConsoleError> {
     let request = with_timeout(pb::GetCheckpointRequest::default(), timeout);
-    Ok(ctx.admin.audit().get_checkpoint(request).await?.into_inner().checkpoint)
+    Ok(ctx.admin.call_once(request).await?.checkpoint)
 }
 
 /// Returns the signers, and the newest checkpoint as checked against them, as far as there are any.
@@ -67,7 +67,7 @@ fn proof_file(index: u64) -> String {
 pub(super) async fn proof(ctx: &Context) -> Outcome {
     let index = event::load(ctx).await?.index;
     let request = with_timeout(pb::ProveAuditRequest { index }, PROOF_TIMEOUT);
-    let bundle = bundle(index, ctx.admin.audit().prove_audit(request).await?.into_inner())?;
+    let bundle = bundle(index, ctx.admin.call_once(request).await?)?;
     let json =
         serde_json::to_string_pretty(&bundle).map_err(|error| tonic::Status::internal(error.to_string()))?;
     file(&proof_file(index), "application/json", json + "\n")
@@ -114,7 +114,7 @@ pub(super) async fn place_card(ctx: &Context, event: &Event) -> Card {
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::GetAuditHeadRequest { consistency: ctx.admin.consistency() };
-    let head = ctx.admin.audit().get_audit_head(request).await?.into_inner();
+    let head = ctx.admin.call_once(request).await?;
     if ctx.is_fragment() {
         return Ok(Reply::Fragment(verify(ctx, head.index).await?));
     }
@@ -191,7 +191,7 @@ fn signers_card(ctx: &Context, signers: Option<&Pinned>, signed: Option<&Signed>
 async fn verify(ctx: &Context, head: u64) -> Result<Markup, ConsoleError> {
     let request =
         pb::VerifyAuditRequest { from_index: head.saturating_sub(VERIFIED_EVENTS) + 1, to_index: head };
-    let report = ctx.admin.audit().verify_audit(with_timeout(request, PROOF_TIMEOUT)).await?.into_inner();
+    let report = ctx.admin.call_once(with_timeout(request, PROOF_TIMEOUT)).await?;
     let node = report.read.map_or(0, |read| read.node);
     let (from, to) = (format::count(report.from_index), format::count(report.to_index));
     Ok(match report.valid {

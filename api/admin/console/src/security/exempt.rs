@@ -81,8 +81,7 @@ async fn store(ctx: &Context) -> Result<(), ConsoleError> {
     };
     let request =
         exemption_request(exemption, Some(pb::WriteOptions { if_revision: Some(0), ..ctx.write_options() }));
-    let send = || async { ctx.admin.records().apply(request.clone()).await };
-    ctx.admin.repeat(send).await?;
+    ctx.admin.call(request).await?;
     Ok(())
 }
 

@@ -60,7 +60,6 @@ pub(super) async fn remove(ctx: &Context) -> Outcome {
     let (kind, tenant) = (EXEMPTION_KIND.to_owned(), ctx.tenant.clone());
     let name = Some(pb::RecordName { kind, tenant, name: ctx.params.get("id").to_owned() });
     let request = pb::DeleteRecordRequest { options: Some(ctx.write_options()), name };
-    let send = || async { ctx.admin.records().delete_record(request.clone()).await };
-    ctx.admin.repeat(send).await?;
+    ctx.admin.call(request).await?;
     Reply::redirect(ctx.url(PATH), "The exemption is removed.")
 }

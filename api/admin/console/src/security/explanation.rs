@@ -90,7 +90,7 @@ async fn ask(
 ) -> Result<Box<pb::ExplainResponse>, ConsoleError> {
     let request =
         pb::ExplainRequest { consistency: ctx.admin.consistency(), question: Some(question), event_index };
-    Ok(Box::new(ctx.admin.decisions().explain(request).await?.into_inner()))
+    Ok(Box::new(ctx.admin.call_once(request).await?))
 }
 
 fn headline(ctx: &Context, inquiry: &Inquiry<'_>, verdict: &pb::Verdict, outlook: &pb::Outlook) -> Markup {

@@ -157,16 +157,9 @@ async fn recent(ctx: &Context) -> Option<(Vec<String>, Vec<String>)> {
         search_ms: search::SEARCH_MS / 2,
         ..Default::default()
     };
-    let calls = rows::decode(
-        ctx.admin
-            .audit()
-            .query_audit(crate::progress::without_waiting(request))
-            .await
-            .ok()?
-            .into_inner()
-            .records,
-    )
-    .ok()?;
+    let calls =
+        rows::decode(ctx.admin.call_once(crate::progress::without_waiting(request)).await.ok()?.records)
+            .ok()?;
     let most_frequent = |field: &str| {
         let mut counts = BTreeMap::<String, usize>::new();
         for call in &calls {

@@ -85,8 +85,7 @@ pub(super) async fn download(ctx: &Context) -> Outcome {
 
 /// Returns the lines of one page, and the export if more follow.
 async fn next_page(mut export: Box<Export>) -> Result<(String, Option<Box<Export>>), AuditError> {
-    let query = || async { export.admin.audit().query_audit(export.request.clone()).await };
-    let page = export.admin.repeat(query).await?;
+    let page = export.admin.call(export.request.clone()).await?;
     let events = rows::decode(page.records)?;
     let narrator = Narrator::new(&export.admin, &export.tenant, &events).await;
     let line = if export.is_csv { csv_line } else { json_line };

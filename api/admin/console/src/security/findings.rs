@@ -74,7 +74,7 @@ async fn results(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError>
         search_ms: if ctx.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
         ..Default::default()
     };
-    let response = ctx.admin.audit().query_audit(request).await?.into_inner();
+    let response = ctx.admin.call_once(request).await?;
     let events = rows::decode(response.records)?;
     let found = wanted.select(&events);
     let callers = found.iter().map(|one| one.principal.to_owned()).collect();

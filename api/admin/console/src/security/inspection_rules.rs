@@ -99,7 +99,7 @@ pub(super) async fn fetch_records(
         page_token: page_token.to_owned(),
         search: String::new(),
     };
-    let page = ctx.admin.records().list_records(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     Ok((page.records.into_iter().filter_map(|known| known.record).collect(), page.next_page_token))
 }
 

@@ -43,7 +43,7 @@ pub(super) async fn get(ctx: &Context, id: &str) -> Option<pb::KeyRecord> {
     }
     let request =
         pb::ListKeysRequest { tenant: ctx.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
-    ctx.admin.principals().list_keys(request).await.ok()?.into_inner().records.pop()
+    ctx.admin.call_once(request).await.ok()?.records.pop()
 }
 
 pub(super) fn label(record: &pb::KeyRecord) -> String {
@@ -151,7 +151,7 @@ async fn list(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError> {
         order_by: ORDER.order_by(ctx),
         ..Default::default()
     };
-    let page = ctx.admin.principals().list_keys(request).await?.into_inner();
+    let page = ctx.admin.call_once(request).await?;
     let owners =
         page.records.iter().filter_map(|record| Some(record.key.as_ref()?.principal.clone())).collect();
     let names = Names::load(ctx, owners).await;

@@ -38,14 +38,14 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 
 async fn tail(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError> {
     let request = pb::GetAuditHeadRequest { consistency: ctx.admin.consistency() };
-    let head = ctx.admin.audit().get_audit_head(request).await?.into_inner().index;
+    let head = ctx.admin.call_once(request).await?.index;
     let request = pb::QueryAuditRequest {
         filter: Some(pb::AuditFilter { to_index: head, ..filter::parse(ctx, principal).await? }),
         page_size: RECENT_ROWS,
         search_ms: search::SEARCH_MS,
         ..Default::default()
     };
-    let events = rows::decode(ctx.admin.audit().query_audit(request).await?.into_inner().records)?;
+    let events = rows::decode(ctx.admin.call_once(request).await?.records)?;
     let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
     let (after, events_url) = (head.to_string(), ctx.url("audit/events/"));
     let mut query = filter::parameters(&ctx.query, principal, false);
@@ -76,8 +76,7 @@ pub(super) async fn rows(ctx: &Context) -> Outcome {
         from_index: after.map_or(0, |index| index.saturating_add(1)),
         filter: Some(pb::AuditFilter { tenant: String::new(), ..filter }),
     };
-    let watch = || async { ctx.admin.audit().watch_audit(request.clone()).await };
-    let messages = Box::pin(ctx.admin.repeat(watch)).await?;
+    let messages = ctx.admin.call(request).await?;
     let (admin, tenant, events_url) = (ctx.admin.clone(), ctx.tenant.clone(), ctx.url("audit/events/"));
     // After an error the stream ends, and the browser reconnects from the last event that it has.
     let events = messages.scan((), |_, message| std::future::ready(event_of(message)));

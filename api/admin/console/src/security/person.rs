@@ -36,8 +36,8 @@ impl Person {
     /// Looks up an id or an email address.
     pub(super) async fn get(ctx: &Context, text: &str) -> Self {
         let request = pb::GetNamesRequest { tenant: ctx.tenant.clone(), principals: vec![text.to_owned()] };
-        let response = ctx.admin.principals().get_names(request).await;
-        match response.ok().and_then(|response| response.into_inner().names.pop()) {
+        let response = ctx.admin.call_once(request).await;
+        match response.ok().and_then(|mut response| response.names.pop()) {
             Some(found) => Self::known(&found.id, &found.display_name),
             None => Self { exists: false, ..Self::known(text, "") },
         }
@@ -63,8 +63,7 @@ impl Person {
             page_size: CHOICES_MAX,
             ..Default::default()
         };
-        let Ok(response) = ctx.admin.principals().list_principals(request).await else { return Ok(exact) };
-        let page = response.into_inner();
+        let Ok(page) = ctx.admin.call_once(request).await else { return Ok(exact) };
         let found: Vec<_> = page.records.into_iter().filter_map(|record| record.principal).collect();
         match found.as_slice() {
             [] => Ok(exact),
@@ -138,8 +137,8 @@ impl Person {
             tenant: ctx.tenant.clone(),
             principal: self.id.clone(),
         };
-        let response = ctx.admin.principals().get_principal(request).await.ok()?;
-        Some(response.into_inner().record?.principal?.enabled)
+        let response = ctx.admin.call_once(request).await.ok()?;
+        Some(response.record?.principal?.enabled)
     }
 }
 

@@ -37,7 +37,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         admission_index: ctx.query.get("index").parse().unwrap_or(0),
         ..Default::default()
     };
-    let found = ctx.admin.recordings().read_recording(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let description = html! {
         "The call to " code { (visible(&found.item)) } " at " (format::time(found.admitted_at_ms)) "."
     };

@@ -83,8 +83,7 @@ pub(super) async fn key(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         key_id: key_id.to_owned(),
     };
-    let send = || async { ctx.admin.principals().revoke_key(request.clone()).await };
-    let result = ctx.admin.repeat(send).await?.result;
+    let result = ctx.admin.call(request).await?.result;
     report(ctx, result.unwrap_or_default().wait(), &format!("Key {key_id} is revoked"))
 }
 
@@ -94,7 +93,7 @@ pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {
         tenant: ctx.tenant.clone(),
         principal: ctx.params.get("id").to_owned(),
     };
-    let record = ctx.admin.principals().get_principal(request).await?.into_inner().record;
+    let record = ctx.admin.call_once(request).await?.record;
     let record = record.ok_or(ConsoleError::NotFound)?;
     let mut principal = record.principal.ok_or(ConsoleError::NotFound)?;
     let name =
@@ -106,8 +105,7 @@ pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {
     principal.enabled = is_enabled;
     let options = waiting(ctx, Some(record.revision));
     let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
-    let send = || async { ctx.admin.principals().update_principal(request.clone()).await };
-    let result = ctx.admin.repeat(send).await?.result;
+    let result = ctx.admin.call(request).await?.result;
     report(ctx, result.unwrap_or_default().wait(), &format!("{name} is {state}"))
 }
 

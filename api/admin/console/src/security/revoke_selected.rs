@@ -82,7 +82,7 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
             key_id: (*id).to_owned(),
             ..Default::default()
         };
-        found.push(ctx.admin.principals().list_keys(request).await?.into_inner().records.pop());
+        found.push(ctx.admin.call_once(request).await?.records.pop());
     }
     let owners =
         found.iter().filter_map(|record| Some(record.as_ref()?.key.as_ref()?.principal.clone())).collect();
@@ -110,8 +110,7 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
         }
         let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: id.to_owned() };
         let send = Box::pin(async move {
-            let send = || async { ctx.admin.principals().revoke_key(request.clone()).await };
-            Progress::after_write(ctx.admin.repeat(send).await.map(|response| response.result))
+            Progress::after_write(ctx.admin.call(request).await.map(|response| response.result))
         });
         writes.push(PendingWrite { position: items.len(), is_own: is_caller(ctx, owner), send });
         items.push(Item { id, name, progress: Progress::Ready });
@@ -141,9 +140,9 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
             tenant: ctx.tenant.clone(),
             principal: id.to_owned(),
         };
-        let record = match ctx.admin.principals().get_principal(request).await {
+        let record = match ctx.admin.call_once(request).await {
             Err(status) if status.code() == Code::NotFound => None,
-            response => response?.into_inner().record,
+            response => response?.record,
         };
         let Some(pb::PrincipalRecord { principal: Some(mut principal), revision, .. }) = record else {
             items.push(Item::missing(id));
@@ -164,8 +163,7 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
         let options = Some(pb::WriteOptions { wait: true, if_revision: Some(revision), ..options });
         let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
         let send = Box::pin(async move {
-            let send = || async { ctx.admin.principals().update_principal(request.clone()).await };
-            Progress::after_write(ctx.admin.repeat(send).await.map(|response| response.result))
+            Progress::after_write(ctx.admin.call(request).await.map(|response| response.result))
         });
         writes.push(PendingWrite { position: items.len(), is_own: is_caller(ctx, id), send });
         items.push(Item { id, name, progress: Progress::Ready });
@@ -175,8 +173,8 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
         return action.report(ctx, &items);
     }
     let dry_run = pb::ApplyRequest { records, dry_run: true, ..Default::default() };
-    let mut warnings = match ctx.admin.records().apply(dry_run).await {
-        Ok(response) => response.into_inner().warnings,
+    let mut warnings = match ctx.admin.call_once(dry_run).await {
+        Ok(response) => response.warnings,
         Err(status) => {
             vec![format!("Some of these changes may be refused. {}", ConsoleError::from(status).sentence())]
         }

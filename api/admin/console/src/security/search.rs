@@ -47,8 +47,7 @@ async fn results(ctx: &Context, principal: &str) -> Result<Markup, ConsoleError>
         search_ms: if ctx.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
         ..Default::default()
     };
-    let response =
-        ctx.admin.repeat(|| async { ctx.admin.audit().query_audit(request.clone()).await }).await?;
+    let response = ctx.admin.call(request).await?;
     let events = rows::decode(response.records)?;
     let narrator = Narrator::new(&ctx.admin, &ctx.tenant, &events).await;
     let next = match response.next_page_token.as_str() {

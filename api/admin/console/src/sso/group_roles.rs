@@ -43,8 +43,7 @@ impl Roles {
         };
         // The cluster bounds the roles of a tenant.
         loop {
-            let list = || async { ctx.admin.roles().list_roles(request.clone()).await };
-            let page = Box::pin(ctx.admin.repeat(list)).await?;
+            let page = ctx.admin.call(request.clone()).await?;
             let roles = page.records.into_iter().filter_map(|record| Some((record.role?, record.revision)));
             all.extend(roles.map(|(role, revision)| (role.id.clone(), (role, revision))));
             request.page_token = page.next_page_token;
@@ -181,8 +180,7 @@ async fn is_offered(ctx: &Context, role: &str) -> Result<bool, ConsoleError> {
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
-    let list = || async { ctx.admin.records().list_records(request.clone()).await };
-    let offers = Box::pin(ctx.admin.repeat(list)).await?.records;
+    let offers = ctx.admin.call(request).await?.records;
     Ok(offers.into_iter().filter_map(|known| known.record?.kind).any(|kind| match kind {
         pb::record::Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::AccessOffer(offer)) }) => {
             offer.roles.iter().any(|id| id == role)
@@ -199,8 +197,7 @@ async fn is_granted_directly(ctx: &Context, role: &str) -> Result<bool, ConsoleE
         ..Default::default()
     };
     loop {
-        let list = || async { ctx.admin.roles().list_grants(request.clone()).await };
-        let page = Box::pin(ctx.admin.repeat(list)).await?;
+        let page = ctx.admin.call(request.clone()).await?;
         let is_direct = page.records.iter().filter_map(|record| record.grant.as_ref()).any(|grant| {
             !grant.created_by.starts_with("provider ") && !grant.created_by.starts_with("scim ")
         });

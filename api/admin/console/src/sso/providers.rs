@@ -37,8 +37,7 @@ pub(crate) async fn providers(ctx: &Context) -> Result<Vec<(m::Provider, u64)>, 
         tenant: ctx.tenant.clone(),
         ..Default::default()
     };
-    let list = || async { ctx.admin.records().list_records(request.clone()).await };
-    let records = Box::pin(ctx.admin.repeat(list)).await?.records;
+    let records = ctx.admin.call(request).await?.records;
     Ok(records
         .iter()
         .filter_map(|known| Some((of_record(known.record.as_ref()?)?, known.revision)))

@@ -37,7 +37,7 @@ pub(super) async fn begin(ctx: &Context) -> Outcome {
     let (provider, _) = load(ctx).await?;
     // This call also authorizes the test login.
     let request = pb::TryProviderRequest { tenant: ctx.tenant.clone(), provider: provider.id.clone() };
-    let checked = ctx.admin.records().try_provider(request).await?.into_inner();
+    let checked = ctx.admin.call_once(request).await?;
     let back = ctx.url(&path(&provider.id));
     let tester = Tester { tenant: &ctx.tenant, provider: &provider.id, session: &session(ctx) };
     let url = ctx.logins.test_url(tester, &provider.address, format!("{}{back}", ctx.origin));
@@ -92,7 +92,7 @@ async fn other_roles(
         page_size: WINDOW_ROWS,
         ..Default::default()
     };
-    let records = ctx.admin.roles().list_grants(request).await?.into_inner().records;
+    let records = ctx.admin.call_once(request).await?.records;
     let grants = records.into_iter().filter_map(|record| record.grant).filter(|grant| {
         let time = grant.starts_at_ms.unwrap_or(0)..grant.expires_at_ms.unwrap_or(u64::MAX);
         time.contains(&ctx.now_ms) && grant.created_by != format!("provider {provider}")

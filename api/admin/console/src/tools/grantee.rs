@@ -35,11 +35,11 @@ impl GroupChoices {
     pub(crate) async fn load(ctx: &Context) -> Result<Self, ConsoleError> {
         let (tenant, page_size) = (ctx.tenant.clone(), WINDOW_ROWS);
         let request = pb::ListGroupsRequest { tenant: tenant.clone(), page_size, ..Default::default() };
-        let groups = ctx.admin.principals().list_groups(request).await?.into_inner().groups;
+        let groups = ctx.admin.call_once(request).await?.groups;
         let request =
             pb::ListRecordsRequest { kind: "provider".to_owned(), tenant, page_size, ..Default::default() };
         let mut providers = Vec::new();
-        for known in ctx.admin.records().list_records(request).await?.into_inner().records {
+        for known in ctx.admin.call_once(request).await?.records {
             if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
                 && let Some(m::plain_record::Kind::Provider(one)) = plain.kind
                 && (one.r#type != "password" || !one.roles.is_empty())
@@ -104,13 +104,7 @@ pub(super) async fn fields(ctx: &Context, rejection: &Rejection) -> Result<Marku
         ..Default::default()
     };
     // Without suggestions the field still works.
-    let people = ctx
-        .admin
-        .principals()
-        .list_principals(request)
-        .await
-        .map(|found| found.into_inner().records)
-        .unwrap_or_default();
+    let people = ctx.admin.call_once(request).await.map(|found| found.records).unwrap_or_default();
     let people = people
         .into_iter()
         .filter_map(|record| record.principal)

@@ -43,12 +43,7 @@ pub(crate) fn survey(
     request: pb::SurveyToolsRequest,
 ) -> BoxFuture<'_, Result<pb::SurveyToolsResponse, ConsoleError>> {
     let request = pb::SurveyToolsRequest { tenant: ctx.tenant.clone(), ..request };
-    Box::pin(async move {
-        Ok(ctx
-            .admin
-            .repeat(|| async { ctx.admin.tools().survey_tools(patient(request.clone())).await })
-            .await?)
-    })
+    Box::pin(async move { Ok(ctx.admin.call(patient(request)).await?) })
 }
 
 /// Returns the request for the rows that the URL asks for.

@@ -40,11 +40,7 @@ impl Plan {
         change: Change,
     ) -> Result<(), ConsoleError> {
         let request = pb::PlanToolChangeRequest { tenant: ctx.tenant.clone(), tools, change: Some(change) };
-        match Box::pin(
-            ctx.admin.repeat(|| async { ctx.admin.tools().plan_tool_change(patient(request.clone())).await }),
-        )
-        .await
-        {
+        match ctx.admin.call(patient(request)).await {
             Ok(pb::PlanToolChangeResponse { writes, obstacles, warnings, notes, role }) => {
                 self.planned.writes.extend(writes);
                 self.planned.obstacles.extend(obstacles);

@@ -48,8 +48,7 @@ async fn write(ctx: &Context, item: &mut Item<'_>, options: pb::WriteOptions, en
     let (upstream, tool) = only1mcp_domain::decide::split_item(item.id).unwrap_or_default();
     let (tenant, upstream, tool) = (ctx.tenant.clone(), upstream.to_owned(), tool.to_owned());
     let request = pb::SetToolEnabledRequest { options: Some(options), tenant, upstream, tool, enabled };
-    let result =
-        ctx.admin.repeat(|| async { ctx.admin.upstreams().set_tool_enabled(request.clone()).await }).await;
+    let result = ctx.admin.call(request).await;
     item.progress = Progress::after_write(result.map(|response| response.result));
 }
 

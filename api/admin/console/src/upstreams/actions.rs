@@ -32,7 +32,7 @@ pub(super) async fn test(ctx: &Context) -> Outcome {
         definition: None,
     });
     request.set_timeout(TEST_TIMEOUT);
-    let result = ctx.admin.upstreams().try_upstream(request).await?.into_inner();
+    let result = ctx.admin.call_once(request).await?;
     if result.works {
         return back(ctx, format!("The connection works. {id} lists {}.", trial::listed(&result)));
     }
@@ -46,8 +46,7 @@ pub(super) async fn set_enabled(ctx: &Context) -> Outcome {
         upstream: ctx.params.get("id").to_owned(),
         enabled: ctx.form.get("enabled") == "true",
     };
-    let send = || async { ctx.admin.upstreams().set_upstream_enabled(request.clone()).await };
-    let result = ctx.admin.repeat(send).await?.result;
+    let result = ctx.admin.call(request.clone()).await?.result;
     let notice = format!("{} is {}.", request.upstream, state(request.enabled));
     Reply::written(result, ctx.url(&path(&request.upstream)), notice)
 }
@@ -58,7 +57,7 @@ pub(super) async fn reset(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         upstream: ctx.params.get("id").to_owned(),
     };
-    ctx.admin.repeat(|| async { ctx.admin.upstreams().reset_upstream(request.clone()).await }).await?;
+    ctx.admin.call(request.clone()).await?;
     back(ctx, format!("{} is reset. Its next start installs it again.", request.upstream))
 }
 
@@ -70,7 +69,7 @@ pub(super) async fn set_tool_enabled(ctx: &Context) -> Outcome {
         tool: ctx.form.raw("tool").to_owned(),
         enabled: ctx.form.get("enabled") == "true",
     };
-    ctx.admin.repeat(|| async { ctx.admin.upstreams().set_tool_enabled(request.clone()).await }).await?;
+    ctx.admin.call(request.clone()).await?;
     back(ctx, format!("The tool {} is {}.", visible(&request.tool), state(request.enabled)))
 }
 
@@ -94,6 +93,6 @@ pub(super) async fn approve(ctx: &Context) -> Outcome {
     let names: Vec<String> = pins.iter().map(|pin| visible(&title(pin))).collect();
     let records = pins.into_iter().map(approval).collect();
     let request = pb::ApplyRequest { options: Some(ctx.write_options()), records, ..Default::default() };
-    ctx.admin.repeat(|| async { ctx.admin.records().apply(request.clone()).await }).await?;
+    ctx.admin.call(request).await?;
     back(ctx, format!("Approved the new definition of {}.", names.join(", ")))
 }

@@ -39,8 +39,7 @@ impl Subject {
             with_tool_changes: true,
             ..Default::default()
         };
-        let found =
-            ctx.admin.repeat(|| async { ctx.admin.upstreams().get_upstream(request.clone()).await }).await?;
+        let found = ctx.admin.call(request).await?;
         let record = found.record.ok_or(ConsoleError::NotFound)?;
         let upstream = record.upstream.clone().ok_or(ConsoleError::NotFound)?;
         Ok(Box::new(Self {

@@ -22,7 +22,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let list = ctx.admin.repeat(|| async { ctx.admin.upstreams().list_upstreams(request.clone()).await });
+    let list = ctx.admin.call(request.clone());
     let (list, recent) = tokio::join!(Box::pin(list), Box::pin(RecentCalls::load(ctx)));
     let list = list?;
     let mut table = Table::new("Upstreams").column("Upstream").column("Status").number("Tools");

@@ -39,7 +39,7 @@ impl ToolForm {
         let name = params.raw("tool");
         let request =
             pb::ListToolsRequest { tenant: ctx.tenant.clone(), name: name.to_owned(), ..Default::default() };
-        let list = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+        let list = ctx.admin.call(request).await?;
         let login = list.unavailable.iter().find_map(tool_picker::login_tool);
         let Some(tool) = list.tools.into_iter().chain(login).next().filter(|_| !name.is_empty()) else {
             return Ok(Err(Box::new(missing(ctx, name, list.unavailable.first()))));
@@ -194,8 +194,8 @@ pub(super) async fn call(ctx: &Context) -> Outcome {
     let mut request = Request::new(call.clone());
     request.set_timeout(CALL_TIMEOUT);
     // It is never repeated, and its failure must not lead to the error page, which advises reloading.
-    let result = match ctx.admin.tools().call_tool(request).await {
-        Ok(response) => call_result::card(ctx, &call, response.get_ref()),
+    let result = match ctx.admin.call_once(request).await {
+        Ok(response) => call_result::card(ctx, &call, &response),
         Err(status) => Card::new("Result").body(html! {
             (ConsoleError::from(status).callout())
             (callout(Tone::Neutral, "Check your recent calls before you try again."))

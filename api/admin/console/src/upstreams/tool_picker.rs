@@ -46,7 +46,7 @@ async fn list(ctx: &Context) -> Result<Markup, ConsoleError> {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let mut list = ctx.admin.repeat(|| async { ctx.admin.tools().list_tools(request.clone()).await }).await?;
+    let mut list = ctx.admin.call(request.clone()).await?;
     list.tools.extend(list.unavailable.iter().filter_map(login_tool));
     let mut table = Table::new("Tools").column("Tool").column("Description").column("Behavior");
     for tool in &list.tools {

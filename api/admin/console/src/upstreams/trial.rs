@@ -27,7 +27,7 @@ pub(super) async fn run(
         definition,
     });
     request.set_timeout(timeout);
-    Ok(Box::pin(ctx.admin.upstreams().try_upstream(request)).await?.into_inner())
+    ctx.admin.call_once(request).await
 }
 
 /// Returns how many tools or models a test found, in words.

@@ -149,6 +149,5 @@ async fn prices_are_imported_by_a_node_that_lacks_the_hint() {
     let node = TestNode::start(Version::Without("imported"));
     let session = Session::open(&connection(&[&node]), Output::Json).await.unwrap();
     let request = pb::PutPriceRequest { imported: true, ..Default::default() };
-    let send = || async { session.prices().put_price(request.clone()).await };
-    assert_eq!(session.send(send).await.unwrap_err().message(), "received");
+    assert_eq!(session.send(request).await.unwrap_err().message(), "received");
 }

@@ -233,7 +233,7 @@ async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
         ..with_scope(&id, scope, aware_at.unwrap_or(found.as_of_ms))
     };
     let request = write_request(incident.clone(), WriteArgs::default().options().unwrap_or_default());
-    let applied = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    let applied = session.send(request).await?;
     ensure!(
         applied.result.is_some(),
         "the incident {id} already exists: see it with `show`, or choose another id"
@@ -257,7 +257,7 @@ async fn change(
     let (mut incident, revision) = session.get_incident(&tenant, &id).await?;
     edit(&mut incident)?;
     let request = write_request(incident, write.options_or(revision).unwrap_or_default());
-    let result = session.send(|| async { session.records().apply(request.clone()).await }).await?.result;
+    let result = session.send(request).await?.result;
     if result.is_none() {
         return session.printer.done(&format!("incident {id} is unchanged"), &json!({"incident": id}));
     }

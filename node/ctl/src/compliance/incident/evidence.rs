@@ -44,11 +44,13 @@ pub(super) async fn write(
     ensure!(report.checkpoint_size > 0, "no signed checkpoint covers the events yet");
     save("checkpoint.txt", report.checkpoint.as_bytes())?;
     let request = pb::GetSignersRequest { consistency: session.consistency() };
-    let signers = session.audit().get_signers(request).await?.into_inner();
+    let signers = session.call_once(request).await?;
     save("keys.json", pinned(&signers)?.text().as_bytes())?;
     for index in report.timeline.iter().map(|entry| entry.first_index) {
-        let prove = || async move { session.audit().prove_audit(pb::ProveAuditRequest { index }).await };
-        let proof = serde_json::to_string_pretty(&bundle(index, session.repeat(prove).await?)?)? + "\n";
+        let proof = serde_json::to_string_pretty(&bundle(
+            index,
+            session.call(pb::ProveAuditRequest { index }).await?,
+        )?)? + "\n";
         save(&format!("proofs/{index}.json"), proof.as_bytes())?;
     }
     // It reaches up to the checkpoint, so that a verifier notices any event that is missing.

@@ -93,8 +93,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Close { campaign: RecordArgs { id, tenant }, reason, write } => {
             let request =
                 pb::CloseCampaignRequest { options: write.options(), tenant, campaign: id.clone(), reason };
-            let send = || async { session.access_reviews().close_campaign(request.clone()).await };
-            let result = session.send(send).await?.result;
+            let result = session.send(request).await?.result;
             session.report_write(&format!("campaign {id} has ended"), result, json!({"campaign": id}))
         }
         Command::Report(args) => Box::pin(report::run(session, args)).await,
@@ -121,7 +120,7 @@ async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: true }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
-    let answer = session.send(|| async { session.records().apply(request.clone()).await }).await?;
+    let answer = session.send(request).await?;
     ensure!(
         answer.unchanged == 0,
         "access review {id} already exists: change it with `ctl edit access-review {id}`"
@@ -134,8 +133,7 @@ async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
 async fn start(session: &Session, review: RecordArgs, write: WriteArgs) -> anyhow::Result<()> {
     let request =
         pb::StartCampaignRequest { options: write.options(), tenant: review.tenant, review: review.id };
-    let send = || async { session.access_reviews().start_campaign(request.clone()).await };
-    let answer = session.send(send).await?;
+    let answer = session.send(request).await?;
     let Some(m::ReviewCampaign { id, grants, deadline_ms, .. }) = answer.campaign else {
         let sentence = "a campaign has opened: `ctl compliance review list` shows it";
         return session.report_write(sentence, answer.result, json!({}));
@@ -151,7 +149,7 @@ async fn start(session: &Session, review: RecordArgs, write: WriteArgs) -> anyho
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
     let request = pb::ListCampaignsRequest { consistency: session.consistency(), tenant };
-    let found = session.access_reviews().list_campaigns(request).await?.into_inner();
+    let found = session.call_once(request).await?;
     let to_json = |info: pb::CampaignInfo| {
         let mut fields = campaign_fields(&info.campaign.unwrap_or_default());
         fields.insert("status".to_owned(), json!(info.status));

@@ -2,7 +2,6 @@
 
 use anyhow::ensure;
 use clap::Args;
-use only1mcp_client::PAGE_SIZE;
 use only1mcp_domain::limits::REVIEW_DECISIONS_MAX;
 use only1mcp_proto::admin as pb;
 use only1mcp_reviews::remedy;
@@ -62,20 +61,15 @@ async fn pending(
     selection: &Selection,
     only_mine: bool,
 ) -> Result<Vec<pb::ReviewItem>, Status> {
-    let pages = session.pages(|page_token| async move {
-        let request = pb::ListReviewItemsRequest {
-            consistency: session.consistency(),
-            tenant: selection.tenant.clone(),
-            campaign: selection.campaign.clone(),
-            only_mine,
-            role: selection.role.clone(),
-            unused_days: selection.unused_days.unwrap_or_default(),
-            page_size: PAGE_SIZE,
-            page_token,
-        };
-        session.access_reviews().list_review_items(request).await
-    });
-    pages.await
+    let request = pb::ListReviewItemsRequest {
+        tenant: selection.tenant.clone(),
+        campaign: selection.campaign.clone(),
+        only_mine,
+        role: selection.role.clone(),
+        unused_days: selection.unused_days.unwrap_or_default(),
+        ..Default::default()
+    };
+    session.list_all(request).await
 }
 
 fn to_json(item: &pb::ReviewItem) -> Value {
@@ -142,8 +136,7 @@ pub(super) async fn decide(session: &Session, args: DecideArgs, verdict: Verdict
             grants: part.to_vec(),
             reason: reason.clone(),
         };
-        let send = || async { session.access_reviews().decide_grants(request.clone()).await };
-        let answer = session.send(send).await?;
+        let answer = session.send(request).await?;
         for item in &answer.managed {
             eprintln!(
                 "warning: {}",

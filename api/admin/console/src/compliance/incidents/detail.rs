@@ -141,6 +141,6 @@ async fn store(ctx: &Context, incident: Incident, revision: u64, notice: &str) -
     // Without the form's command id: a form that is submitted again has a later time, and so is another request.
     let request =
         write_request(incident, pb::WriteOptions { if_revision: Some(revision), ..Default::default() });
-    Box::pin(ctx.admin.records().apply(request)).await?;
+    ctx.admin.call_once(request).await?;
     Reply::redirect(url, notice)
 }

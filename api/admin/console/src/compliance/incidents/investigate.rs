@@ -69,8 +69,8 @@ async fn sink_ids(ctx: &Context) -> Vec<String> {
         page_size: only1mcp_client::PAGE_SIZE,
         ..Default::default()
     };
-    let Ok(listed) = ctx.admin.records().list_records(request).await else { return Vec::new() };
-    listed.into_inner().records.into_iter().filter_map(|known| Some(known.name?.name)).collect()
+    let Ok(listed) = ctx.admin.call_once(request).await else { return Vec::new() };
+    listed.records.into_iter().filter_map(|known| Some(known.name?.name)).collect()
 }
 
 async fn open_form(ctx: &Context, found: &pb::IncidentReport) -> Markup {
@@ -119,8 +119,7 @@ pub(super) async fn open(ctx: &Context) -> Outcome {
         ..with_scope(id, scope_in(ctx, form)?, aware_at_ms)
     };
     let request = write_request(incident, ctx.write_options());
-    let send = || async { ctx.admin.records().apply(request.clone()).await };
-    if ctx.admin.repeat(send).await?.result.is_none() {
+    if ctx.admin.call(request).await?.result.is_none() {
         return Err(ConsoleError::Invalid(format!(
             "The incident {id} exists already. Go back and choose another ID."
         )));

@@ -16,14 +16,14 @@ use crate::widgets::ctl_command;
 pub(super) async fn processing(ctx: &Context) -> Outcome {
     let request =
         pb::GetProcessingRecordRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
-    let answer = ctx.admin.privacy().get_processing_record(request).await?.into_inner();
+    let answer = ctx.admin.call_once(request).await?;
     reply(ctx, "processing", answer.report.unwrap_or_default()).await
 }
 
 pub(super) async fn impact(ctx: &Context) -> Outcome {
     let request =
         pb::GetImpactInputRequest { consistency: ctx.admin.consistency(), tenant: ctx.tenant.clone() };
-    let answer = ctx.admin.privacy().get_impact_input(request).await?.into_inner();
+    let answer = ctx.admin.call_once(request).await?;
     reply(ctx, "impact", answer.report.unwrap_or_default()).await
 }
 

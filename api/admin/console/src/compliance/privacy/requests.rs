@@ -25,8 +25,7 @@ pub(super) async fn export(ctx: &Context) -> Outcome {
         json,
         html: !json,
     };
-    let attempt = || async { ctx.admin.privacy().export_subject(request.clone()).await };
-    match Box::pin(ctx.admin.repeat(attempt)).await {
+    match ctx.admin.call(request).await {
         Ok(parts) => export::download(parts, json),
         Err(status) => {
             let error = ConsoleError::from(status);

@@ -41,7 +41,7 @@ async fn page(ctx: &Context, view: &Params, error: Option<&ConsoleError>) -> Res
         page_size: WINDOW_ROWS,
         page_token: view.get(PAGE_PARAM).to_owned(),
     };
-    let found = ctx.admin.access_reviews().list_review_items(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let info = found.campaign.clone().unwrap_or_default();
     let campaign = info.campaign.clone().unwrap_or_default();
     let path = path_of(&campaign.id);
@@ -228,8 +228,7 @@ async fn send_decision(ctx: &Context) -> Result<String, ConsoleError> {
         grants,
         reason: ctx.form.get("reason").to_owned(),
     };
-    let send = || async { ctx.admin.access_reviews().decide_grants(request.clone()).await };
-    if !Box::pin(ctx.admin.repeat(send)).await?.managed.is_empty() {
+    if !ctx.admin.call(request).await?.managed.is_empty() {
         notice.push_str(" Roles from an identity provider or a file return unless an administrator removes them there too.");
     }
     Ok(notice)
@@ -242,7 +241,6 @@ pub(super) async fn close(ctx: &Context) -> Outcome {
         campaign: ctx.params.get("id").to_owned(),
         reason: ctx.form.get("reason").to_owned(),
     };
-    let send = || async { ctx.admin.access_reviews().close_campaign(request.clone()).await };
-    Box::pin(ctx.admin.repeat(send)).await?;
+    ctx.admin.call(request.clone()).await?;
     Reply::redirect(ctx.url(&path_of(&request.campaign)), "The campaign has ended.")
 }

@@ -14,7 +14,7 @@ use crate::widgets::panel;
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListCampaignsRequest { consistency: None, tenant: ctx.tenant.clone() };
-    let found = ctx.admin.access_reviews().list_campaigns(request).await?.into_inner();
+    let found = ctx.admin.call_once(request).await?;
     let empty = Empty::new(
         icons::LuUserCheck,
         "No campaigns yet",
@@ -77,8 +77,7 @@ pub(super) async fn start(ctx: &Context) -> Outcome {
         tenant: ctx.tenant.clone(),
         review: ctx.form.get("review").to_owned(),
     };
-    let send = || async { ctx.admin.access_reviews().start_campaign(request.clone()).await };
-    let campaign = Box::pin(ctx.admin.repeat(send)).await?.campaign;
+    let campaign = ctx.admin.call(request).await?.campaign;
     let path = campaign.map_or_else(|| PATH.to_owned(), |campaign| path_of(&campaign.id));
     Reply::redirect(ctx.url(&path), "The campaign has opened.")
 }

@@ -22,8 +22,7 @@ pub(super) async fn forecasts(
 ) -> Result<Vec<pb::BudgetForecast>, ConsoleError> {
     let request =
         pb::ForecastBudgetsRequest { tenant: ctx.tenant.clone(), accounts_max: FORECASTS_MAX, ..request };
-    let attempt = || async { ctx.admin.forecasts().forecast_budgets(request.clone()).await };
-    Ok(Box::pin(ctx.admin.repeat(attempt)).await?.accounts)
+    Ok(ctx.admin.call(request).await?.accounts)
 }
 
 /// A budget's name is stored as its description.

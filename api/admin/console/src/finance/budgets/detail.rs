@@ -23,9 +23,8 @@ use crate::widgets::PAGE_PARAM;
 
 async fn budget(ctx: &Context) -> Result<pb::Budget, ConsoleError> {
     let (tenant, budget) = (ctx.tenant.clone(), ctx.params.raw("id").to_owned());
-    let found =
-        ctx.admin.budgets().get_budget(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
-    found.into_inner().record.and_then(|record| record.budget).ok_or(ConsoleError::NotFound)
+    let found = ctx.admin.call_once(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
+    found.record.and_then(|record| record.budget).ok_or(ConsoleError::NotFound)
 }
 
 async fn accounts(ctx: &Context) -> Result<pb::ListAccountsResponse, ConsoleError> {
@@ -38,7 +37,7 @@ async fn accounts(ctx: &Context) -> Result<pb::ListAccountsResponse, ConsoleErro
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    Ok(ctx.admin.budgets().list_accounts(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 fn subject(account: &pb::Account) -> &str {

@@ -19,7 +19,7 @@ use crate::widgets::{PAGE_PARAM, panel};
 async fn list(ctx: &Context) -> Result<pb::ListBudgetsResponse, ConsoleError> {
     let (tenant, page_token) = (ctx.tenant.clone(), ctx.query.get(PAGE_PARAM).to_owned());
     let request = pb::ListBudgetsRequest { consistency: None, tenant, page_size: WINDOW_ROWS, page_token };
-    Ok(ctx.admin.budgets().list_budgets(request).await?.into_inner())
+    Ok(ctx.admin.call_once(request).await?)
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {

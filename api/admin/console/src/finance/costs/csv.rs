@@ -71,9 +71,8 @@ pub(super) async fn records(ctx: &Context) -> Outcome {
     let TimeRange { from_ms, to_ms } = scope.period.range;
     let (tenant, filter) = (ctx.tenant.clone(), scope.conditions());
     let request = pb::ExportCostsRequest { tenant, from_ms, to_ms, filter, own: false };
-    let attempt = || async { ctx.admin.costs().export_costs(request.clone()).await };
     let export = Box::new(Export {
-        parts: Box::pin(ctx.admin.repeat(attempt)).await?,
+        parts: ctx.admin.call(request).await?,
         writer: ExportWriter::new(
             ExportFormat::Csv,
             ctx.calendar.zone(),

@@ -110,8 +110,7 @@ async fn forecast(ctx: &Context, scope: &Scope) -> Result<Option<Stat>, ConsoleE
         zone: ctx.calendar.zone_name().to_owned(),
         ..Default::default()
     };
-    let attempt = || async { ctx.admin.forecasts().forecast_costs(request.clone()).await };
-    let forecast = Box::pin(ctx.admin.repeat(attempt)).await?;
+    let forecast = ctx.admin.call(request).await?;
     let (value, mut note) = match forecast.projection {
         Some(pb::Projection { expected, low, high }) => {
             (money_text(&expected), format!("Between {} and {}", money_text(&low), money_text(&high)))

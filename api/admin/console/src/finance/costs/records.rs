@@ -56,8 +56,7 @@ async fn list(ctx: &Context, scope: &Scope) -> Result<pb::ListCostRecordsRespons
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let attempt = || async { ctx.admin.costs().list_cost_records(request.clone()).await };
-    Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
+    Ok(ctx.admin.call(request).await?)
 }
 
 async fn content(ctx: &Context, scope: &Scope) -> Result<Markup, ConsoleError> {

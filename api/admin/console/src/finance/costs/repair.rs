@@ -53,8 +53,7 @@ async fn send(
     request: pb::RepairCostsRequest,
 ) -> Result<pb::RepairCostsResponse, ConsoleError> {
     let request = pb::RepairCostsRequest { tenant: ctx.tenant.clone(), ..request };
-    let attempt = || async { ctx.admin.costs().repair_costs(request.clone()).await };
-    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
+    let mut parts = ctx.admin.call(request.clone()).await?;
     while let Some(part) = parts.message().await? {
         if part.done {
             return Ok(part);

@@ -138,6 +138,5 @@ pub(crate) async fn report(
     ctx: &Context,
     request: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, ConsoleError> {
-    let attempt = || async { ctx.admin.costs().report_costs(request.clone()).await };
-    Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
+    Ok(ctx.admin.call(request).await?)
 }

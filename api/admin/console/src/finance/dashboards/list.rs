@@ -21,13 +21,9 @@ const PAGE_SIZE: u32 = 250;
 
 /// Returns the tenant's dashboards and saved queries. It has at most 1,000.
 pub(crate) async fn all(ctx: &Context) -> Result<Vec<Dashboard>, ConsoleError> {
-    let fetch = |page_token: String| async move {
-        let (kind, tenant) = ("dashboard".to_owned(), ctx.tenant.clone());
-        let request =
-            pb::ListRecordsRequest { kind, tenant, page_size: PAGE_SIZE, page_token, ..Default::default() };
-        ctx.admin.records().list_records(request).await
-    };
-    let records = Box::pin(ctx.admin.pages(fetch)).await?;
+    let (kind, tenant) = ("dashboard".to_owned(), ctx.tenant.clone());
+    let request = pb::ListRecordsRequest { kind, tenant, page_size: PAGE_SIZE, ..Default::default() };
+    let records = ctx.admin.list_all(request).await?;
     Ok(records.into_iter().map(decode_dashboard).collect::<Result<_, _>>()?)
 }
 

@@ -42,7 +42,7 @@ const EXAMPLES: [(&str, &str); 6] = [
 ];
 
 pub(super) async fn tables(ctx: &Context) -> Result<Vec<pb::SqlTable>, ConsoleError> {
-    Ok(ctx.admin.sql().describe_tables(pb::DescribeTablesRequest {}).await?.into_inner().tables)
+    Ok(ctx.admin.call_once(pb::DescribeTablesRequest {}).await?.tables)
 }
 
 fn may_read(ctx: &Context, table: &pb::SqlTable) -> bool {

@@ -120,7 +120,7 @@ async fn store(
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing }];
     let request = pb::ApplyRequest { options: Some(ctx.write_options()), records, ..Default::default() };
-    ctx.admin.records().apply(request).await?;
+    ctx.admin.call_once(request).await?;
     Ok(())
 }
 
@@ -157,7 +157,7 @@ pub(super) async fn delete(ctx: &Context) -> Outcome {
         name: query.id.to_string(),
     };
     let request = pb::DeleteRecordRequest { options: Some(ctx.write_options()), name: Some(name) };
-    ctx.admin.records().delete_record(request).await?;
+    ctx.admin.call_once(request).await?;
     Reply::redirect(ctx.url("sql"), format!("The query {} is deleted.", title(&query)))
 }
 

@@ -49,8 +49,7 @@ pub(super) async fn download(ctx: &Context) -> Outcome {
 pub(super) async fn close(ctx: &Context) -> Outcome {
     let month = month_of_request(ctx)?;
     let request = pb::CloseMonthRequest { tenant: ctx.tenant.clone(), month: month.to_string() };
-    let attempt = || async { ctx.admin.statements().close_month(request.clone()).await };
-    let mut parts = Box::pin(ctx.admin.repeat(attempt)).await?;
+    let mut parts = ctx.admin.call(request).await?;
     while let Some(response) = parts.message().await? {
         if let Some(Part::Month(closed)) = response.part {
             let issued = format::quantity(closed.statements.into(), "statement", "statements");

@@ -44,14 +44,9 @@ pub(super) fn month_of_request(ctx: &Context) -> Result<Month, ConsoleError> {
 }
 
 async fn records(ctx: &Context, kind: &str) -> Result<Vec<Kind>, ConsoleError> {
-    let fetch = |page_token: String| async move {
-        let (kind, tenant) = (kind.to_owned(), ctx.tenant.clone());
-        ctx.admin
-            .records()
-            .list_records(pb::ListRecordsRequest { kind, tenant, page_token, ..Default::default() })
-            .await
-    };
-    let records = Box::pin(ctx.admin.pages(fetch)).await?;
+    let (kind, tenant) = (kind.to_owned(), ctx.tenant.clone());
+    let request = pb::ListRecordsRequest { kind, tenant, ..Default::default() };
+    let records = ctx.admin.list_all(request).await?;
     let plain = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(plain) => plain.kind,
         _ => None,
@@ -136,14 +131,9 @@ impl Ledger {
     ) -> Result<Streaming<pb::StatementsResponse>, ConsoleError> {
         let request =
             pb::GetStatementsRequest { tenant: ctx.tenant.clone(), month: month.to_string(), ..request };
-        let is_closed = self.find(month).is_some();
-        let attempt = || async {
-            let mut client = ctx.admin.statements();
-            match is_closed {
-                true => client.get_statements(request.clone()).await,
-                false => client.preview_month(request.clone()).await,
-            }
-        };
-        Ok(Box::pin(ctx.admin.repeat(attempt)).await?)
+        Ok(match self.find(month) {
+            Some(_closed) => ctx.admin.call(request).await?,
+            None => ctx.admin.call(pb::PreviewMonthRequest(request)).await?,
+        })
     }
 }

@@ -144,8 +144,7 @@ async fn invite(ctx: &Context, id: &str, method: LoginMethod<'_>) -> Outcome {
             return Reply::redirect(url, "The person was added. No invitation was sent.");
         }
     }
-    let send = || async { ctx.admin.principals().reset_credential(request.clone()).await };
-    let (title, content) = match Box::pin(ctx.admin.repeat(send)).await {
+    let (title, content) = match ctx.admin.call(request.clone()).await {
         Ok(issued) => ("Invitation created", link(&issued, request.invite)),
         Err(status) => ("Added, but not invited", ConsoleError::from(status).callout()),
     };

@@ -76,8 +76,8 @@ pub(crate) async fn submit(ctx: &Context) -> Outcome {
 
 /// It only fills a field that the person sees.
 async fn gateway_url(ctx: &Context) -> String {
-    let known = ctx.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await;
-    let configured = known.ok().map(|known| known.into_inner().address).filter(|url| !url.is_empty());
+    let known = ctx.admin.call_once(pb::GetOwnEndpointsRequest::default()).await;
+    let configured = known.ok().map(|known| known.address).filter(|url| !url.is_empty());
     configured.or_else(|| ctx.gateway_origin.clone()).unwrap_or_default()
 }
 
