@@ -10,7 +10,9 @@ use only1mcp_proto::image::ImageCheck;
 use only1mcp_storage::{SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 
 use super::copy::segment_entry;
-use super::manifest::Manifest;
+use super::manifest::{Manifest, StoredManifest};
+use super::manifest_mac::ManifestMac;
+use super::marker;
 use super::recordings;
 use super::target::{Target, image_address};
 
@@ -113,4 +115,21 @@ pub(super) fn image(
         return Err(BackupDefect::Manifest("audit chain"));
     }
     Ok((image.state, entries))
+}
+
+/// Returns whether a backup cannot be taken for the newest by a false time. Either it has a seal, or a sealed backup is
+/// newer.
+pub fn has_trusted_time(good: &[StoredManifest], one: &StoredManifest) -> bool {
+    let sealed = good.iter().filter(|found| found.seal == ManifestMac::Sound);
+    one.seal != ManifestMac::Missing
+        || sealed.map(|found| found.manifest.created_at_ms).max() > Some(one.manifest.created_at_ms)
+}
+
+/// Returns the files of interrupted transfers, without those that a schedule is working on.
+pub fn abandoned_files(target: &Target) -> anyhow::Result<Vec<String>> {
+    let before = target.leftovers()?;
+    if before.is_empty() || marker::is_schedule_running(target.place())? {
+        return Ok(Vec::new());
+    }
+    Ok(target.leftovers()?.into_iter().filter(|file| before.contains(file)).collect())
 }

@@ -1,23 +1,23 @@
 //! `ctl backup`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use clap::Subcommand;
+use only1mcp_client::Pager;
+use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
-use super::check::{CheckedBackup, check_unless_intact};
+use super::check::{CheckedBackup, abandoned_files, check_unless_intact, has_trusted_time};
 use super::copy::{CopySummary, Progress, copy};
-use super::key_table::fetch;
-use super::lineage::supersedes;
+use super::delete::delete_backups;
+use super::key_table::KeyTable;
 use super::manifest::{Manifest, StoredManifest, name_prefix};
-use super::manifest_mac::{ManifestMac, UNSEALED};
-use super::marker;
+use super::manifest_mac::UNSEALED;
 use super::node_source::NodeSource;
 use super::protection::{Protection, rewrap};
-use super::prune::delete_unused;
 use super::target::Target;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
@@ -222,7 +222,7 @@ async fn keys(
 ) -> anyhow::Result<()> {
     let public = only1mcp_text::read(recovery)?;
     let session = Session::open(connection, output).await?;
-    let table = fetch(&session, &public, to, write).await?;
+    let table = fetch_key_table(&session, &public, to, write).await?;
     let (persons, generation) = (table.persons(), table.generation);
     let record = json!({"file": to.display().to_string(), "persons": persons, "generation": generation});
     let sentence =
@@ -230,36 +230,34 @@ async fn keys(
     session.printer.done(&sentence, &record)
 }
 
-/// Deletes the backups `names`, which are all of one cluster.
+/// Reads the whole table from a node, and saves it.
+async fn fetch_key_table(
+    session: &Session,
+    recovery_public: &str,
+    to: &Path,
+    write: WriteArgs,
+) -> anyhow::Result<KeyTable> {
+    let mut pager = Pager::new();
+    let mut pages = Vec::new();
+    while let Some(page_token) = pager.next_token() {
+        let request = pb::ReadKeyTableRequest {
+            options: write.options(),
+            recovery_public: recovery_public.to_owned(),
+            page_token,
+        };
+        pages.push(pager.advance(session.call_once(request).await?));
+    }
+    let table = KeyTable::from_pages(pages)?;
+    table.save(to)?;
+    Ok(table)
+}
+
 fn delete(printer: &Printer, target: &Target, names: &[String], abandon_cluster: bool) -> anyhow::Result<()> {
-    let (backups, mut intact) = (target.manifests()?.0, BTreeSet::new());
-    let (deleted, kept): (Vec<&Manifest>, Vec<&Manifest>) =
-        backups.iter().rev().map(|found| &found.manifest).partition(|one| names.contains(&one.name()));
-    let cluster = names.first().map(|name| name_prefix(name));
-    let mut others = kept.into_iter().filter(|other| {
-        abandon_cluster
-            || cluster == Some(name_prefix(&other.cluster_id))
-            || deleted.first().is_some_and(|newest| supersedes(target, other, newest))
-    });
-    let has_another = others.any(|other| {
+    let files = delete_backups(target, names, abandon_cluster, |kept| {
         if std::io::stderr().is_terminal() {
-            eprintln!("verifying backup {}, which is kept …", other.name());
+            eprintln!("verifying backup {}, which is kept …", kept.name());
         }
-        check_unless_intact(target, other, &mut intact).is_ok()
-    });
-    ensure!(
-        has_another || abandon_cluster,
-        "no intact backup of this cluster, or of one restored from it, would remain in {}: take one first, or pass \
-         --abandon-cluster if the cluster is no longer needed (LAST_BACKUP)",
-        target.location()
-    );
-    ensure!(
-        has_another,
-        "no intact backup would remain in {}: take one first (LAST_BACKUP)",
-        target.location()
-    );
-    names.iter().try_for_each(|name| target.delete(name))?;
-    let files = delete_unused(target, marker::COMMAND, &mut BTreeMap::new())?;
+    })?;
     let sentence = match files {
         Some(files) => format!("deleted {} backups and {files} unused files", names.len()),
         None => format!(
@@ -327,14 +325,6 @@ fn list(printer: &Printer, target: &Target) -> anyhow::Result<()> {
     printer.list(&COLUMNS, good.iter().map(found).chain(bad).collect())
 }
 
-/// Returns whether a backup cannot be taken for the newest by a false time. Either it has a seal, or a sealed backup is
-/// newer.
-fn has_trusted_time(good: &[StoredManifest], one: &StoredManifest) -> bool {
-    let sealed = good.iter().filter(|found| found.seal == ManifestMac::Sound);
-    one.seal != ManifestMac::Missing
-        || sealed.map(|found| found.manifest.created_at_ms).max() > Some(one.manifest.created_at_ms)
-}
-
 /// Checks backups and prints what is wrong with them. Errors: a backup is damaged or incomplete.
 fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Result<()> {
     let (good, bad) = match at {
@@ -377,13 +367,4 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
         bail!("incomplete: {} holds no complete backup", target.location());
     }
     Ok(())
-}
-
-/// Returns the files of interrupted transfers, without those that a schedule is working on.
-fn abandoned_files(target: &Target) -> anyhow::Result<Vec<String>> {
-    let before = target.leftovers()?;
-    if before.is_empty() || marker::is_schedule_running(target.place())? {
-        return Ok(Vec::new());
-    }
-    Ok(target.leftovers()?.into_iter().filter(|file| before.contains(file)).collect())
 }

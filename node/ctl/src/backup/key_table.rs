@@ -20,9 +20,6 @@ use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
 
 use super::key_table_file::KeyTableFile;
-use crate::client::session::Session;
-use crate::client::write::WriteArgs;
-use only1mcp_client::Pager;
 
 const FORMAT: &str = "only1mcp-key-table-1";
 /// The format name in older tables, which the file of a cluster's signers has as well.
@@ -311,28 +308,6 @@ impl KeyTable {
             && old.keys.iter().all(|key| ids.contains(&key.id) || is_erased(&key.tenant, &key.principal))
             && old.erased.iter().all(|one| is_erased(&one.tenant, &one.principal))
     }
-}
-
-/// Reads the whole table from a node, and saves it.
-pub(super) async fn fetch(
-    session: &Session,
-    recovery_public: &str,
-    to: &Path,
-    write: WriteArgs,
-) -> anyhow::Result<KeyTable> {
-    let mut pager = Pager::new();
-    let mut pages = Vec::new();
-    while let Some(page_token) = pager.next_token() {
-        let request = pb::ReadKeyTableRequest {
-            options: write.options(),
-            recovery_public: recovery_public.to_owned(),
-            page_token,
-        };
-        pages.push(pager.advance(session.call_once(request).await?));
-    }
-    let table = KeyTable::from_pages(pages)?;
-    table.save(to)?;
-    Ok(table)
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ mod bucket_tests;
 mod check;
 mod command;
 mod copy;
+mod delete;
 mod directory;
 mod expiry;
 mod key_table;
