@@ -7,7 +7,7 @@ mod access;
 mod approval;
 mod args;
 mod audit;
-pub mod backup;
+mod backup;
 mod budget;
 mod client;
 mod cluster;
@@ -18,9 +18,6 @@ mod cost;
 mod decide;
 mod error;
 mod flow;
-#[cfg(test)]
-#[path = "../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod identity;
 mod import;
 mod inspection;

@@ -256,7 +256,7 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
         }
     }
     for at in backups {
-        if let Some(uses) = uses_in(only1mcp_ctl::backup::key_uses(at)?) {
+        if let Some(uses) = uses_in(only1mcp_backup::key_uses(at)?) {
             return Err(in_use(format!("it wraps {} of the backups in {at}", uses.join(", "))));
         }
     }

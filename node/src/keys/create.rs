@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
-use only1mcp_ctl::backup::Protection;
+use only1mcp_backup::Protection;
 use only1mcp_keys::{KeyFile, KeyProvider as _, ServiceKeys};
 
 use crate::print;

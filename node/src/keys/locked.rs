@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use anyhow::ensure;
 use clap::Args;
+use only1mcp_backup::KeyTable;
 use only1mcp_consensus::offline::stored_state;
 use only1mcp_keys::{RecoveryKey, generation_check};
 use only1mcp_storage::{DataDirectory, EncryptionKeys, Encryptor, Key32, stores};
 
 use super::command::{NodeArgs, configured, directory_of};
 use super::table_context;
-use crate::ctl::backup::KeyTable;
 use crate::doctor::Output;
 use crate::host::HostClock;
 

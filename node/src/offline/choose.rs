@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use anyhow::{bail, ensure};
 use clap::Args;
+use only1mcp_backup::{Manifest, ManifestMac, Target, UNSEALED, lineage_of};
 
 use crate::config::{FormConfig, NodeConfig};
-use crate::ctl::backup::{Manifest, ManifestMac, Target, UNSEALED, lineage_of};
 use crate::print;
 
 #[derive(Args, Debug)]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use only1mcp_backup::{CheckedBackup, KeyTable, Manifest, Target, check, lineage_of};
 use only1mcp_consensus::offline::{copy_file, plant};
 use only1mcp_consensus::{Stores, inspect};
 use only1mcp_domain::command::{Command, EpochCause, Restored, Secret32};
@@ -14,7 +15,6 @@ use only1mcp_storage::Key32;
 use super::output::file_progress;
 use super::single_node;
 use crate::config::NodeConfig;
-use crate::ctl::backup::{CheckedBackup, KeyTable, Manifest, Target, check, lineage_of};
 use crate::host::HostEntropy;
 use crate::print;
 use crate::serve::backup::restore_recordings;

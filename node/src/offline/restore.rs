@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
+use only1mcp_backup::KeyTable;
 use only1mcp_keys::{RecoveryKey, generation_check};
 use only1mcp_storage::{DataDirectory, Key32};
 use serde_json::json;
@@ -15,7 +16,6 @@ use super::output::Output;
 use super::source::SourceArgs;
 use super::{drill, stores, tenant_keys};
 use crate::config::NodeConfig;
-use crate::ctl::backup::KeyTable;
 use crate::keys::table_context;
 use crate::print;
 use crate::serve::{Identity, check_certificate, check_first_entry};

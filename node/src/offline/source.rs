@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use only1mcp_backup::{Protection, Target};
 
 use crate::config::NodeConfig;
-use crate::ctl::backup::{Protection, Target};
 
 #[derive(Args, Debug)]
 pub(super) struct SourceArgs {

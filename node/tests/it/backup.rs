@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use only1mcp_backup::{Protection, Target, check};
 use only1mcp_domain::ids::BudgetId;
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_node::ctl::backup::{Protection, Target, check};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually, run};

@@ -10,15 +10,15 @@ use anyhow::bail;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use only1mcp_backup::{
+    BackupDefect, CopySummary, Origin, Protection, Replaced, SegmentChunk, SegmentChunks, Source, Target,
+    check, copy,
+};
 use only1mcp_consensus::{Consensus, Handle, Options, Stores, Timing};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{Digest, NodeId};
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_domain::model::{ClusterSettings, NodeRole};
-use only1mcp_node::ctl::backup::{
-    BackupDefect, CopySummary, Origin, Protection, Replaced, SegmentChunk, SegmentChunks, Source, Target,
-    check, copy,
-};
 use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SledEngine, StoredFile, stores};
 use tokio::time::Instant;
 

@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use only1mcp_backup::{Expiry, Manifest, Protection, Pruner, Scrub, Target, check, copy, copy_scheduled};
 use only1mcp_domain::ids::Digest;
-use only1mcp_node::ctl::backup::{
-    Expiry, Manifest, Protection, Pruner, Scrub, Target, check, copy, copy_scheduled,
-};
 use tokio::time::{Duration, Instant};
 
 use crate::backup_copy::Node;

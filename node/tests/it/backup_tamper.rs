@@ -5,8 +5,8 @@
 
 use std::path::{Path, PathBuf};
 
+use only1mcp_backup::{Manifest, ManifestMac, Protection, Target};
 use only1mcp_domain::audit::event_digest;
-use only1mcp_node::ctl::backup::{Manifest, ManifestMac, Protection, Target};
 use serde_json::Value;
 
 use crate::backup_copy::{Node, config};

@@ -74,6 +74,7 @@ const DIRECT_SPAWNS: &str = "
     raft/enforcer/src/delivered_tokens.rs 1 the pending tokens of one key
     raft/consensus/src/snapshot.rs 1 one snapshot
     raft/proofs/src/exported/read.rs 1 joined by the caller
+    storage/backup/src/bucket.rs 2 the thread of one open bucket; one request, awaited by the caller
     storage/keys/src/pkcs11/module.rs 1 started again by the next request
     storage/src/file_journal.rs 1 in ESSENTIAL_THREADS
     storage/src/wal/log.rs 1 in ESSENTIAL_THREADS
@@ -128,7 +129,7 @@ fn serving_node_prints_only_through_its_log() {
     let direct = ["print!", "println!", "io::stdout", "io::stderr", "Stdio::inherit"];
     let found =
         count_lines(|line| !line.contains("is_terminal") && direct.iter().any(|text| line.contains(text)));
-    // The log's own output, and the message before an abort.
-    let allowed = ["node/src/telemetry/logging.rs", "node/tls/src/host.rs"];
+    // The log's own output, the message before an abort, and a warning in a process without a log.
+    let allowed = ["node/src/telemetry/logging.rs", "node/tls/src/host.rs", "storage/backup/src/warning.rs"];
     assert_eq!(found, BTreeMap::from(allowed.map(|file| (file.to_owned(), 1))), "use `tracing`");
 }

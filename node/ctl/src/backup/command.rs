@@ -6,19 +6,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
 use clap::Subcommand;
+use only1mcp_backup::{
+    CheckedBackup, CopySummary, KeyTable, Manifest, Progress, Protection, StoredManifest, Target, UNSEALED,
+    abandoned_files, check_unless_intact, copy, delete_backups, has_trusted_time, name_prefix, rewrap,
+};
 use only1mcp_client::Pager;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
-use super::check::{CheckedBackup, abandoned_files, check_unless_intact, has_trusted_time};
-use super::copy::{CopySummary, Progress, copy};
-use super::delete::delete_backups;
-use super::key_table::KeyTable;
-use super::manifest::{Manifest, StoredManifest, name_prefix};
-use super::manifest_mac::UNSEALED;
 use super::node_source::NodeSource;
-use super::protection::{Protection, rewrap};
-use super::target::Target;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
 use crate::output::{Output, Printer};

@@ -1,52 +1,7 @@
-//! Backups in a directory or a bucket. `images/` holds the state at one log index each, and `segments/` the sealed part
-//! of the audit trail, which all images share. `manifests/` is written last: a backup without a manifest does not
-//! count. Images and segments are encrypted with data keys, which are stored wrapped in `key-ring`, as a node's own
-//! data is. Manifests are readable. They contain only names, sizes and hashes, and a seal.
-//!
-//! `place.rs` is the interface to storage (`directory.rs`, `bucket.rs`), `protection.rs` the encryption, and `target.rs`
-//! both together. `manifest.rs` lists the content of a backup, and `manifest_mac.rs` proves who wrote that list. `copy.rs`
-//! makes a backup from a [`Source`], `node_source.rs` is a node as the source, `check.rs` reads a backup back, and
-//! `command.rs` is `ctl backup`. A node's schedule also uses `read_back.rs`, `expiry.rs` and `prune.rs`. `lineage.rs`
-//! keeps clusters apart, and `marker.rs` keeps pruning away from running backups.
+//! `ctl backup`: the arguments and output of `only1mcp_backup`, and a node's admin API as its source.
 
-mod bucket;
-mod bucket_objects;
-#[cfg(test)]
-mod bucket_tests;
-mod check;
 mod command;
-mod copy;
-mod delete;
-mod directory;
-mod expiry;
-mod key_table;
-mod key_table_file;
-mod lineage;
-mod manifest;
-mod manifest_mac;
-mod marker;
 mod node_source;
-mod place;
-mod protection;
-mod prune;
-mod read_back;
-mod recordings;
 pub(crate) mod status;
-mod target;
-mod transfer;
-mod warning;
 
-pub use check::{BackupDefect, CheckedBackup, check};
 pub(crate) use command::{Command, run};
-pub use copy::{Chunks, CopySummary, Origin, Progress, Replaced, Source, copy, copy_scheduled};
-pub use expiry::Expiry;
-pub use key_table::KeyTable;
-pub use lineage::lineage_of;
-pub use manifest::{FORMAT, ImageFile, Manifest, SegmentFile, StoredManifest};
-pub use manifest_mac::{ManifestMac, ManifestMacError, UNSEALED};
-pub use protection::{Protection, key_uses};
-pub use prune::Pruner;
-pub use read_back::Scrub;
-pub use recordings::read_recordings;
-pub use target::{Frames, Target};
-pub use transfer::{SegmentChunk, SegmentChunks};

@@ -5,13 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use only1mcp_backup::{Chunks, Origin, Replaced, SegmentChunk, SegmentChunks, Source};
 use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
 use only1mcp_storage::StoredFile;
 use parking_lot::Mutex;
 
-use super::copy::{Chunks, Origin, Replaced, Source};
-use super::transfer::{SegmentChunk, SegmentChunks};
 use crate::audit::without_deadline;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;

@@ -1,9 +1,8 @@
 //! Restores the recordings of a backup.
 
 use anyhow::Context as _;
+use only1mcp_backup::{Manifest, Target, read_recordings};
 use only1mcp_storage::Segments;
-
-use crate::ctl::backup::{Manifest, Target, read_recordings};
 
 /// Copies the recordings into the store of a node that is not running. Returns the number of files.
 pub(crate) fn restore_recordings(

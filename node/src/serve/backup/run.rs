@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use only1mcp_backup::{Expiry, KeyTable, Manifest, Protection, Pruner, Scrub, Target, copy_scheduled};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::BackupStatus;
 use only1mcp_domain::time::HOUR_MS;
@@ -12,7 +13,6 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::source::LocalSource;
 use crate::config::BackupConfig;
-use crate::ctl::backup::{Expiry, KeyTable, Manifest, Protection, Pruner, Scrub, Target, copy_scheduled};
 use crate::host::HostEntropy;
 use crate::serve::ports::backup::NodeBackup;
 

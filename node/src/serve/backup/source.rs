@@ -7,11 +7,11 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::try_unfold;
 use only1mcp_admin::ports::AuditReadError;
 use only1mcp_admin::{BackupPort as _, ChunkRead};
+use only1mcp_backup::{Chunks, Origin, Replaced, SegmentChunk, SegmentChunks, Source};
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::StoredFile;
 use tokio::time::{Duration, Instant};
 
-use crate::ctl::backup::{Chunks, Origin, Replaced, SegmentChunk, SegmentChunks, Source};
 use crate::serve::ports::backup::NodeBackup;
 
 const IMAGE_TIMEOUT: Duration = Duration::from_mins(1);

@@ -19,7 +19,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
 
-use super::key_table_file::KeyTableFile;
+use crate::key_table_file::KeyTableFile;
 
 const FORMAT: &str = "only1mcp-key-table-1";
 /// The format name in older tables, which the file of a cluster's signers has as well.

@@ -7,12 +7,12 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_storage::SegmentCopy;
 use tokio::time::{Duration, Instant};
 
-use super::check::image;
-use super::expiry::Expiry;
-use super::manifest::name_prefix;
-use super::manifest_mac::ManifestMac;
-use super::marker::{self, Marker};
-use super::target::{Target, UnreadableManifest, image_address};
+use crate::check::image;
+use crate::expiry::Expiry;
+use crate::manifest::name_prefix;
+use crate::manifest_mac::ManifestMac;
+use crate::marker::{self, Marker};
+use crate::target::{Target, UnreadableManifest, image_address};
 
 /// A marker that has been seen for this long belongs to a process that was killed.
 const ABANDONED_AFTER: Duration = Duration::from_hours(24);
@@ -99,7 +99,7 @@ impl Pruner {
     }
 }
 
-pub(super) fn delete_unused(
+pub(crate) fn delete_unused(
     target: &Target,
     owner: &str,
     needed_by: &mut BTreeMap<Digest, String>,

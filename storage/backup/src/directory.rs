@@ -11,10 +11,10 @@ use anyhow::{Context as _, bail, ensure};
 use only1mcp_storage::atomic_file::{self, AtomicFile, Temporary};
 use only1mcp_storage::{FileSegments, Segments, free_bytes};
 
-use super::place::{Part, Place, WriteOutcome};
+use crate::place::{Part, Place, WriteOutcome};
 
 #[derive(Debug)]
-pub(super) struct Directory {
+pub(crate) struct Directory {
     root: PathBuf,
     location: String,
     /// The lock of a directory that was opened for writing.
@@ -23,7 +23,7 @@ pub(super) struct Directory {
 
 impl Directory {
     /// Opens a directory for writing. Creates it if needed, and locks it against other backups.
-    pub(super) fn create(at: &str) -> anyhow::Result<Self> {
+    pub(crate) fn create(at: &str) -> anyhow::Result<Self> {
         let root = Path::new(at);
         for part in Part::ALL {
             let directory = root.join(part.name());
@@ -43,7 +43,7 @@ impl Directory {
         Ok(Self { root: root.to_owned(), location: at.to_owned(), lock: Some(lock) })
     }
 
-    pub(super) fn existing(at: &str) -> anyhow::Result<Self> {
+    pub(crate) fn existing(at: &str) -> anyhow::Result<Self> {
         let root = Path::new(at);
         let found = root.join(Part::Manifests.name()).is_dir();
         ensure!(found, "{at} holds no backups: there is no directory `manifests`");

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use only1mcp_storage::Segments;
 
-use super::bucket::Bucket;
-use super::directory::Directory;
+use crate::bucket::Bucket;
+use crate::directory::Directory;
 
 /// A subfolder of a place. Besides them, a place has small files at its top.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Part {
+pub(crate) enum Part {
     Images,
     Segments,
     Manifests,
@@ -20,9 +20,9 @@ pub(super) enum Part {
 }
 
 impl Part {
-    pub(super) const ALL: [Self; 4] = [Self::Images, Self::Segments, Self::Manifests, Self::Markers];
+    pub(crate) const ALL: [Self; 4] = [Self::Images, Self::Segments, Self::Manifests, Self::Markers];
 
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Images => "images",
             Self::Segments => "segments",
@@ -34,7 +34,7 @@ impl Part {
 
 /// The result of [`Place::write_new`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum WriteOutcome {
+pub(crate) enum WriteOutcome {
     New,
     /// Nothing was written: a file with that name exists.
     AlreadyExists,
@@ -42,7 +42,7 @@ pub(super) enum WriteOutcome {
     Unguarded,
 }
 
-pub(super) trait Place: Send + Sync + Debug {
+pub(crate) trait Place: Send + Sync + Debug {
     /// Returns the path or URL as the user gave it.
     fn location(&self) -> &str;
 
@@ -77,7 +77,7 @@ pub(super) trait Place: Send + Sync + Debug {
 }
 
 /// Opens a place for writing, and creates it if it does not exist.
-pub(super) fn create(at: &str) -> anyhow::Result<Box<dyn Place>> {
+pub(crate) fn create(at: &str) -> anyhow::Result<Box<dyn Place>> {
     Ok(match remote(at)? {
         Some(bucket) => Box::new(bucket),
         None => Box::new(Directory::create(at)?),
@@ -85,7 +85,7 @@ pub(super) fn create(at: &str) -> anyhow::Result<Box<dyn Place>> {
 }
 
 /// Opens a place for reading. Errors: it holds no backups.
-pub(super) fn existing(at: &str) -> anyhow::Result<Box<dyn Place>> {
+pub(crate) fn existing(at: &str) -> anyhow::Result<Box<dyn Place>> {
     Ok(match remote(at)? {
         Some(bucket) => Box::new(bucket),
         None => Box::new(Directory::existing(at)?),

@@ -10,34 +10,34 @@ use anyhow::{anyhow, ensure};
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::Digest;
 
-use super::manifest::name_prefix;
-use super::place::{Part, Place};
+use crate::manifest::name_prefix;
+use crate::place::{Part, Place};
 
 const BACKUP: &str = ".backup";
 const PRUNING: &str = ".pruning";
 const SCHEDULE: &str = "schedule-";
 /// The owner of the markers that commands write.
-pub(super) const COMMAND: &str = "command-";
+pub(crate) const COMMAND: &str = "command-";
 const MARKER_BYTES_MAX: u64 = 512 << 20;
 
 /// Returns the owner of the markers that a cluster's schedule writes. A marker's name begins with its owner.
-pub(super) fn schedule_of(cluster_id: &str) -> String {
+pub(crate) fn schedule_of(cluster_id: &str) -> String {
     format!("{SCHEDULE}{}", name_prefix(cluster_id))
 }
 
 /// A marker, which is deleted when this is dropped.
-pub(super) struct Marker<'p> {
+pub(crate) struct Marker<'p> {
     place: &'p dyn Place,
     name: String,
 }
 
 impl<'p> Marker<'p> {
-    pub(super) fn of_backup(place: &'p dyn Place, owner: &str) -> anyhow::Result<Self> {
+    pub(crate) fn of_backup(place: &'p dyn Place, owner: &str) -> anyhow::Result<Self> {
         Self::write(place, owner, BACKUP, "\n")
     }
 
     /// Announces the deletion of files. Returns `None` while a backup is running.
-    pub(super) fn of_pruning(
+    pub(crate) fn of_pruning(
         place: &'p dyn Place,
         owner: &str,
         files: &BTreeSet<Digest>,
@@ -57,7 +57,7 @@ impl<'p> Marker<'p> {
     }
 
     /// Checks that no pruning is about to delete one of these files.
-    pub(super) fn protect(&self, needed: &BTreeSet<Digest>) -> anyhow::Result<()> {
+    pub(crate) fn protect(&self, needed: &BTreeSet<Digest>) -> anyhow::Result<()> {
         for name in names(self.place)?.iter().filter(|name| name.ends_with(PRUNING)) {
             let content = self.place.read(&path(name), MARKER_BYTES_MAX)?.unwrap_or_default();
             let content = String::from_utf8_lossy(&content);
@@ -71,7 +71,7 @@ impl<'p> Marker<'p> {
         Ok(())
     }
 
-    pub(super) fn ensure_held(&self) -> anyhow::Result<()> {
+    pub(crate) fn ensure_held(&self) -> anyhow::Result<()> {
         ensure!(
             names(self.place)?.contains(&self.name),
             "{} in {} was deleted as abandoned: try again (BACKUP_LOCATION_BUSY)",
@@ -89,17 +89,17 @@ impl Drop for Marker<'_> {
     }
 }
 
-pub(super) fn names(place: &dyn Place) -> anyhow::Result<Vec<String>> {
+pub(crate) fn names(place: &dyn Place) -> anyhow::Result<Vec<String>> {
     let mut names = place.names(Part::Markers)?;
     names.retain(|name| name.ends_with(BACKUP) || name.ends_with(PRUNING));
     Ok(names)
 }
 
-pub(super) fn is_schedule_running(place: &dyn Place) -> anyhow::Result<bool> {
+pub(crate) fn is_schedule_running(place: &dyn Place) -> anyhow::Result<bool> {
     Ok(names(place)?.iter().any(|name| name.starts_with(SCHEDULE)))
 }
 
-pub(super) fn remove(place: &dyn Place, name: &str) -> anyhow::Result<()> {
+pub(crate) fn remove(place: &dyn Place, name: &str) -> anyhow::Result<()> {
     place.remove(&path(name))
 }
 
@@ -109,8 +109,8 @@ fn path(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::place;
     use super::*;
+    use crate::place;
 
     #[test]
     fn whichever_of_backup_and_pruning_comes_second_yields() {

@@ -18,8 +18,8 @@ use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-use super::bucket_objects::Objects;
-use super::place::{Part, Place, WriteOutcome};
+use crate::bucket_objects::Objects;
+use crate::place::{Part, Place, WriteOutcome};
 
 /// A large image is fetched in one request.
 const TIMEOUTS: Timeouts = Timeouts {
@@ -28,21 +28,21 @@ const TIMEOUTS: Timeouts = Timeouts {
     request: Duration::from_secs(3_600),
 };
 
-pub(super) struct Bucket {
+pub(crate) struct Bucket {
     shared: Arc<BucketState>,
 }
 
-pub(super) struct BucketState {
+pub(crate) struct BucketState {
     store: AmazonS3,
     prefix: Path,
     location: String,
-    pub(super) worker: Worker,
+    pub(crate) worker: Worker,
     /// Deleted when dropped.
     temporary: tempfile::TempDir,
 }
 
 /// Runs requests in a runtime of its own, so that callers can be inside or outside of one.
-pub(super) struct Worker {
+pub(crate) struct Worker {
     handle: Handle,
     _stop: oneshot::Sender<()>,
 }
@@ -56,7 +56,7 @@ impl Worker {
         Ok(Self { handle, _stop: stop })
     }
 
-    pub(super) fn wait<T: Send + 'static>(
+    pub(crate) fn wait<T: Send + 'static>(
         &self,
         work: impl Future<Output = object_store::Result<T>> + Send + 'static,
     ) -> object_store::Result<T> {
@@ -79,12 +79,12 @@ impl fmt::Debug for Bucket {
 }
 
 impl Bucket {
-    pub(super) fn open(at: &str) -> anyhow::Result<Self> {
+    pub(crate) fn open(at: &str) -> anyhow::Result<Self> {
         Self::over(Worker::start()?.wait(async { Ok(find_access().await) })?, at)
     }
 
     /// Opens a bucket through the access that `store` describes.
-    pub(super) fn over(store: AmazonS3Builder, at: &str) -> anyhow::Result<Self> {
+    pub(crate) fn over(store: AmazonS3Builder, at: &str) -> anyhow::Result<Self> {
         let BucketUrl { bucket, prefix } = BucketUrl::parse(at)?;
         let store = open_bucket(store, &bucket, TIMEOUTS);
         let shared = BucketState {
@@ -100,7 +100,7 @@ impl Bucket {
 
 impl BucketState {
     /// Returns the URL as the user gave it.
-    pub(super) fn location(&self) -> &str {
+    pub(crate) fn location(&self) -> &str {
         &self.location
     }
 
@@ -109,7 +109,7 @@ impl BucketState {
     }
 
     /// Runs a request on the object `name`. Returns `Ok(None)` if there is no such object.
-    pub(super) fn ask<T, F>(
+    pub(crate) fn ask<T, F>(
         &self,
         name: &str,
         work: impl FnOnce(AmazonS3, Path) -> F,
@@ -126,7 +126,7 @@ impl BucketState {
         }
     }
 
-    pub(super) fn list(&self, part: Part) -> object_store::Result<Vec<String>> {
+    pub(crate) fn list(&self, part: Part) -> object_store::Result<Vec<String>> {
         let listed = self.ask(part.name(), |store, path| async move {
             let found: Vec<_> = store.list(Some(&path)).try_collect().await?;
             let names = found.iter().filter_map(|object| object.location.filename().map(str::to_owned));

@@ -17,7 +17,7 @@ pub struct Expiry {
 
 impl Expiry {
     /// Returns the names of the expired backups. `backups` are names and times, in the order of the log.
-    pub(super) fn expired<'n>(&self, backups: &[(&'n str, u64)]) -> Vec<&'n str> {
+    pub(crate) fn expired<'n>(&self, backups: &[(&'n str, u64)]) -> Vec<&'n str> {
         let Some(((_, newest_ms), older)) = backups.split_last() else { return Vec::new() };
         let (mut expired, mut next_ms) = (Vec::new(), *newest_ms);
         for (name, at_ms) in older.iter().rev() {

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
 
-use super::check::check_unless_intact;
-use super::lineage::supersedes;
-use super::manifest::{Manifest, name_prefix};
-use super::marker;
-use super::prune::delete_unused;
-use super::target::Target;
+use crate::check::check_unless_intact;
+use crate::lineage::supersedes;
+use crate::manifest::{Manifest, name_prefix};
+use crate::marker;
+use crate::prune::delete_unused;
+use crate::target::Target;
 
 /// Deletes the backups `names`, which are all of one cluster. `on_verify` gets each kept backup before it is read.
 /// Returns the number of unused files that were deleted, or `None` if a running backup keeps them.

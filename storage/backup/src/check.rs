@@ -9,12 +9,12 @@ use only1mcp_domain::row::Table;
 use only1mcp_proto::image::ImageCheck;
 use only1mcp_storage::{SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 
-use super::copy::segment_entry;
-use super::manifest::{Manifest, StoredManifest};
-use super::manifest_mac::ManifestMac;
-use super::marker;
-use super::recordings;
-use super::target::{Target, image_address};
+use crate::copy::segment_entry;
+use crate::manifest::{Manifest, StoredManifest};
+use crate::manifest_mac::ManifestMac;
+use crate::marker;
+use crate::recordings;
+use crate::target::{Target, image_address};
 
 /// A defect that makes a backup unusable. Each kind has a stable code.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -44,7 +44,7 @@ pub fn check(target: &Target, manifest: &Manifest) -> Result<CheckedBackup, Vec<
 }
 
 /// Works as [`check`], but skips the files whose addresses are in `intact`, and adds those that it finds intact.
-pub(super) fn check_unless_intact(
+pub fn check_unless_intact(
     target: &Target,
     manifest: &Manifest,
     intact: &mut BTreeSet<String>,
@@ -77,7 +77,7 @@ pub(super) fn check_unless_intact(
 }
 
 /// Reads and checks a backup's image.
-pub(super) fn image(
+pub(crate) fn image(
     target: &Target,
     manifest: &Manifest,
 ) -> Result<(State, Vec<SegmentEntry>), BackupDefect> {

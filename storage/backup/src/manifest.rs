@@ -8,7 +8,7 @@ use only1mcp_storage::{SegmentEntry, SegmentName, StoredFile, stored_files};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::manifest_mac::{ManifestMac, Seals};
+use crate::manifest_mac::{ManifestMac, Seals};
 
 /// The name and version of the format.
 pub const FORMAT: &str = "only1mcp-backup-2";
@@ -84,16 +84,16 @@ pub struct StoredManifest {
     pub seal: ManifestMac,
 }
 
-pub(super) fn digest_of(bytes: &[u8]) -> Digest {
+pub(crate) fn digest_of(bytes: &[u8]) -> Digest {
     Sha3::digest(bytes)
 }
 
 /// Returns how the names of a cluster's backups begin.
-pub(super) fn name_prefix(cluster_id: &str) -> String {
+pub fn name_prefix(cluster_id: &str) -> String {
     cluster_id.chars().take(8).chain(['-']).collect()
 }
 
-pub(super) fn name(cluster_id: &str, epoch: u64, log_index: u64) -> String {
+pub(crate) fn name(cluster_id: &str, epoch: u64, log_index: u64) -> String {
     format!("{}{epoch}-{log_index:012}", name_prefix(cluster_id))
 }
 
@@ -104,7 +104,7 @@ impl Manifest {
     }
 
     /// Whether `other` is the name of an earlier backup of the same cluster.
-    pub(super) fn follows(&self, other: &str) -> bool {
+    pub(crate) fn follows(&self, other: &str) -> bool {
         let position = || -> Option<(u64, u64)> {
             let (epoch, log_index) =
                 other.strip_prefix(name_prefix(&self.cluster_id).as_str())?.split_once('-')?;
@@ -119,7 +119,7 @@ impl Manifest {
     }
 
     /// Encodes the manifest for the path `file`, to which its seal is bound.
-    pub(super) fn encode(&self, file: &str, seals: &Seals) -> anyhow::Result<Vec<u8>> {
+    pub(crate) fn encode(&self, file: &str, seals: &Seals) -> anyhow::Result<Vec<u8>> {
         let text = serde_json::to_string(self)?;
         let sha3 = digest_of(text.as_bytes());
         let seal = seals.make(file, &sha3)?.map(|seal| format!(",\"seal\":\"{seal}\"")).unwrap_or_default();
@@ -127,7 +127,7 @@ impl Manifest {
     }
 
     /// Decodes a manifest. Errors: the file was changed or moved since it was written, or its format is unknown.
-    pub(super) fn decode(bytes: &[u8], file: &str, seals: &Seals) -> anyhow::Result<StoredManifest> {
+    pub(crate) fn decode(bytes: &[u8], file: &str, seals: &Seals) -> anyhow::Result<StoredManifest> {
         let written: ManifestFile<'_> =
             serde_json::from_slice(bytes).context("it is not a manifest (MANIFEST_DAMAGED)")?;
         let text = written.manifest.get();
@@ -142,12 +142,12 @@ impl Manifest {
     }
 
     /// Returns the files of the image's segments that the backup holds.
-    pub(super) fn files(&self, entries: &[SegmentEntry]) -> Vec<StoredFile> {
+    pub(crate) fn files(&self, entries: &[SegmentEntry]) -> Vec<StoredFile> {
         stored_files(entries).filter(|file| !(self.without_archived && file.archived)).collect()
     }
 
     /// Returns the addresses of the shared files that the manifest names.
-    pub(super) fn addresses(&self) -> impl Iterator<Item = Digest> {
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = Digest> {
         let segments = self.segments.iter().map(|segment| &segment.address);
         let all = segments.chain(self.cost_files.iter().flatten()).chain(&self.recordings);
         all.filter_map(|address| Digest::parse_hex(address))
@@ -159,7 +159,7 @@ impl Manifest {
 }
 
 impl SegmentFile {
-    pub(super) fn of(name: &SegmentName) -> Self {
+    pub(crate) fn of(name: &SegmentName) -> Self {
         Self {
             first: name.first.0,
             last: name.last.0,
@@ -187,9 +187,9 @@ mod tests {
 
     use only1mcp_storage::{EncryptionKeys, Encryptor, Key32};
 
-    use super::super::manifest_mac::ManifestMacError;
     use super::*;
     use crate::golden_file::golden;
+    use crate::manifest_mac::ManifestMacError;
 
     const FILE: &str = "manifests/abababab-2-000000000077.json";
 

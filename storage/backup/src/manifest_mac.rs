@@ -49,7 +49,7 @@ pub enum ManifestMacError {
 }
 
 /// The keys that seal the manifests of a place.
-pub(super) enum Seals {
+pub(crate) enum Seals {
     Keys(Arc<Encryptor>),
     /// The place is encrypted, but was opened without its keys.
     Unopened,
@@ -58,12 +58,12 @@ pub(super) enum Seals {
 
 impl Seals {
     /// Seals the hash of the manifest at the path `file`; `None` if the place is not encrypted.
-    pub(super) fn make(&self, file: &str, sha3: &Digest) -> anyhow::Result<Option<String>> {
+    pub(crate) fn make(&self, file: &str, sha3: &Digest) -> anyhow::Result<Option<String>> {
         let Self::Keys(keys) = self else { return Ok(None) };
         Ok(Some(hex::encode(&keys.encrypt_file(file, &sha3.0)?)))
     }
 
-    pub(super) fn check(
+    pub(crate) fn check(
         &self,
         file: &str,
         sha3: &Digest,

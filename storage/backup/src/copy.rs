@@ -16,15 +16,15 @@ use only1mcp_proto::image::{Image, ImageCheck};
 use only1mcp_storage::{CostFileName, FileKind, SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 use tokio::time::{Duration, sleep};
 
-use super::lineage::ensure_related;
-use super::manifest::{self, FORMAT, ImageFile, Manifest, SegmentFile};
-use super::marker::{self, Marker};
-use super::read_back::{self, Scrub, Transferred};
-use super::recordings;
-use super::target::{Target, image_address};
-use super::transfer::{SegmentChunks, take_segment};
+use crate::lineage::ensure_related;
+use crate::manifest::{self, FORMAT, ImageFile, Manifest, SegmentFile};
+use crate::marker::{self, Marker};
+use crate::read_back::{self, Scrub, Transferred};
+use crate::recordings;
+use crate::target::{Target, image_address};
+use crate::transfer::{SegmentChunks, take_segment};
 
-pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(500);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// The most images that are taken for one backup. A new one is needed if payloads are dropped from a segment before it
 /// was sent.
 const IMAGES: u32 = 5;
@@ -329,7 +329,7 @@ async fn take_image(
 }
 
 /// Returns the part of a segment's entry that says which files it has.
-pub(super) fn segment_entry(segment: &only1mcp_proto::snapshot::Segment) -> anyhow::Result<SegmentEntry> {
+pub(crate) fn segment_entry(segment: &only1mcp_proto::snapshot::Segment) -> anyhow::Result<SegmentEntry> {
     let digest = |bytes: &Bytes| {
         let bytes: Result<[u8; 32], _> = bytes.as_ref().try_into();
         bytes.map(Digest).context("a hash is not 32 bytes long")

@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-use super::bucket::Bucket;
-use super::place::{Part, Place, WriteOutcome};
-use super::protection::{self, OpenKeys, Protection};
-use super::target::image_address;
+use crate::bucket::Bucket;
+use crate::place::{Part, Place, WriteOutcome};
+use crate::protection::{self, OpenKeys, Protection};
+use crate::target::image_address;
 
 /// An S3 server in a process of its own, which is killed when dropped.
 struct Moto {
@@ -241,7 +241,7 @@ async fn two_first_backups_use_the_same_keys() {
     let moto = Moto::start().await;
     let directory = tempfile::tempdir().unwrap();
     let protection = keys(directory.path());
-    let local = super::place::create(directory.path().join("backups").to_str().unwrap()).unwrap();
+    let local = crate::place::create(directory.path().join("backups").to_str().unwrap()).unwrap();
     let remote = bucket(moto.port);
     let places: [&dyn Place; 2] = [&*local, &remote];
     for place in places {
@@ -274,7 +274,7 @@ async fn store_without_conditional_puts_is_detected() {
     let (_, ring) = OpenKeys::split(protection::begin(&bucket, &keys(directory.path())).await.unwrap());
     protection::ensure_unchanged(&bucket, ring.as_ref()).unwrap();
     let elsewhere = tempfile::tempdir().unwrap();
-    let place = super::place::create(elsewhere.path().to_str().unwrap()).unwrap();
+    let place = crate::place::create(elsewhere.path().to_str().unwrap()).unwrap();
     protection::begin(&*place, &keys(directory.path())).await.unwrap();
     bucket.write("key-ring", &place.read("key-ring", 1 << 20).unwrap().unwrap()).unwrap();
     let replaced = protection::ensure_unchanged(&bucket, ring.as_ref()).unwrap_err();
@@ -321,12 +321,12 @@ async fn location_needs_previous_keys_until_it_is_rewrapped() {
     let [at, old, new, previous] =
         ["backups", "keys.json", "new.json", "previous.yaml"].map(|name| root.path().join(name));
     let at = at.to_str().unwrap();
-    assert!(!super::Target::create(at, &keys(root.path())).await.unwrap().needs_previous_keys());
+    assert!(!crate::Target::create(at, &keys(root.path())).await.unwrap().needs_previous_keys());
     KeyFile::create(&new).unwrap();
     std::fs::write(&previous, serde_json::json!({"keys": {"file": old}}).to_string()).unwrap();
     let during =
         Protection::from(KeysConfig { file: Some(new), previous: Some(previous), ..KeysConfig::default() });
-    assert!(super::Target::create(at, &during).await.unwrap().needs_previous_keys());
+    assert!(crate::Target::create(at, &during).await.unwrap().needs_previous_keys());
     protection::rewrap(at, &during).await.unwrap();
-    assert!(!super::Target::create(at, &during).await.unwrap().needs_previous_keys());
+    assert!(!crate::Target::create(at, &during).await.unwrap().needs_previous_keys());
 }

@@ -6,19 +6,19 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
 
-use super::bucket::Bucket;
-use super::place::Place as _;
+use crate::bucket::Bucket;
+use crate::place::Place as _;
 
 /// A table of ten million persons is smaller.
 const TABLE_BYTES_MAX: u64 = 4 << 30;
 
-pub(super) enum KeyTableFile<'p> {
+pub(crate) enum KeyTableFile<'p> {
     Local(&'p Path),
     Object(Bucket, &'p str),
 }
 
 impl<'p> KeyTableFile<'p> {
-    pub(super) fn open(at: &'p Path) -> anyhow::Result<Self> {
+    pub(crate) fn open(at: &'p Path) -> anyhow::Result<Self> {
         let Some(object) = at.to_str().and_then(|at| at.strip_prefix("s3://")) else {
             return Ok(Self::Local(at));
         };
@@ -28,7 +28,7 @@ impl<'p> KeyTableFile<'p> {
     }
 
     /// Returns `None` if it does not exist.
-    pub(super) fn read(&self) -> anyhow::Result<Option<Vec<u8>>> {
+    pub(crate) fn read(&self) -> anyhow::Result<Option<Vec<u8>>> {
         match self {
             Self::Object(bucket, name) => bucket.read(name, TABLE_BYTES_MAX),
             Self::Local(path) => match std::fs::read(path) {
@@ -39,7 +39,7 @@ impl<'p> KeyTableFile<'p> {
     }
 
     /// Replaces the content atomically. It is durable on return.
-    pub(super) fn write(&self, content: &[u8]) -> anyhow::Result<()> {
+    pub(crate) fn write(&self, content: &[u8]) -> anyhow::Result<()> {
         match self {
             Self::Object(bucket, name) => bucket.write(name, content),
             Self::Local(path) => AtomicFile::private(path)

@@ -10,8 +10,8 @@ use only1mcp_keys::{KeyError, KeyRing, KeysConfig, Owner, RingError, source};
 use only1mcp_storage::Encryptor;
 use tokio::time::{Duration, sleep};
 
-use super::place::{self, Part, Place, WriteOutcome};
-use super::warning::warn;
+use crate::place::{self, Part, Place, WriteOutcome};
+use crate::warning::warn;
 
 const RING: &str = "key-ring";
 const RING_BYTES_MAX: u64 = 1 << 20;
@@ -80,7 +80,7 @@ fn with_code(error: RingError, location: &str) -> anyhow::Error {
     anyhow::Error::from(error).context(format!("the keys of {location}{code}"))
 }
 
-pub(super) fn is_encrypted(place: &dyn Place) -> anyhow::Result<bool> {
+pub(crate) fn is_encrypted(place: &dyn Place) -> anyhow::Result<bool> {
     let ring = place.read(RING, RING_BYTES_MAX).with_context(|| format!("{RING} in {}", place.location()))?;
     Ok(ring.is_some())
 }
@@ -92,14 +92,14 @@ pub fn key_uses(at: &str) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
 }
 
 /// The opened keys of a place.
-pub(super) struct OpenKeys {
-    pub(super) encryptor: Arc<Encryptor>,
+pub(crate) struct OpenKeys {
+    pub(crate) encryptor: Arc<Encryptor>,
     ring: KeyRing,
-    pub(super) needs_previous: bool,
+    pub(crate) needs_previous: bool,
 }
 
 /// Opens the keys of a place, or creates them if the place is new.
-pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
+pub(crate) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
     if ring(place)?.is_some() {
         return open(place, protection).await;
     }
@@ -116,7 +116,7 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
     let source = source(keys).await?.context("the keys come from nowhere")?;
     let owner = Owner { cluster: keys.cluster.clone(), node: OWNER.to_owned() };
     let recovery = source.recovery.as_deref();
-    let now_ms = only1mcp_tls::host::HostClock.now_ms();
+    let now_ms = only1mcp_platform::now_ms();
     let (ring, keys) = KeyRing::begin(source.provider.as_ref(), &owner, recovery, now_ms).await?;
     match write_first_ring(place, &ring).await? {
         WriteOutcome::New => {
@@ -150,7 +150,7 @@ async fn write_first_ring(place: &dyn Place, own: &KeyRing) -> anyhow::Result<Wr
 }
 
 /// Opens the keys of a place that has backups.
-pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
+pub(crate) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
     let location = place.location();
     let (ring, keys) = match (ring(place)?, protection) {
         (None, Protection::Keys(_)) => bail!(
@@ -184,7 +184,7 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
 }
 
 /// Wraps the keys of a place under the newest key of the provider. Returns the key-encryption keys that it needs now.
-pub(super) async fn rewrap(at: &str, protection: &Protection) -> anyhow::Result<Vec<String>> {
+pub async fn rewrap(at: &str, protection: &Protection) -> anyhow::Result<Vec<String>> {
     let ring = ring(place::existing(at)?.as_ref())?;
     let ring = ring.with_context(|| format!("the backups in {at} are not encrypted (NOT_ENCRYPTED)"))?;
     let Protection::Keys(config) = protection else {
@@ -192,14 +192,14 @@ pub(super) async fn rewrap(at: &str, protection: &Protection) -> anyhow::Result<
     };
     let source = source(config).await?.context("the keys come from nowhere")?;
     let (keys, _) = ring.open_or_previous(&source, config).await.map_err(|error| with_code(error, at))?;
-    let ring = ring.rewrapped(&keys, &source, only1mcp_tls::host::HostClock.now_ms()).await?;
+    let ring = ring.rewrapped(&keys, &source, only1mcp_platform::now_ms()).await?;
     place::create(at)?.write(RING, &ring.encode()?)?;
     Ok(ring.uses().into_keys().collect())
 }
 
 /// Checks that a place still has the key ring with which it was opened. Errors: it has another one, which cannot open
 /// what was written since.
-pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> anyhow::Result<()> {
+pub(crate) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> anyhow::Result<()> {
     let same = match (opened, ring(place)?) {
         (None, None) => true,
         (Some(opened), Some(now)) => opened.has_same_keys(&now),
@@ -216,7 +216,7 @@ pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> a
 
 impl OpenKeys {
     /// Returns the encryptor, and the key ring for [`ensure_unchanged`].
-    pub(super) fn split(opened: Option<Self>) -> (Option<Arc<Encryptor>>, Option<KeyRing>) {
+    pub(crate) fn split(opened: Option<Self>) -> (Option<Arc<Encryptor>>, Option<KeyRing>) {
         opened.map_or((None, None), |Self { encryptor, ring, .. }| (Some(encryptor), Some(ring)))
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, bail};
 
-use super::check::image;
-use super::manifest::{Manifest, name_prefix};
-use super::target::Target;
+use crate::check::image;
+use crate::manifest::{Manifest, name_prefix};
+use crate::target::Target;
 
 /// Returns a value that is equal for the backups of a cluster and of all clusters that were restored from it.
 pub fn lineage_of(target: &Target, manifest: &Manifest) -> anyhow::Result<String> {
@@ -18,7 +18,7 @@ pub fn lineage_of(target: &Target, manifest: &Manifest) -> anyhow::Result<String
 }
 
 /// Whether `later` is a backup of a cluster that has taken the place of that of `earlier`.
-pub(super) fn supersedes(target: &Target, later: &Manifest, earlier: &Manifest) -> bool {
+pub(crate) fn supersedes(target: &Target, later: &Manifest, earlier: &Manifest) -> bool {
     let lineage = |manifest: &Manifest| lineage_of(target, manifest).ok();
     later.epoch > earlier.epoch
         && later.created_at_ms >= earlier.created_at_ms
@@ -26,7 +26,7 @@ pub(super) fn supersedes(target: &Target, later: &Manifest, earlier: &Manifest) 
 }
 
 /// Checks that the location is empty, or has a backup of the same lineage as `new`.
-pub(super) fn ensure_related(target: &Target, new: &Manifest) -> anyhow::Result<()> {
+pub(crate) fn ensure_related(target: &Target, new: &Manifest) -> anyhow::Result<()> {
     let (names, own) = (target.names()?, name_prefix(&new.cluster_id));
     let Some(example) = names.last() else { return Ok(()) };
     if names.iter().any(|name| name.starts_with(&own)) {

@@ -12,11 +12,11 @@ use only1mcp_domain::limits;
 use only1mcp_keys::KeyRing;
 use only1mcp_storage::{CompressedSegments, Encryptor, SegmentCopy, Segments, StorageError, StoredFile};
 
-use super::manifest::{Manifest, StoredManifest};
-use super::manifest_mac::{ManifestMac, Seals, UNSEALED};
-use super::place::{self, Part, Place};
-use super::protection::{self, OpenKeys, Protection};
-use super::warning::warn;
+use crate::manifest::{Manifest, StoredManifest};
+use crate::manifest_mac::{ManifestMac, Seals, UNSEALED};
+use crate::place::{self, Part, Place};
+use crate::protection::{self, OpenKeys, Protection};
+use crate::warning::warn;
 
 /// The largest manifest that is read. One with a million segments is smaller.
 const MANIFEST_BYTES_MAX: u64 = 512 << 20;
@@ -97,12 +97,12 @@ impl Target {
         self.place.location()
     }
 
-    pub(super) fn place(&self) -> &dyn Place {
+    pub(crate) fn place(&self) -> &dyn Place {
         &*self.place
     }
 
     /// Returns the names of all backups without reading them. Those of one cluster are in the order of its log.
-    pub(super) fn names(&self) -> anyhow::Result<Vec<String>> {
+    pub fn names(&self) -> anyhow::Result<Vec<String>> {
         let files = self.place.names(Part::Manifests)?;
         let mut names: Vec<String> =
             files.iter().filter_map(|file| file.strip_suffix(EXTENSION)).map(str::to_owned).collect();
@@ -117,7 +117,7 @@ impl Target {
     }
 
     /// Deletes a backup, except for the files that it may share with others.
-    pub(super) fn delete(&self, name: &str) -> anyhow::Result<()> {
+    pub(crate) fn delete(&self, name: &str) -> anyhow::Result<()> {
         self.place.remove(&manifest_file(name))?;
         Ok(self.images().remove(&image_address(name), SegmentCopy::Whole)?)
     }
@@ -128,17 +128,17 @@ impl Target {
     }
 
     /// Returns the images of the state, each under an address made from its backup's name.
-    pub(super) fn images(&self) -> &dyn Segments {
+    pub(crate) fn images(&self) -> &dyn Segments {
         &*self.stores.images
     }
 
-    pub(super) fn free_bytes(&self) -> anyhow::Result<Option<u64>> {
+    pub(crate) fn free_bytes(&self) -> anyhow::Result<Option<u64>> {
         self.place.free_bytes()
     }
 
     /// Returns the addresses of segments that need not be sent again. Segments of earlier backups are not opened, so
     /// that a backup does not slow down with history.
-    pub(super) fn present(&self, files: &[StoredFile]) -> anyhow::Result<BTreeSet<Digest>> {
+    pub(crate) fn present(&self, files: &[StoredFile]) -> anyhow::Result<BTreeSet<Digest>> {
         let mut present: BTreeSet<Digest> = self.segments().addresses()?.into_iter().collect();
         let unconfirmed = self.place.unconfirmed_segments()?;
         for file in files.iter().filter(|file| unconfirmed.contains(&file.address.to_string())) {
@@ -151,7 +151,7 @@ impl Target {
 
     /// Writes the manifest, which completes a backup. Everything that it names must be stored and synced. Errors: the
     /// place's key ring was replaced while the backup was made.
-    pub(super) fn put_manifest(&self, manifest: &Manifest) -> anyhow::Result<()> {
+    pub(crate) fn put_manifest(&self, manifest: &Manifest) -> anyhow::Result<()> {
         protection::ensure_unchanged(&*self.place, self.ring.as_ref())?;
         let file = manifest_file(&manifest.name());
         self.place.write(&file, &manifest.encode(&file, &self.stores.seals)?)
@@ -227,7 +227,7 @@ impl Target {
     }
 
     /// Removes images without a manifest. Parts of segments stay, because the next backup continues them.
-    pub(super) fn sweep(&self) -> anyhow::Result<()> {
+    pub(crate) fn sweep(&self) -> anyhow::Result<()> {
         let images: Vec<String> =
             self.leftovers()?.into_iter().filter(|left| left.starts_with(Part::Images.name())).collect();
         self.place.sweep(&images)
@@ -249,8 +249,8 @@ fn manifest_file(name: &str) -> String {
 }
 
 /// Returns the address of a backup's image. It is bound to the backup's name, so that no other image can replace it.
-pub(super) fn image_address(name: &str) -> Digest {
-    super::manifest::digest_of(format!("only1mcp backup image {name}").as_bytes())
+pub(crate) fn image_address(name: &str) -> Digest {
+    crate::manifest::digest_of(format!("only1mcp backup image {name}").as_bytes())
 }
 
 /// Reads the decrypted content of an image from its start.

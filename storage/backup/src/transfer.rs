@@ -11,8 +11,8 @@ use only1mcp_proto::admin::ReadSegmentResponse;
 use only1mcp_storage::{CompressedFrame, PartWriter, SegmentCopy, StorageError, StoredFile};
 use tokio::time::sleep;
 
-use super::copy::{Progress, RETRY_PAUSE, Replaced, Source};
-use super::target::Target;
+use crate::copy::{Progress, RETRY_PAUSE, Replaced, Source};
+use crate::target::Target;
 
 /// The number of attempts for one segment that may fail in a row without any progress.
 const ATTEMPTS: u32 = 5;
@@ -45,7 +45,7 @@ impl SegmentChunk {
 }
 
 /// Continues a segment where an earlier attempt stopped. Returns the number of bytes that were sent this time.
-pub(super) async fn take_segment(
+pub(crate) async fn take_segment(
     source: &dyn Source,
     target: &Target,
     file: &StoredFile,

@@ -10,9 +10,9 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{FileSegments, SegmentCopy, Segments, StorageError};
 use parking_lot::Mutex;
 
-use super::bucket::BucketState;
-use super::place::Part;
-use super::warning::warn;
+use crate::bucket::BucketState;
+use crate::place::Part;
+use crate::warning::warn;
 
 /// The size of a part of an upload. S3 refuses parts under 5 MiB, except for the last one, and allows ten thousand
 /// parts.
@@ -23,12 +23,12 @@ const READ_BYTES: usize = 1 << 20;
 const KEPT_BYTES: u64 = 1 << 30;
 
 /// Objects of a bucket as files. Unfinished files are in the spool.
-pub(super) struct Objects {
-    pub(super) shared: Arc<BucketState>,
-    pub(super) part: Part,
-    pub(super) spool: FileSegments,
+pub(crate) struct Objects {
+    pub(crate) shared: Arc<BucketState>,
+    pub(crate) part: Part,
+    pub(crate) spool: FileSegments,
     /// The complete files in the spool, the oldest first.
-    pub(super) kept: Mutex<VecDeque<(Digest, u64)>>,
+    pub(crate) kept: Mutex<VecDeque<(Digest, u64)>>,
 }
 
 fn failed(operation: &'static str, name: &str, error: object_store::Error) -> StorageError {

@@ -7,13 +7,13 @@ use anyhow::Context as _;
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{SegmentCopy, StoredFile};
 
-use super::check::image;
-use super::copy::{Progress, Source};
-use super::manifest::{Manifest, name_prefix};
-use super::recordings::{self, read_recordings};
-use super::target::Target;
-use super::transfer::take_segment;
-use super::warning::warn;
+use crate::check::image;
+use crate::copy::{Progress, Source};
+use crate::manifest::{Manifest, name_prefix};
+use crate::recordings::{self, read_recordings};
+use crate::target::Target;
+use crate::transfer::take_segment;
+use crate::warning::warn;
 
 /// Selects the older files that each run verifies again.
 #[derive(Debug)]
@@ -38,15 +38,15 @@ impl Scrub {
 }
 
 /// The shared files of a backup that has been transferred.
-pub(super) struct Transferred<'a> {
-    pub(super) files: &'a [StoredFile],
-    pub(super) recording_ids: &'a [Digest],
+pub(crate) struct Transferred<'a> {
+    pub(crate) files: &'a [StoredFile],
+    pub(crate) recording_ids: &'a [Digest],
     /// The addresses that the target had before.
-    pub(super) present: &'a BTreeSet<Digest>,
+    pub(crate) present: &'a BTreeSet<Digest>,
 }
 
 /// Verifies a backup. A damaged file is sent again, which also repairs the older backups that share it.
-pub(super) async fn verify(
+pub(crate) async fn verify(
     source: &dyn Source,
     target: &Target,
     manifest: &Manifest,
