@@ -10,7 +10,6 @@ use crate::client::write::WriteArgs;
 /// The tenant whose records are listed.
 #[derive(Args, Debug)]
 pub(super) struct TenantArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(super) tenant: String,
 }
@@ -19,7 +18,6 @@ pub(super) struct TenantArgs {
 pub(super) struct RecordArgs {
     /// The id of the record.
     pub(super) id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(super) tenant: String,
 }

@@ -35,7 +35,6 @@ enum Part {
 pub(crate) struct ShowArgs {
     /// The id of the call, as in its receipt and its events.
     call: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// The audit index of the call's admission, as in its receipt. It saves a search of the trail.

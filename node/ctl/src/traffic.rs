@@ -22,7 +22,6 @@ enum By {
 
 #[derive(Args, Debug)]
 pub(crate) struct TrafficArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// The number of days up to now, such as 7 or 7d. 1 is the last 24 hours; more are UTC days, including today.

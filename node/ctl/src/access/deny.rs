@@ -20,7 +20,6 @@ pub(crate) enum Command {
     Set(Box<SetArgs>),
     /// Lists the tenant's deny rules.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -28,7 +27,6 @@ pub(crate) enum Command {
     Delete {
         /// The id of the deny rule.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         #[command(flatten)]
@@ -57,7 +55,6 @@ pub(crate) struct SetArgs {
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

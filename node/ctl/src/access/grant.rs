@@ -17,7 +17,6 @@ pub(crate) enum Command {
     Create(Box<CreateArgs>),
     /// Lists grants, with their last use and the permissions that were never used.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         /// Only grants to this principal; to everybody by default.
@@ -32,7 +31,6 @@ pub(crate) enum Command {
     Revoke {
         /// The id of the grant.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         #[command(flatten)]
@@ -48,7 +46,6 @@ pub(crate) struct CreateArgs {
     /// The id of the role.
     #[arg(long)]
     role: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Id of the grant; a new one by default.

@@ -21,7 +21,6 @@ pub(crate) enum Command {
     Set(Box<SetArgs>),
     /// Lists the tenant's roles and the built-in ones.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -29,7 +28,6 @@ pub(crate) enum Command {
     Show {
         /// The id of the role.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -37,7 +35,6 @@ pub(crate) enum Command {
     Delete {
         /// The id of the role.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         #[command(flatten)]
@@ -49,7 +46,6 @@ pub(crate) enum Command {
 pub(crate) struct SetArgs {
     /// The id of the role.
     id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Display name; the id by default.

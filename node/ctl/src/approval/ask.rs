@@ -49,7 +49,6 @@ struct RequestTerms {
     /// Why you need it. Others read it, and it stays in the audit trail.
     #[arg(long)]
     reason: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

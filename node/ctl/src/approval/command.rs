@@ -60,7 +60,6 @@ pub(crate) enum Command {
     },
     /// Lists the roles and tools that you may request.
     Offers {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -87,7 +86,6 @@ pub(crate) enum Command {
 pub(crate) struct ApprovalRef {
     /// The id of the approval.
     pub(crate) id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(crate) tenant: String,
 }

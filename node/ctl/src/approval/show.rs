@@ -18,7 +18,6 @@ use only1mcp_client::PAGE_SIZE;
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Only pending requests that you may decide.

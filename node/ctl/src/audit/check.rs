@@ -27,7 +27,6 @@ pub(crate) struct CheckArgs {
     /// A file with the JSON of the result, as the upstream sent it.
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

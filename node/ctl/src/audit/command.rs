@@ -98,7 +98,6 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct Trail {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// The events of all tenants. For operators only.

@@ -31,7 +31,6 @@ pub(crate) struct ShowArgs {
     /// Include past periods.
     #[arg(long)]
     closed: bool,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

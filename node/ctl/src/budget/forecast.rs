@@ -27,7 +27,6 @@ pub(crate) struct ForecastArgs {
     /// so on.
     #[arg(long, default_value_t = 100)]
     rows: u32,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

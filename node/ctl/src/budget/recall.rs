@@ -21,7 +21,6 @@ for the node, or see `budget force-close`.";
 pub(crate) struct RecallArgs {
     /// A budget's id, or a limit as `budget show` names it; every limit by default.
     limit: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

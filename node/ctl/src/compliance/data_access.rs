@@ -48,7 +48,6 @@ pub(crate) struct AccessArgs {
     named_only: bool,
     #[command(flatten)]
     time: TimeArgs,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }
@@ -62,7 +61,6 @@ pub(crate) struct UndeclaredArgs {
     tool: String,
     #[command(flatten)]
     time: TimeArgs,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -32,7 +32,6 @@ pub(crate) enum Command {
     Set(Box<SetArgs>),
     /// Lists the documents, and whether each has expired.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -65,7 +64,6 @@ pub(crate) struct SetArgs {
     /// When the document stops satisfying its controls: a date, or a duration such as 365d.
     #[arg(long, value_name = "TIME", value_parser = future_time)]
     expires: u64,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -46,7 +46,6 @@ pub(crate) struct ExportArgs {
     /// Leave out the table with one row for each call. The manifest lists that as a gap.
     #[arg(long)]
     without_calls: bool,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -29,7 +29,6 @@ pub(crate) struct ReportArgs {
     /// Write the report to a file whose name ends in .html, .pdf or .json, instead of printing it.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

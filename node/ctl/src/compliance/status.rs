@@ -18,7 +18,6 @@ pub(crate) struct StatusArgs {
     /// Exits with an error if a check is not met or unknown.
     #[arg(long)]
     exit_code: bool,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

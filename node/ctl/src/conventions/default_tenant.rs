@@ -10,6 +10,8 @@ use only1mcp_domain::ids::TenantId;
 
 const VARIABLE: &str = "ONLY1MCP_TENANT";
 const ARG: &str = "tenant";
+/// The help of each `--tenant` that has no doc comment of its own.
+const HELP: &str = "The tenant; your own by default";
 
 static VALUE: LazyLock<Option<String>> =
     LazyLock::new(|| Some(std::env::var_os(crate::variable(VARIABLE)?)?.to_string_lossy().trim().to_owned()));
@@ -56,9 +58,9 @@ pub(super) fn apply(path: &str, arg: Arg) -> Arg {
     if arg.get_id() != ARG {
         return arg;
     }
-    let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+    let help = arg.get_help().map_or_else(|| HELP.to_owned(), ToString::to_string);
     let arg = match Policy::of(path) {
-        Policy::Ignore => return arg,
+        Policy::Ignore => return arg.help(help),
         Policy::Use | Policy::Announce | Policy::Fallback => arg.help(format!("{help} [env: {VARIABLE}]")),
         Policy::Refuse => arg.help(format!("{help} [required if {VARIABLE} is set]")),
     };

@@ -57,7 +57,6 @@ pub(crate) struct SetArgs {
     /// With `tenant`: the attribute of principals that holds their team.
     #[arg(long, value_name = "ATTRIBUTE")]
     team_attribute: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

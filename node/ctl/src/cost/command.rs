@@ -69,7 +69,6 @@ pub(crate) struct CorrectArgs {
     /// The reason, for the audit trail.
     #[arg(long)]
     reason: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

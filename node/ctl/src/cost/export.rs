@@ -60,7 +60,6 @@ pub(crate) struct ExportArgs {
     /// Write CSV in the FinOps Open Cost and Usage Specification, summed by day: version 1.0, 1.1 or 1.2.
     #[arg(long, value_name = "VERSION", num_args = 0..=1, default_missing_value = "1.2")]
     focus: Option<FocusVersion>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

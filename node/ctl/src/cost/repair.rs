@@ -55,7 +55,6 @@ pub(crate) struct RepairArgs {
     /// Post exactly the preview with this token, without asking; fail if it is outdated.
     #[arg(long, value_name = "TOKEN")]
     preview: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -74,7 +74,6 @@ pub(crate) struct ReportArgs {
     /// Decimal places of amounts in a table.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(0..=12))]
     places: u8,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -32,7 +32,6 @@ pub(crate) enum Command {
         /// Only those of this principal.
         #[arg(long, default_value = "")]
         principal: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -52,7 +51,6 @@ pub(crate) struct KeyArgs {
     /// The id of the key or login, as `ctl flow list` shows it.
     #[arg(value_name = "KEY")]
     pub(super) id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(super) tenant: String,
 }

@@ -9,7 +9,6 @@ use crate::client::session::Session;
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Only those with each of these words in their name.

@@ -20,7 +20,6 @@ pub(crate) enum Command {
         /// login policy allows that. Such a key needs a label, only calls tools, and always expires.
         #[arg(long, required_unless_present = "label")]
         principal: Option<String>,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "", requires = "principal")]
         tenant: String,
         /// The purpose of the key.
@@ -46,7 +45,6 @@ pub(crate) enum Command {
     },
     /// Lists API keys, without their secrets. Without the permission GlobalRead, it lists your own keys and logins.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         /// Only this principal's keys; everybody's by default.
@@ -61,7 +59,6 @@ pub(crate) enum Command {
         /// The id of the old key, or the whole key.
         #[arg(value_parser = key_id)]
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         /// How long the old key stays valid, such as 1h, or the time at which it expires.
@@ -80,7 +77,6 @@ pub(crate) enum Command {
         /// The id of the key, or the whole key.
         #[arg(value_parser = key_id)]
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         #[command(flatten)]

@@ -76,14 +76,12 @@ pub(crate) enum Command {
 pub(crate) struct PrincipalRef {
     /// The id, or a person's email address.
     pub(crate) id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(crate) tenant: String,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Only those with each of these words in their id, name or email address.

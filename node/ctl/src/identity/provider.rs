@@ -13,7 +13,6 @@ pub(crate) enum Command {
     Test {
         /// The id of its record; `ctl provider list` lists them.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },

@@ -31,7 +31,6 @@ pub(crate) struct ExportArgs {
     /// The person's id or email address.
     #[arg(required_unless_present = "me")]
     id: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Export your own data, which needs no permission. It leaves out other people's data and security monitoring.

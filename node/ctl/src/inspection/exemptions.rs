@@ -61,7 +61,6 @@ pub(crate) struct SetArgs {
     /// When it expires: a time, such as 2026-12-31, or a duration from now, such as 30d.
     #[arg(long, value_parser = future_time)]
     expires: Option<u64>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -38,7 +38,6 @@ pub(crate) struct FindingsArgs {
     /// The maximum number of audit events whose findings are listed; 0: all.
     #[arg(long, default_value_t = 50)]
     limit: usize,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -27,7 +27,6 @@ Intrusion watches: decoy, revoked_key, dormant_key, refused_tools, new_network, 
 pub(crate) enum Command {
     /// Lists alerts, with the number of firing instances of each.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -35,7 +34,6 @@ pub(crate) enum Command {
     Show {
         /// The id of the alert.
         id: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },

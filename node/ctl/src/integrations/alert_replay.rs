@@ -48,7 +48,6 @@ pub(crate) struct ReplayArgs {
     /// The start of the period, such as 30d or 2026-12-01.
     #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = past_time, default_value = "7d")]
     from: u64,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

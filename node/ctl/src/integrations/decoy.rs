@@ -27,7 +27,6 @@ const EXAMPLE: &str =
 pub(crate) enum Command {
     /// Lists decoy tools and keys.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -38,7 +37,6 @@ pub(crate) enum Command {
         /// Where you will put the key. The alert repeats it.
         #[arg(long, default_value = "")]
         description: String,
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
         #[command(flatten)]

@@ -25,7 +25,6 @@ Types for alerts:    mail, sms, slack, teams, pagerduty, jira, servicenow";
 pub(crate) enum Command {
     /// Lists sinks with their lag and last error.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -41,7 +40,6 @@ pub(crate) enum Command {
 pub(crate) struct SinkRef {
     /// The id of the sink.
     id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

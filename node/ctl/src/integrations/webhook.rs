@@ -90,7 +90,6 @@ pub(crate) struct SetArgs {
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

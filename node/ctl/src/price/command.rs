@@ -119,7 +119,6 @@ pub(crate) struct SetArgs {
     /// When the price begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -65,7 +65,6 @@ pub(crate) struct SetArgs {
     /// default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

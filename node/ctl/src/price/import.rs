@@ -55,7 +55,6 @@ pub(crate) struct ImportArgs {
     /// List everything that is skipped.
     #[arg(long)]
     skipped: bool,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

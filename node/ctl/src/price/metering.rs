@@ -85,7 +85,6 @@ pub(crate) struct SetArgs {
     /// Tag KEY=VALUE for the cost records of these calls. May be repeated.
     #[arg(long, value_parser = pair)]
     tag: Vec<(String, String)>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -18,7 +18,6 @@ pub(crate) struct ExportArgs {
     /// Only records that this source owns.
     #[arg(long)]
     source: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

@@ -25,7 +25,6 @@ pub(crate) struct RecordArgs {
     pub(super) kind: String,
     /// The id of the record.
     pub(super) id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(super) tenant: String,
 }
@@ -43,7 +42,6 @@ pub(crate) struct GetArgs {
     pub(super) kind: String,
     /// One record; all of the kind by default.
     pub(super) id: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     pub(super) tenant: String,
 }

@@ -49,7 +49,6 @@ pub(crate) struct SqlArgs {
         conflicts_with_all = ["query", "file", "parameters", "period", "from"]
     )]
     tables: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

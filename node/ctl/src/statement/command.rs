@@ -60,7 +60,6 @@ enum Format {
 pub(crate) struct CloseArgs {
     /// The month, such as 2026-11 or last-month.
     month: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }
@@ -70,7 +69,6 @@ pub(crate) struct ListArgs {
     /// The month, such as 2026-11 or last-month. Without it, or for a longer period such as 2026-Q4 or FY2027, the
     /// months are listed.
     month: Option<String>,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }
@@ -110,7 +108,6 @@ struct Selection {
     /// The directory to write into. It is created if it is missing.
     #[arg(long, default_value = ".")]
     dir: PathBuf,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
 }

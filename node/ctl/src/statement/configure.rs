@@ -48,7 +48,6 @@ pub(crate) struct ConfigureArgs {
     /// Return to the built-in template.
     #[arg(long, conflicts_with = "template")]
     built_in_template: bool,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -16,7 +16,6 @@ use crate::output::{line, printable};
 
 #[derive(Args, Debug)]
 pub(crate) struct Place {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// The project that you work in.

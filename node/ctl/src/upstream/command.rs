@@ -23,13 +23,11 @@ pub(crate) enum Command {
     Create(Box<AddArgs>),
     /// Lists the tenant's own upstreams and the shared ones that it may use.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
     /// Shows the health of each upstream and its replicas, as every node last observed it.
     Health {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },

@@ -46,7 +46,6 @@ pub(crate) enum Command {
     },
     /// Lists incidents with their deadlines. Closed ones are listed for 30 days.
     List {
-        /// The tenant; your own by default.
         #[arg(long, default_value = "")]
         tenant: String,
     },
@@ -95,7 +94,6 @@ pub(crate) struct ScopeArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Also write the report as PDF, HTML and JSON, with the proofs of its events, into this new directory.
@@ -126,7 +124,6 @@ pub(crate) struct OpenArgs {
 pub(crate) struct TargetArgs {
     /// The id of the incident.
     id: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]

@@ -19,7 +19,6 @@ use crate::parse::time_text;
 pub(crate) struct Selection {
     /// The campaign's id, as `ctl compliance review list` shows it.
     campaign: String,
-    /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
     /// Only the grants of this role.
