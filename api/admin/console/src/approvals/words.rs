@@ -47,7 +47,7 @@ pub(super) fn person(ctx: &Context, approval: &pb::ApprovalInfo, id: &str) -> Ma
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::{DAY_MS, MINUTE_MS};
+    use only1mcp_domain::time::{DAY_MS, MINUTE_MS};
 
     #[test]
     fn durations_are_not_rounded() {
