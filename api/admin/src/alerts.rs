@@ -1,5 +1,6 @@
 //! Replays an alert over the audit trail.
 
+use only1mcp_apply::check_for_replay;
 use only1mcp_cluster::Firing;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::{RecordId, TenantId};
@@ -26,7 +27,7 @@ pub(crate) async fn replay_alert(
     let view = core.read(call, None, &tenant).await?;
     let alert = find(&view, &tenant, &message.alert, message.definition)?;
     // INVARIANT: P7 (only an alert of `system` may name other tenants)
-    alert.check_for_replay(&view.state)?;
+    check_for_replay(&alert, &view.state)?;
     let from_ms =
         if message.from_ms == 0 { view.now.0.saturating_sub(PERIOD_DEFAULT_MS) } else { message.from_ms };
     let _place = core.long_reads.begin()?;

@@ -1,8 +1,8 @@
 //! The steps that all RPCs share: authenticate the caller, read a state of the requested consistency, authorize with
 //! the evaluator, and record refusals.
 
+use only1mcp_apply::{Required, required};
 use only1mcp_chargeback::PreviewCache;
-use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{Action, Context, Decision, Reason, Request as Question};
 use only1mcp_domain::ids::{CommandId, DecisionId, TenantId};

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
+use only1mcp_apply::required_for_change;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{AuditRead, AuditReadKind};
-use only1mcp_domain::apply::required_for_change;
 use only1mcp_domain::command::RecordWrite;
 use only1mcp_domain::model::{AnyRecord, RecordName};
 use only1mcp_proto::admin as pb;

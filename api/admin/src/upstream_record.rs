@@ -3,13 +3,12 @@
 
 use std::cell::LazyCell;
 
-use only1mcp_domain::apply::{Required, required};
+use only1mcp_apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::model::{LandlockAbi, Permission, PinKind, SandboxMode, ToolPin, Transport, Upstream};
 use only1mcp_domain::redact::Secrets;
 use only1mcp_domain::state::Versioned;
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 
 use crate::call::AdminCall;
 use crate::core::Core;

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::ops::Bound;
 
+use only1mcp_apply::since_level;
 use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, IdError, MeteringId, PriceId, PrincipalId, ProjectId, RecordId,
     RoleId, RuleId, TenantId, UpstreamId, WebhookId,
@@ -96,7 +97,7 @@ pub(crate) fn seal_mode(mode: SealMode) -> i32 {
 
 /// Checks that all nodes know all fields of the record, and that its regular expressions compile.
 pub(crate) fn check_record(record: &AnyRecord, view: &View) -> Result<(), AdminError> {
-    check_level(&record.name().kind, record.since_level(), view)?;
+    check_level(&record.name().kind, since_level(record), view)?;
     patterns::conditions_of(record).map_or(Ok(()), patterns::check_conditions)
 }
 

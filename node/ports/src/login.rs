@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_cluster::{Opened, PersonalPort, SecretsPort};
 use only1mcp_domain::activity::Refusal;
 use only1mcp_domain::command::Entry;
-use only1mcp_domain::ids::{ApiKeyId, NodeId};
+use only1mcp_domain::ids::{ApiKeyId, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{Confidential, Principal, Provider, SlotPart, Upstream};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
@@ -48,6 +48,10 @@ impl LoginPort for LoginCluster {
 
     fn zones(&self) -> &dyn Zones {
         &SystemZones
+    }
+
+    fn is_invitation_valid(&self, state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
+        only1mcp_apply::check_inviter(state, tenant, person).is_ok()
     }
 
     fn refused(&self, refusal: Refusal) {

@@ -21,6 +21,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use only1mcp_apply::{Apply as _, first_level_of};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
@@ -129,8 +130,7 @@ impl Coverage {
     }
 
     fn missing_writes(&self, level: u32) -> Vec<(&'static str, &'static str)> {
-        let kinds =
-            AnyRecord::kinds().into_iter().filter(|kind| AnyRecord::first_level_of(kind) <= Some(level));
+        let kinds = AnyRecord::kinds().into_iter().filter(|kind| first_level_of(kind) <= Some(level));
         let all = kinds.flat_map(|kind| ["create", "change", "delete"].map(|write| (kind, write)));
         all.filter(|(kind, write)| !self.writes.contains(&((*kind).to_owned(), *write))).collect()
     }

@@ -9,8 +9,8 @@ use std::sync::mpsc::channel;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use only1mcp_apply::first_node_of_next_epoch;
 use only1mcp_domain::State;
-use only1mcp_domain::apply::first_node_of_next_epoch;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_storage::{Engine, LogPosition, SavedVote, SegmentName, StorageError, StoredFile, stored_files};
@@ -23,8 +23,9 @@ use crate::received_snapshot::SnapshotReceiver;
 use crate::snapshot::SnapshotError;
 use crate::store::install_rows;
 use crate::store::rows::{self, LoadError};
-pub use crate::trail::{StoredHistory, archive_key, copy_file};
 use crate::types::{Member, RaftEntry, RaftMembership, SnapshotMeta, StoredMembership};
+
+pub use crate::trail::{StoredHistory, archive_key, copy_file};
 
 /// A connector that refuses every connection.
 pub struct NoPeers;

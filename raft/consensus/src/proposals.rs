@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use only1mcp_apply::{change_statement, statement};
 use only1mcp_cluster::OnSync;
-use only1mcp_domain::apply::{change_statement, statement};
 use only1mcp_domain::audit::OriginStatement;
 use only1mcp_domain::command::{Command, Entry, Origin, RecordChange, Signed};
 use only1mcp_domain::ids::{Digest, NodeId};

@@ -82,7 +82,7 @@ pub fn cut(level: u32, text: &str, bytes_max: usize) -> &str {
 }
 
 /// Whether a text from a call has at most `bytes_max`. From the feature level that encrypts it, ciphertext does not count.
-pub(crate) fn caller_text_fits(level: u32, text: &str, bytes_max: usize) -> bool {
+pub fn caller_text_fits(level: u32, text: &str, bytes_max: usize) -> bool {
     text.len() <= bytes_max
         || (level >= FEATURE_LEVEL_DELEGATION && cut(level, text, bytes_max).len() == text.len())
 }

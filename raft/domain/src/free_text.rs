@@ -54,22 +54,22 @@ fn next_token(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns a record's query as events show it at a feature level.
-pub(crate) fn recorded_query(level: u32, query: &str) -> String {
+pub fn recorded_query(level: u32, query: &str) -> String {
     if level >= FEATURE_LEVEL_AUTHORITY { sql_shape(query) } else { query.to_owned() }
 }
 
 /// Returns a value as events show it at a feature level.
-pub(crate) fn recorded_value(level: u32, value: &str) -> &str {
+pub fn recorded_value(level: u32, value: &str) -> &str {
     if level >= FEATURE_LEVEL_AUTHORITY && !value.is_empty() { OMITTED } else { value }
 }
 
 /// Does the same for named values.
-pub(crate) fn recorded_values(level: u32, values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub fn recorded_values(level: u32, values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     values.iter().map(|(name, value)| (name.clone(), recorded_value(level, value).to_owned())).collect()
 }
 
 /// Returns a record's description as events show it. That of a record for one person is about that person.
-pub(crate) fn recorded_description(level: u32, is_for_one_person: bool, description: &str) -> &str {
+pub fn recorded_description(level: u32, is_for_one_person: bool, description: &str) -> &str {
     if is_for_one_person && level >= FEATURE_LEVEL_DELEGATION {
         recorded_value(level, description)
     } else {
@@ -89,7 +89,7 @@ pub fn is_free_name(item: &str) -> bool {
 }
 
 /// Returns a requested item as the events show it that have no encrypted copy.
-pub(crate) fn recorded_item(level: u32, item: &str) -> &str {
+pub fn recorded_item(level: u32, item: &str) -> &str {
     if level >= FEATURE_LEVEL_SUCCESSION && is_free_item(item) && !item.contains('*') {
         OMITTED
     } else {

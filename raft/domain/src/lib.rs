@@ -1,16 +1,15 @@
-//! The rules of Only1MCP: what the replicated state is, how it changes, who may do what, and how the audit chain is
+//! The rules of Only1MCP: what the replicated state is, who may do what, and how the audit chain is
 //! linked. All code here is deterministic: it uses no clock, no randomness, no file, no socket and no unordered map, so
 //! equal inputs give equal bytes on every node.
 //!
-//! It never performs I/O and never logs. Start at `state.rs` (what is stored), `command.rs` (what can change it),
-//! `apply/` (how it changes) and `decide/` (who may do what).
+//! It never performs I/O and never logs. Start at `state/` (what is stored), `command.rs` (what can change it)
+//! and `decide/` (who may do what). `only1mcp-apply` runs the commands.
 
 #![deny(clippy::float_arithmetic)]
 
 pub mod activity;
 pub mod agent;
 pub mod agent_session;
-pub mod apply;
 pub mod audit;
 pub mod backoff;
 pub mod command;
@@ -33,7 +32,10 @@ pub mod money;
 pub mod mutants;
 pub mod outcome;
 pub mod placement;
+pub mod policy_history;
 pub mod price;
+pub mod query;
+pub mod records;
 pub mod redact;
 pub mod row;
 pub mod secret;

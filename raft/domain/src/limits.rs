@@ -87,6 +87,8 @@ pub const ACCESS_TOKEN_MS_MAX: u64 = 3_600_000;
 pub const ADMINISTRATOR_IDLE_MS: u64 = 15 * 60_000;
 /// How long a user may take to log in.
 pub const LOGIN_STEPS_MS: u64 = 10 * 60_000;
+/// The precision of a key's `last_used_at`: one minute.
+pub const KEY_USE_PRECISION_MS: u64 = 60_000;
 /// Failures in a row that lock a password or the second factors.
 pub const FAILURES_MAX: u32 = 5;
 /// The lockout duration. Lockouts that an outsider cannot trigger double each time, up to the second limit.

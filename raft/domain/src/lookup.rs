@@ -11,7 +11,7 @@ use imbl::{OrdMap, OrdSet};
 
 use self::decoys::Decoys;
 use self::departed::Departed;
-pub(crate) use self::lifetimes::Lifetime;
+pub use self::lifetimes::Lifetime;
 use self::lifetimes::Lifetimes;
 use crate::ids::{
     ApiKeyId, BudgetId, GrantId, PrincipalId, RecordId, RoleId, RuleId, SubjectKeyId, TenantId,
@@ -31,13 +31,13 @@ pub struct Lookup {
     /// Keys that are used with tokens, by tenant and issuer.
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
     /// Keys with a final date, by the principal who issued them, see `apply/escalation/temporary_keys.rs`.
-    pub(crate) temporary_keys_by: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
+    pub temporary_keys_by: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Links of users to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     /// Active logins and run-as keys, by expiry time.
-    pub(crate) keys_by_end: OrdSet<(TimestampMs, ApiKeyId)>,
+    pub keys_by_end: OrdSet<(TimestampMs, ApiKeyId)>,
     /// The run-as keys among them.
-    pub(crate) run_as: OrdSet<ApiKeyId>,
+    pub run_as: OrdSet<ApiKeyId>,
     /// Credentials and SCIM users by the keyed hashes of their names.
     pub(crate) named: OrdSet<(TenantId, String, RecordId)>,
     /// (tenant, SCIM group, member).
@@ -55,11 +55,11 @@ pub struct Lookup {
     /// The user that each key belongs to. Erased users have none.
     pub(crate) subject_of: OrdMap<SubjectKeyId, (TenantId, PrincipalId)>,
     /// The number of users in each tenant, erased ones included.
-    pub(crate) subjects_in: OrdMap<TenantId, usize>,
+    pub subjects_in: OrdMap<TenantId, usize>,
     pub(crate) approvals_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
-    pub(crate) approvals_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
+    pub approvals_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
     /// Exposures, by the time at which their first call expires.
-    pub(crate) exposures_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
+    pub exposures_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
     /// The number of records in each tenant that have conditions on annotations.
     pub(crate) hinted_in: OrdMap<TenantId, usize>,
     /// Tool restrictions that limit a rate.
@@ -67,23 +67,23 @@ pub struct Lookup {
     /// Budgets by [`crate::model::BudgetScope::index_key`].
     pub(crate) budgets_by_scope: OrdSet<(TenantId, String, BudgetId)>,
     /// Budgets that count earlier usage, all under the empty text.
-    pub(crate) budgets_with_earlier: OrdSet<(TenantId, String, BudgetId)>,
+    pub budgets_with_earlier: OrdSet<(TenantId, String, BudgetId)>,
     /// Those of them whose opening balances remain to be posted.
     pub(crate) counting_budgets: OrdSet<(TenantId, BudgetId)>,
     /// Hard budgets by the cost center of their scope. Those with an account for each have the empty name.
-    pub(crate) hard_budgets_by_cost_center: OrdSet<(TenantId, String, BudgetId)>,
+    pub hard_budgets_by_cost_center: OrdSet<(TenantId, String, BudgetId)>,
     /// SCIM groups by their names in lower case.
-    pub(crate) groups_named: OrdSet<(TenantId, String, RecordId)>,
-    pub(crate) upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    pub groups_named: OrdSet<(TenantId, String, RecordId)>,
+    pub upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     /// Recurring access reviews, by the time at which their next campaign opens.
-    pub(crate) reviews_due: OrdSet<(u64, (TenantId, RecordId))>,
+    pub reviews_due: OrdSet<(u64, (TenantId, RecordId))>,
     /// Campaigns that have not closed, by the time of their next reminder or of their end.
-    pub(crate) campaigns_due: OrdSet<(u64, (TenantId, RecordId))>,
+    pub campaigns_due: OrdSet<(u64, (TenantId, RecordId))>,
     /// The same campaigns, by tenant.
     pub(crate) active_campaigns: OrdSet<(TenantId, RecordId)>,
     pub(crate) decoys: Decoys,
     pub(crate) departed: Departed,
-    pub(crate) lifetimes: Lifetimes,
+    pub lifetimes: Lifetimes,
 }
 
 impl Lookup {
@@ -178,7 +178,7 @@ impl Lookup {
     }
 
     /// Ids of a tenant's review campaigns that have not closed, ascending.
-    pub(crate) fn active_campaigns<'a>(&'a self, tenant: &'a TenantId) -> impl Iterator<Item = &'a RecordId> {
+    pub fn active_campaigns<'a>(&'a self, tenant: &'a TenantId) -> impl Iterator<Item = &'a RecordId> {
         self.active_campaigns
             .range((Bound::Included(First(tenant.as_str(), "")), Bound::Unbounded))
             .take_while(move |(owner, _)| owner == tenant)
@@ -221,7 +221,7 @@ pub(crate) fn relist(
 }
 
 /// Returns the third parts of the members that begin with `tenant` and `middle`.
-pub(crate) fn of<'a, M, I>(
+pub fn of<'a, M, I>(
     set: &'a OrdSet<(TenantId, M, I)>,
     tenant: &'a TenantId,
     middle: &'a M,
@@ -236,7 +236,7 @@ where
 }
 
 /// Returns the members of a set that belong to one tenant.
-pub(crate) fn members_of_tenant<'a, I: Ord + AsRef<str>>(
+pub fn members_of_tenant<'a, I: Ord + AsRef<str>>(
     set: &'a OrdSet<(TenantId, String, I)>,
     tenant: &'a TenantId,
 ) -> impl Iterator<Item = &'a (TenantId, String, I)> {
@@ -256,7 +256,7 @@ where
 }
 
 /// Like [`of_tenant`], with keys and revisions.
-pub(crate) fn records_of_tenant<'m, I, V>(
+pub fn records_of_tenant<'m, I, V>(
     map: &'m OrdMap<(TenantId, I), V>,
     tenant: &'m TenantId,
 ) -> impl Iterator<Item = (&'m (TenantId, I), &'m V)>
@@ -338,7 +338,7 @@ pub(crate) fn count<K: Ord + Clone>(counts: &mut OrdMap<K, usize>, key: &K, more
     }
 }
 
-pub(crate) fn is_built_in(role: &RoleId) -> bool {
+pub fn is_built_in(role: &RoleId) -> bool {
     BUILT_IN_ROLES.contains(&role.as_str())
 }
 

@@ -4,6 +4,7 @@ use crate::activity::RecordApplied;
 use crate::audit::ChainedEvent;
 use crate::ids::{Incarnation, McpSessionId, NodeId, TenantId};
 use crate::ledger::{AccountKey, Level};
+use crate::price::ValidationError;
 use crate::row::RowChange;
 
 /// The result of one entry. A rejection is a value too: it is replicated, and audited if the command was
@@ -120,4 +121,10 @@ pub enum Effect {
     LedgerBroken {
         account: AccountKey,
     },
+}
+
+impl From<ValidationError> for Rejection {
+    fn from(fault: ValidationError) -> Self {
+        Self::Invalid { field: fault.field, problem: fault.problem.to_string() }
+    }
 }

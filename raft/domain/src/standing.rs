@@ -65,7 +65,7 @@ impl ApiKey {
 pub(crate) type Providers = OrdMap<(TenantId, RecordId), Versioned<Provider>>;
 
 /// Whether the provider on which the key depends, if any, is still enabled.
-pub(crate) fn is_provider_enabled(providers: &Providers, key: &ApiKey) -> bool {
+pub fn is_provider_enabled(providers: &Providers, key: &ApiKey) -> bool {
     key.provider().is_none_or(|id| {
         let provider = providers.get(&(key.tenant.clone(), id.clone()));
         provider.is_some_and(|provider| provider.value.enabled)

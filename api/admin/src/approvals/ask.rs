@@ -1,5 +1,6 @@
 //! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass.
 
+use only1mcp_apply::offer_for;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
@@ -129,7 +130,7 @@ impl AccessRequest<'_> {
             let (wanted, reason) = (self.wanted.clone(), self.reason.trim().to_owned());
             let for_ms = self.offered_ms(&visibility)?;
             // Of offers that overlap, `apply` takes the first, and with it its approvers. So that one must be open.
-            let taken = view.state.offer_for((tenant, &call.identity.principal), &wanted, for_ms);
+            let taken = offer_for(&view.state, (tenant, &call.identity.principal), &wanted, for_ms);
             let is_closed =
                 taken.is_ok_and(|offer| !offer.value.break_glass && !visibility.may_ask(&offer.value));
             if is_closed {

@@ -1,6 +1,7 @@
 //! Refunds what a cost record charged. The record is read here, because the state in memory holds no cost records.
 //! `apply` ensures that each record is corrected once and that no account falls below zero.
 
+use only1mcp_apply::ensure_cost_record_kept;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, CorrectCost};
 use only1mcp_domain::cost::{AdjustmentKind, CorrectCosts, CostCharge, CostKind, CostRecord};
@@ -54,7 +55,7 @@ async fn attempt(
     let view = core.read(call, None, &tenant).await?;
     let place = id::parse(&message.record);
     let place = place.ok_or_else(|| AdminError::invalid("record", "is not a valid cost record id"))?;
-    view.state.ensure_cost_record_kept(&tenant, place)?;
+    ensure_cost_record_kept(&view.state, &tenant, place)?;
     let source = PortSource { ports: &core.ports, deadline: None };
     let history = CostHistory::new(&source, &view.state, &tenant);
     let found = history.find(place).await?;

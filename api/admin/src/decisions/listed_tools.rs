@@ -1,8 +1,8 @@
 //! Asks the upstreams without pins for their tools, which the state does not know. A tenant's own have none by default.
 
 use futures_util::stream::{self, StreamExt as _};
-use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::model::Upstream;
+use only1mcp_domain::query::holdings::Holdings;
 use tokio::time::{Duration, Instant};
 
 use super::question::AccessQuery;

@@ -1,6 +1,7 @@
 //! API keys: create, rotate, list, revoke. A key's secret is returned once, when it is made, and is never stored.
 
 use imbl::OrdMap;
+use only1mcp_apply::successor_expiry_max;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
@@ -136,7 +137,8 @@ pub(crate) async fn rotate(
             ttl_ms => Some(ttl_ms),
         };
         // Reduced and not refused, so that a service that always asks for more keeps its access.
-        let expiry_max = view.state.successor_expiry_max(&core.actor_in_context(call, view), old, draft.now);
+        let expiry_max =
+            successor_expiry_max(&view.state, &core.actor_in_context(call, view), old, draft.now);
         let expires_at = lifetime_ms.map(|ms| draft.now.plus_ms(ms)).into_iter().chain(expiry_max).min();
         let overlap_until = draft.now.plus_ms(message.overlap_ms);
         let new = ApiKey {

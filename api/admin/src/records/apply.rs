@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::join;
-use only1mcp_domain::apply::{Required, required_for_change};
+use only1mcp_apply::{Required, dry_run, required_for_change, would_sweep};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{SourceId, TenantId};
 use only1mcp_domain::limits;
@@ -164,7 +164,7 @@ pub(crate) async fn applied_to_copy(
             Err(_) => Err(WriteFailure::key_provider_timeout()),
         };
         sealed.map_err(|failure| error::proposal(failure, request.draft.command_id))?;
-        let dry_run = spawn_blocking(move || state.dry_run(&entry, authorize)).await;
+        let dry_run = spawn_blocking(move || dry_run(&state, &entry, authorize)).await;
         let (after, outcome) = dry_run.map_err(|_| AdminError::Stopped)?;
         outcome.map_err(|refused| request.refused(&part, refused))?;
         state = Arc::new(after);
@@ -340,7 +340,7 @@ impl Applier {
         let same = before.clone().is_some_and(|before| without_stamps(before) == after);
         let claims = self.message.take_over && self.view.state.sources.get(&name) != self.source.as_ref();
         let is_needless = stored.is_none()
-            && (self.view.state.would_sweep(&record) || retention::is_in_force(&self.view.state, &record));
+            && (would_sweep(&self.view.state, &record) || retention::is_in_force(&self.view.state, &record));
         let revision = stored.map_or(0, |stored| stored.revision);
         // A failed condition counts as a change, so that `apply` refuses it.
         let expected = self.expected_revision(position as usize).unwrap_or(revision);

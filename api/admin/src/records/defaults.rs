@@ -1,7 +1,7 @@
 //! The fields of a record that the server sets, and the checks that only the proposing node can make. `Records/Apply`
 //! and the typed RPCs both go through here.
 
-use only1mcp_domain::apply::header_values;
+use only1mcp_apply::header_values;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{

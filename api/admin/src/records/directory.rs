@@ -1,6 +1,7 @@
 //! Keeps files and administrators from overwriting what an identity provider owns. An export may be months old when it
 //! is applied.
 
+use only1mcp_apply::check_address_change;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, Link, Permission, Principal, Provider};
@@ -87,7 +88,7 @@ impl RecordContext<'_> {
         {
             return Ok(());
         }
-        state.check_address_change(&self.core.actor_in_context(self.call, self.view), tenant, id)?;
+        check_address_change(state, &self.core.actor_in_context(self.call, self.view), tenant, id)?;
         let domain = email.rsplit_once('@').map_or("", |(_, domain)| domain);
         let is_guarded = of_tenant(&state.plain.providers, tenant).any(|provider| {
             let is_trusted = provider.mail_domains.iter().any(|one| one.eq_ignore_ascii_case(domain));

@@ -1,5 +1,6 @@
 //! Lists the kinds of records, with what the caller may do with each.
 
+use only1mcp_apply::kind_summaries;
 use only1mcp_proto::admin as pb;
 
 use super::access::needed_to_read;
@@ -14,7 +15,7 @@ pub(crate) async fn list(
 ) -> Result<pb::ListKindsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &call.identity.tenant).await?;
-    let kinds = view.state.kind_summaries(&tenant).into_iter().map(|kind| {
+    let kinds = kind_summaries(&view.state, &tenant).into_iter().map(|kind| {
         let may_read = core.may(call, &view, &tenant, &needed_to_read(kind.name));
         // Operators see every tenant in the list of tenants.
         let count =

@@ -1,8 +1,7 @@
 //! Reads records of any kind.
 
-use only1mcp_domain::apply::required_for_change;
-use only1mcp_domain::command::{Changes, RecordChange};
-use only1mcp_domain::command::{Command, RecordWrite};
+use only1mcp_apply::{first_level_of, required_for_change};
+use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{ApiKeyId, SourceId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, RecordName};
@@ -128,8 +127,7 @@ pub(crate) async fn delete(
             return Ok(Command::RevokeApiKey { tenant: name.tenant, key });
         }
         // Older nodes would record the deletion of a kind that they do not know differently.
-        let level =
-            AnyRecord::first_level_of(&name.kind).filter(|level| *level >= limits::FEATURE_LEVEL_ANALYTICS);
+        let level = first_level_of(&name.kind).filter(|level| *level >= limits::FEATURE_LEVEL_ANALYTICS);
         wire::check_level(&name.kind, level.unwrap_or(0), view)?;
         let RecordName { kind, tenant, name } = name;
         let write = RecordWrite::Delete { kind, tenant, name, if_revision: draft.if_revision };

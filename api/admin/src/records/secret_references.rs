@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_apply::required_for_change;
 use only1mcp_domain::State;
-use only1mcp_domain::apply::required_for_change;
 use only1mcp_domain::command::RecordWrite;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::FEATURE_LEVEL_INFRASTRUCTURE;

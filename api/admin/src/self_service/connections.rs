@@ -4,10 +4,10 @@ use std::ops::Bound;
 
 use only1mcp_cluster::{Opened, UpstreamBinding};
 use only1mcp_domain::State;
-use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_CONSOLE;
 use only1mcp_domain::model::{Confidential, Flow, SlotPart, TokenChange, TokenStep};
+use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_proto::admin as pb;
 
 use super::scope::scoped_key;

@@ -2,7 +2,7 @@
 
 use std::ops::Bound;
 
-use only1mcp_domain::apply::Holdings;
+use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_proto::admin as pb;
 use pb::get_own_endpoints_response::VirtualServer;
 

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
-use only1mcp_domain::apply::{OwnKeyRefusal, OwnKeyTerms};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, LABEL_BYTES_MAX, OWN_KEY_MS_MIN};
 use only1mcp_domain::model::{ApiKey, Glob};
+use only1mcp_domain::query::keys::{OwnKeyRefusal, OwnKeyTerms};
 use only1mcp_domain::standing::CallerId;
 use only1mcp_proto::admin as pb;
 

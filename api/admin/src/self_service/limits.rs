@@ -2,11 +2,11 @@
 
 use std::ops::Bound;
 
-use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period, limit_of_account, subject};
 use only1mcp_domain::lookup;
 use only1mcp_domain::model::{Budget, BudgetScope, Dimension};
+use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
 

@@ -20,9 +20,9 @@ const READERS: &[(&str, &str)] = &[
     ("node/ports/src/gateway/authentication.rs", "network_config.allowed_origins"),
     ("node/ports/src/gateway/upstreams.rs", "quotas.cpu_millicores quotas.memory_mib"),
     ("node/protocols/src/erasure/residents.rs", "data_region encryption_key_id key"),
-    ("raft/domain/src/apply/kinds/principal.rs", "quotas.max_users"),
-    ("raft/domain/src/apply/kinds/upstream.rs", "quotas.max_backends"),
-    ("raft/domain/src/apply/storage.rs", "quotas.storage_mib"),
+    ("raft/apply/src/kinds/principal.rs", "quotas.max_users"),
+    ("raft/apply/src/kinds/upstream.rs", "quotas.max_backends"),
+    ("raft/apply/src/storage.rs", "quotas.storage_mib"),
     ("raft/domain/src/cost/owner.rs", "cost_center"),
     (
         "raft/domain/src/decide/guard.rs",
@@ -130,9 +130,9 @@ fn every_permission_is_required_somewhere() {
     let checks = [
         "api/admin/src/rpc/table.rs",
         "api/admin/src/costs/scope.rs",
-        "raft/domain/src/apply/kinds/api_key.rs",
-        "raft/domain/src/apply/kinds/attribution_authority.rs",
-        "raft/domain/src/apply/kinds/upstream.rs",
+        "raft/apply/src/kinds/api_key.rs",
+        "raft/apply/src/kinds/attribution_authority.rs",
+        "raft/apply/src/kinds/upstream.rs",
     ];
     let checks = checks.map(source).concat();
     let code = checks.lines().filter(|line| !line.trim_start().starts_with("//"));

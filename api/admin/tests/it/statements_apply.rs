@@ -1,7 +1,7 @@
 //! What `apply` demands of the commands that close a month, whichever node proposes them.
 
+use only1mcp_apply::statement;
 use only1mcp_domain::Rejection;
-use only1mcp_domain::apply::statement;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::{Command, Entry, Signed};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, RecordId, TenantId};

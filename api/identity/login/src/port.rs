@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::Refusal;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::CompiledPolicy;
-use only1mcp_domain::ids::{ApiKeyId, NodeId};
+use only1mcp_domain::ids::{ApiKeyId, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{Confidential, Principal, Provider, Upstream};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
@@ -39,6 +39,9 @@ pub trait LoginPort: Send + Sync + 'static {
     fn policy(&self) -> PolicyView;
 
     fn zones(&self) -> &dyn Zones;
+
+    /// Whether whoever invited the person could still do so.
+    fn is_invitation_valid(&self, state: &State, tenant: &TenantId, person: &PrincipalId) -> bool;
 
     /// Records what the evaluator has refused.
     fn refused(&self, refusal: Refusal);

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{NoToken, TokenRequest};
-use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{ClaimHome, HomeId, Quota, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Outcome;
+use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::state::State;
 use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
 use only1mcp_sandbox::{Home, HomeError, Turn};

@@ -178,7 +178,8 @@ impl ClusterPort for AdminCluster {
             let bytes = codec::encode_entry(&entry).len().saturating_add(signatures);
             let before = admin_view(&self.enforcer.view());
             let state = before.state.clone();
-            let dry_run = tokio::task::spawn_blocking(move || state.dry_run(&entry, authorize)).await;
+            let dry_run =
+                tokio::task::spawn_blocking(move || only1mcp_apply::dry_run(&state, &entry, authorize)).await;
             let stopped = |error: tokio::task::JoinError| ProposeError::Stopped { detail: error.to_string() };
             let (state, outcome) = dry_run.map_err(stopped)?;
             Ok(DryRun { before, state: Arc::new(state), outcome, bytes })

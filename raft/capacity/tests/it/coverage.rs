@@ -32,7 +32,7 @@ fn every_bound_is_measured_or_exempt() {
     assert!(bounds.contains("NODES_MAX") && bounds.contains("UPSTREAMS_PER_TENANT_MAX"));
 
     // `State::record_usage` reports the bound of every record kind.
-    let kinds = source(&domain.join("apply/kinds"));
+    let kinds = source(&domain.join("model")) + &source(&domain.join("price"));
     let of_kinds =
         kinds.split("const BOUND").skip(1).flat_map(|rest| maxima(rest.split(';').next().unwrap()));
     let measured: BTreeSet<String> = of_kinds.chain(maxima(&source(&own.join("src")))).collect();

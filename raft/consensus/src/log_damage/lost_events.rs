@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::{State, limits};

@@ -8,6 +8,7 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt as _};
+use only1mcp_apply::Apply as _;
 use only1mcp_cluster::Background;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Entry};

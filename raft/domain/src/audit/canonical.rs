@@ -75,7 +75,7 @@ pub fn encode(event: &AuditEvent) -> Vec<u8> {
 }
 
 /// Does the same for any type of texts. It is not public, so that it is compiled with this crate's optimization.
-pub(crate) fn encode_any(event: &AuditEvent<impl Deref<Target = str>>) -> Vec<u8> {
+pub fn encode_any(event: &AuditEvent<impl Deref<Target = str>>) -> Vec<u8> {
     let details = sorted_details(&event.details);
     // Measured first, because thousands of events stay in memory until their segment is full.
     let mut length = Writer(0_usize);

@@ -19,7 +19,7 @@ struct Values<'s> {
 /// Compares two JSON objects, except for the fields in `left_out`. `None` if no field differs. A diff that would be
 /// longer than a state may be has `null` in place of each pair of values. So has each field in `redacted`,
 /// which has changed, if the objects do not show that.
-pub(crate) fn diff(before: &str, after: &str, left_out: &[&str], redacted: &[&str]) -> Option<String> {
+pub fn diff(before: &str, after: &str, left_out: &[&str], redacted: &[&str]) -> Option<String> {
     let mut fields: BTreeMap<String, Values<'_>> = BTreeMap::new();
     for (name, value) in leaves(before)? {
         fields.entry(name).or_default().old = Some(value);

@@ -14,10 +14,10 @@ mod retention;
 mod signers;
 mod statement;
 
-pub(crate) use canonical::encode_any;
+pub use canonical::encode_any;
 pub use canonical::{CanonicalError, decode, decode_borrowed, encode};
 pub use chain::{ChainError, ChainHead, ChainedEvent, Verifier, event_digest, link};
-pub(crate) use diff::diff;
+pub use diff::diff;
 pub use digest_key::{DigestKey, Digested};
 pub use event::{
     AuditEvent, EventActor, EventKind, EventOutcome, EventResource, IMPORT_ACTION, IMPORT_SOURCE_PREFIX,

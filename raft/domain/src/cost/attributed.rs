@@ -156,7 +156,7 @@ impl Cost {
     }
 
     /// Returns what is wrong with the form of the cost, if anything. The usage itself is the node's and is not checked.
-    pub(crate) fn fault(&self) -> Option<&'static str> {
+    pub fn fault(&self) -> Option<&'static str> {
         let ascending = self.lines.is_sorted_by(|one, next| one.meter < next.meter);
         let texts = [&self.provider, &self.model, &self.model_answered];
         let fits = texts.iter().all(|text| text.len() <= NAME_BYTES_MAX)

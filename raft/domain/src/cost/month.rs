@@ -8,7 +8,7 @@ use crate::time::TimestampMs;
 
 /// The usage by tenant and month, as part of [`crate::State`]. A month is given by its beginning in UTC.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct MonthUsage(pub(crate) OrdMap<(TenantId, TimestampMs), Amounts>);
+pub struct MonthUsage(pub OrdMap<(TenantId, TimestampMs), Amounts>);
 
 /// How many months are kept. Two, because a call that began before midnight may end after it.
 const MONTHS_MAX: usize = 2;
@@ -25,7 +25,7 @@ impl MonthUsage {
 
     /// Adds `used`. Returns the month that is forgotten for it, if any. Usage of a month older than those that are kept
     /// is not counted: calls that depend on it were quoted long ago.
-    pub(crate) fn add(
+    pub fn add(
         &mut self,
         tenant: &TenantId,
         month: TimestampMs,

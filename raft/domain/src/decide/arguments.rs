@@ -191,7 +191,7 @@ impl Node {
 }
 
 /// Reads a decimal number, with or without an exponent. `None` where that would round.
-pub(crate) fn number(text: &str) -> Option<Decimal> {
+pub fn number(text: &str) -> Option<Decimal> {
     const BYTES_MAX: usize = 64;
     let is_plain = |byte: u8| byte.is_ascii_digit() || b"+-.eE".contains(&byte);
     (text.len() <= BYTES_MAX && text.bytes().all(is_plain)).then_some(())?;

@@ -221,10 +221,10 @@ impl ItemTarget<'_> {
 }
 
 /// Where a call goes, which `apply` can check by the state alone.
-pub(crate) struct CallDestination<'a>(ItemTarget<'a>);
+pub struct CallDestination<'a>(ItemTarget<'a>);
 
 impl<'a> CallDestination<'a> {
-    pub(crate) fn of(state: &State, admission: &'a Admission) -> Self {
+    pub fn of(state: &State, admission: &'a Admission) -> Self {
         let Admission { tenant, caller, upstream, item, .. } = admission;
         let of_upstream = upstream_in(state, tenant, upstream).map(|found| found.environment);
         let of_project = caller.project.as_ref().map(|id| {
@@ -237,13 +237,13 @@ impl<'a> CallDestination<'a> {
     }
 
     /// Whether the conditions of a role path can hold there.
-    pub(crate) fn is_allowed_by(&self, calls: &CallConditions) -> bool {
+    pub fn is_allowed_by(&self, calls: &CallConditions) -> bool {
         self.0.is_at(&calls.upstreams)
             && self.0.environments.are_among(Environments::named(&calls.environments))
     }
 
     /// Whether a rule applies there to the agents that it names, whatever else is true of the call.
-    pub(crate) fn is_enough_for(&self, when: &CallConditions) -> bool {
+    pub fn is_enough_for(&self, when: &CallConditions) -> bool {
         let asks_more = !when.servers.is_empty()
             || when.asks_for_hints()
             || !when.exposed_to.is_empty()

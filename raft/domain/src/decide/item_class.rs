@@ -28,7 +28,7 @@ impl ItemClass {
         request.action.item().map_or(Self::Mcp, |item| Self::of(state, request.tenant, item))
     }
 
-    pub(crate) fn of_call(kind: ItemKind) -> Self {
+    pub fn of_call(kind: ItemKind) -> Self {
         if kind == ItemKind::Model { Self::Model } else { Self::Mcp }
     }
 
@@ -59,7 +59,7 @@ impl ItemClass {
 
     /// Whether a pattern in a key's scope counts for this class. It must name a provider, so that a key for the tools
     /// `*` or `*__get*` gains no models.
-    pub(crate) fn accepts_scope(self, pattern: &Glob) -> bool {
+    pub fn accepts_scope(self, pattern: &Glob) -> bool {
         self == Self::Mcp || pattern.named_upstream().is_some()
     }
 

@@ -89,7 +89,7 @@ impl State {
 
     /// Adds an amount of either sign that no allowance covers, and returns by how much the account changed. `None` if
     /// the account does not exist and cannot be opened until `end`.
-    pub(crate) fn adjust_posted(&mut self, key: &AccountKey, end: TimestampMs, amount: i128) -> Option<i128> {
+    pub fn adjust_posted(&mut self, key: &AccountKey, end: TimestampMs, amount: i128) -> Option<i128> {
         if !self.ledger.accounts.contains_key(key) {
             let kind = limit_of_account(self, key).filter(|_| amount > 0)?.period;
             let level = self.feature_level();

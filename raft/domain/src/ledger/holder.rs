@@ -18,7 +18,7 @@ pub fn principal_of(subject: &str) -> &str {
 }
 
 impl State {
-    pub(crate) fn earlier_holders(&self, tenant: &TenantId, id: &PrincipalId) -> u32 {
+    pub fn earlier_holders(&self, tenant: &TenantId, id: &PrincipalId) -> u32 {
         self.subjects.get(&(tenant.clone(), id.clone())).map_or(0, |known| known.earlier_holders)
     }
 

@@ -60,7 +60,7 @@ pub struct Waiter {
 impl State {
     /// Lends slices, each part on its own, but nothing from accounts that a call waits for. Returns the accounts that
     /// changed.
-    pub(crate) fn lend(&mut self, node: NodeId, ask: &Ask) -> BTreeSet<AccountKey> {
+    pub fn lend(&mut self, node: NodeId, ask: &Ask) -> BTreeSet<AccountKey> {
         let mut changed = BTreeSet::new();
         for part in &ask.parts {
             let Some(limit) = self.open_account(part, &mut changed) else { continue };
@@ -90,7 +90,7 @@ impl State {
 
     /// Queues a call until all its amounts can be lent at once. If the queue is full nothing happens, and the node that
     /// asks sees that its call is not queued. Returns the accounts that changed.
-    pub(crate) fn wait_for(&mut self, node: NodeId, ask: &Ask, place: (u64, u32)) -> BTreeSet<AccountKey> {
+    pub fn wait_for(&mut self, node: NodeId, ask: &Ask, place: (u64, u32)) -> BTreeSet<AccountKey> {
         let mut changed = BTreeSet::new();
         let distinct: BTreeSet<&AccountKey> = ask.parts.iter().map(|part| &part.account).collect();
         // Two parts of one account, checked one by one, could each find an amount that only one of them can get.
@@ -116,7 +116,7 @@ impl State {
     /// Serves waiters in order. A waiter that cannot be served yet blocks its accounts for later ones. Waiters that can
     /// never be served, or whose time is up, are removed. Returns the accounts that changed and the waiters that were
     /// removed.
-    pub(crate) fn serve_waiters(&mut self) -> (BTreeSet<AccountKey>, Vec<(u64, u32)>) {
+    pub fn serve_waiters(&mut self) -> (BTreeSet<AccountKey>, Vec<(u64, u32)>) {
         let mut changed = BTreeSet::new();
         let mut removed = Vec::new();
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();

@@ -50,7 +50,7 @@ pub struct ReachedLevel {
 impl State {
     /// Returns the levels that a budget's account has reached and that were not reported yet, lowest first, and marks
     /// them as reported.
-    pub(crate) fn take_new_levels(&mut self, key: &AccountKey) -> Vec<ReachedLevel> {
+    pub fn take_new_levels(&mut self, key: &AccountKey) -> Vec<ReachedLevel> {
         let mut due = self.unreported_levels(key);
         if !self.reports_every_level() {
             due.drain(..due.len().saturating_sub(1));
@@ -75,7 +75,7 @@ impl State {
     }
 
     /// Returns the accounts of one limit that have unreported levels, in periods that are not over.
-    pub(crate) fn accounts_with_new_levels<'a>(
+    pub fn accounts_with_new_levels<'a>(
         &'a self,
         limit: &'a AccountKey,
     ) -> impl Iterator<Item = &'a AccountKey> {
@@ -88,7 +88,7 @@ impl State {
 
     /// Whether every level is reported, whatever caused it. Below this feature level only calls report, and only the
     /// highest of several levels reached at once.
-    pub(crate) fn reports_every_level(&self) -> bool {
+    pub fn reports_every_level(&self) -> bool {
         self.feature_level() >= limits::FEATURE_LEVEL_BUDGET_LEVELS
     }
 }

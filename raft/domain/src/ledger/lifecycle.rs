@@ -16,7 +16,7 @@ impl Ledger {
 
     /// Returns the oldest account that may be forgotten: its period ended long before `horizon`, or before `now` in a
     /// tenant that has too many, and no node can have an open call in it.
-    pub(crate) fn forgettable(
+    pub fn forgettable(
         &self,
         (horizon, now): (TimestampMs, TimestampMs),
         feature_level: u32,
@@ -90,7 +90,7 @@ impl Ledger {
         }
     }
 
-    pub(crate) fn unset_account(&mut self, key: &AccountKey) {
+    pub fn unset_account(&mut self, key: &AccountKey) {
         if let Some(account) = self.accounts.remove(key) {
             self.by_end.update(key, account.end, false);
             self.by_age.remove(&(forgettable_from(key, account.end), key.clone()));

@@ -22,7 +22,7 @@ impl Ledger {
                 >= limits::WAITERS_MAX
     }
 
-    pub(crate) fn low_priority_place(&self, node: NodeId, call: CallId) -> Option<(u64, u32)> {
+    pub fn low_priority_place(&self, node: NodeId, call: CallId) -> Option<(u64, u32)> {
         let is_it = |waiter: &Waiter| waiter.low_priority && waiter.node == node && waiter.call == call;
         self.waiters.iter().find(|(_, waiter)| is_it(waiter)).map(|(place, _)| *place)
     }
@@ -33,7 +33,7 @@ impl State {
         self.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
     }
 
-    pub(crate) fn has_low_priority(&self, ask: &Ask) -> bool {
+    pub fn has_low_priority(&self, ask: &Ask) -> bool {
         ask.low_priority && self.supports_low_priority()
     }
 

@@ -37,7 +37,7 @@ pub struct Posted {
 impl State {
     /// Posts one charge of `node`. `None` if there is no account for it and none can be opened, because the limit was
     /// deleted.
-    pub(crate) fn post(&mut self, node: NodeId, charge: &Charge) -> Option<Posted> {
+    pub fn post(&mut self, node: NodeId, charge: &Charge) -> Option<Posted> {
         let key = &charge.account;
         if key.limit.counts_permits() {
             return None;

@@ -38,7 +38,7 @@ pub struct Forfeit {
 
 impl State {
     /// Takes back an amount that the node does not need, at most what is outstanding. Returns whether anything changed.
-    pub(crate) fn return_allowance(&mut self, node: NodeId, key: &AccountKey, amount: i128) -> bool {
+    pub fn return_allowance(&mut self, node: NodeId, key: &AccountKey, amount: i128) -> bool {
         let Some(account) = self.ledger.accounts.get_mut(key) else { return false };
         let lent = account.lent_to(node);
         let back = amount.clamp(0, lent.outstanding);
@@ -47,7 +47,7 @@ impl State {
     }
 
     /// Refunds a posted amount, at most what is posted, and returns how much. `overrun` stays as it is.
-    pub(crate) fn refund_posted(&mut self, key: &AccountKey, amount: i128) -> i128 {
+    pub fn refund_posted(&mut self, key: &AccountKey, amount: i128) -> i128 {
         let Some(account) = self.ledger.accounts.get_mut(key) else { return 0 };
         let back = amount.clamp(0, account.posted.max(0));
         account.posted -= back;
@@ -56,7 +56,7 @@ impl State {
 
     /// Returns to the accounts all that was lent to the node and not spent, because its earlier process has reported
     /// everything it did.
-    pub(crate) fn return_all_allowances(&mut self, node: NodeId) -> Vec<AccountKey> {
+    pub fn return_all_allowances(&mut self, node: NodeId) -> Vec<AccountKey> {
         let keys = self.lent_to(node);
         for key in &keys {
             if let Some(account) = self.ledger.accounts.get_mut(key) {
@@ -69,7 +69,7 @@ impl State {
     }
 
     /// Frees the permits of the node: its process has restarted, and its calls ended with the old one.
-    pub(crate) fn free_permits(&mut self, node: NodeId) -> Vec<AccountKey> {
+    pub fn free_permits(&mut self, node: NodeId) -> Vec<AccountKey> {
         let keys = self.lent_to(node).into_iter().filter(|key| key.limit.counts_permits());
         let keys: Vec<AccountKey> = keys.collect();
         for key in &keys {
@@ -81,12 +81,7 @@ impl State {
     }
 
     /// Posts in full what the node was lent of one account. INVARIANT: P1
-    pub(crate) fn forfeit(
-        &mut self,
-        node: NodeId,
-        key: &AccountKey,
-        reason: ForfeitReason,
-    ) -> Option<Forfeit> {
+    pub fn forfeit(&mut self, node: NodeId, key: &AccountKey, reason: ForfeitReason) -> Option<Forfeit> {
         let account = self.ledger.accounts.get_mut(key)?;
         let lent = account.lent_to(node);
         if key.limit.counts_permits() {
@@ -107,12 +102,12 @@ impl State {
     }
 
     /// Posts in full all that is lent to the node.
-    pub(crate) fn forfeit_all(&mut self, node: NodeId, reason: ForfeitReason) -> Vec<Forfeit> {
+    pub fn forfeit_all(&mut self, node: NodeId, reason: ForfeitReason) -> Vec<Forfeit> {
         self.lent_to(node).iter().filter_map(|key| self.forfeit(node, key, reason)).collect()
     }
 
     /// Returns the accounts of which the node has an allowance.
-    pub(crate) fn lent_to(&self, node: NodeId) -> Vec<AccountKey> {
+    pub fn lent_to(&self, node: NodeId) -> Vec<AccountKey> {
         let accounts = self.ledger.accounts.iter();
         accounts
             .filter(|(_, account)| account.lent_to(node) != Lent::default())

@@ -57,7 +57,7 @@ impl State {
         self.decoy_with_digest(&Decoy::digest_of(presented))
     }
 
-    pub(crate) fn decoy_with_digest(&self, digest: &str) -> Option<&Decoy> {
+    pub fn decoy_with_digest(&self, digest: &str) -> Option<&Decoy> {
         let (tenant, id) = self.lookup.decoys.keys.get(digest)?;
         self.decoy(tenant, id)
     }

@@ -9,7 +9,7 @@ use crate::time::TimestampMs;
 
 /// How a record ends without being deleted.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Lifetime {
+pub enum Lifetime {
     /// It has no effect from this time on.
     Until(TimestampMs),
     /// Later records of its kind, tenant and subject replace it. It ends when the second of them becomes valid, so that
@@ -27,7 +27,7 @@ pub(crate) enum Lifetime {
 type Series = (String, TenantId, String);
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Lifetimes {
+pub struct Lifetimes {
     /// Records by their end. Of a series, only the oldest record is listed.
     by_end: OrdSet<(TimestampMs, RecordName)>,
     /// The same for records that are kept after their end.
@@ -38,12 +38,12 @@ pub(crate) struct Lifetimes {
 
 impl Lifetimes {
     /// Returns the record that ends first, and when. Those that are kept after their end count only `with_kept`.
-    pub(crate) fn first(&self, with_kept: bool) -> Option<&(TimestampMs, RecordName)> {
+    pub fn first(&self, with_kept: bool) -> Option<&(TimestampMs, RecordName)> {
         self.by_end.get_min().into_iter().chain(self.kept_by_end.get_min().filter(|_| with_kept)).min()
     }
 
     /// Returns the records that are kept after their end, and when they end, ascending.
-    pub(crate) fn kept(&self) -> impl Iterator<Item = &(TimestampMs, RecordName)> {
+    pub fn kept(&self) -> impl Iterator<Item = &(TimestampMs, RecordName)> {
         self.kept_by_end.iter()
     }
 
@@ -66,7 +66,7 @@ impl Lifetimes {
     }
 
     /// Returns when a record ends, whether or not it is stored.
-    pub(crate) fn end_of(&self, record: RecordName, lifetime: Lifetime) -> Option<TimestampMs> {
+    pub fn end_of(&self, record: RecordName, lifetime: Lifetime) -> Option<TimestampMs> {
         match lifetime {
             Lifetime::Until(end) => Some(end),
             Lifetime::UntilSuperseded { subject, valid_from, .. } => {
@@ -76,7 +76,7 @@ impl Lifetimes {
     }
 
     /// Returns the times and names of the records of a series that become valid at `from` or later, ascending.
-    pub(crate) fn valid_from<'a>(
+    pub fn valid_from<'a>(
         &'a self,
         series: &'a Series,
         from: TimestampMs,

@@ -1,7 +1,9 @@
 //! Access offers: the roles and tools that users may request, and who approves the requests.
 
 use crate::ids::{RecordId, RoleId, TenantId};
-use crate::model::{ApprovalSubject, Approvers, Glob, Issuer};
+use crate::limits;
+use crate::model::{ApprovalSubject, Approvers, Glob, Issuer, KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AccessOffer {
@@ -31,5 +33,26 @@ impl AccessOffer {
             ApprovalSubject::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
             ApprovalSubject::Call { .. } => false,
         }
+    }
+}
+
+impl Record for AccessOffer {
+    const INFO: KindInfo = KindInfo::new("access_offer", "access offer")
+        .summary("Roles and tools that people may request, and who approves.")
+        .listed(KindGroup::Access, 130)
+        .columns("roles tools for_max break_glass")
+        .main("id for_max description roles tools askers approvers break_glass")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "access offers in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.description]),
+            texts(self.askers.iter().chain(&self.roles)),
+            texts(&self.tools),
+            self.approvers.size_bytes(),
+            self.issued_by.as_ref().map_or(0, |author| author.size_bytes()),
+        ])
     }
 }

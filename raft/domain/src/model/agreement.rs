@@ -1,8 +1,10 @@
 //! Business associate agreements, which allow upstreams, sinks and checkers to receive health data.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Checker, Sink, Upstream};
+use crate::model::{Checker, KindGroup, KindInfo, ReplayImpact, Sink, Upstream};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -93,5 +95,28 @@ impl State {
         };
         let mut all = std::iter::once(owner).chain(user).flat_map(|holder| self.agreements(holder));
         all.find(|agreement| agreement.is_current(now) && agreement.covers(recipient))
+    }
+}
+
+impl Record for Agreement {
+    const INFO: KindInfo = KindInfo::new("agreement", "agreement")
+        .summary("A business associate agreement, which allows services to receive health data.")
+        .listed(KindGroup::Access, 110)
+        .columns("party reference upstreams sinks expires_at")
+        .main("id party reference upstreams sinks checkers starts_at expires_at description")
+        .on_delete(
+            "Calls that would send health data to its upstreams and checkers are refused, unless another \
+             agreement covers them.",
+        )
+        .impact(ReplayImpact::None)
+        .not_replayed("Agreements are checked when a call is admitted, so this change cannot be replayed.");
+    const BOUND: CountBound = (|_| limits::AGREEMENTS_PER_TENANT_MAX, "agreements in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.party, &self.reference, &self.description]),
+            texts(self.upstreams.iter().chain(&self.sinks).chain(&self.checkers)),
+        ])
     }
 }

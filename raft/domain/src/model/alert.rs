@@ -1,9 +1,11 @@
 //! Alert rules on events and measurements. One node evaluates each rule and reports its alert instances.
 
+use std::collections::BTreeMap;
+
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{JobId, TimeWindow, named};
-use std::collections::BTreeMap;
+use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, TimeWindow, named};
+use crate::records::{CountBound, Record, sum, texts};
 
 named! {
     AlertSource {
@@ -194,5 +196,34 @@ impl Alert {
 
     pub fn job(&self) -> JobId {
         JobId::Watch { tenant: self.tenant.clone(), alert: self.id.clone() }
+    }
+}
+
+impl Record for Alert {
+    const INFO: KindInfo = KindInfo::new("alert", "alert")
+        .summary("Notifies sinks of events, budget levels, cost spikes or signs of intrusion.")
+        .listed(KindGroup::Alerts, 20)
+        .columns("watch sinks severity enabled")
+        .main("id watch threshold window severity enabled revoke_key sinks filter")
+        .page("alerts")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::ALERTS_PER_TENANT_MAX, "alerts in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([
+                self.tenant.as_str(),
+                self.id.as_str(),
+                &self.watch,
+                &self.severity,
+                &self.title,
+                &self.text,
+            ]),
+            texts(self.sinks.iter().chain(&self.tenants).chain(&self.group_by)),
+            texts(self.filter.iter().flat_map(|(field, pattern)| [field, pattern])),
+            texts(self.quiet_hours.iter().map(|window| &window.zone)),
+            texts(Some(&self.increase_min).filter(|amount| !amount.is_empty())),
+        ])
     }
 }

@@ -1,8 +1,10 @@
 //! Alert instances: one per group of matching events, kept until it resolves.
 
 use crate::ids::{ApiKeyId, AuditIndex, RecordId, TenantId};
+use crate::limits;
 use crate::lookup::under;
-use crate::model::{Alert, Baseline, named};
+use crate::model::{Alert, Baseline, KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, texts};
 use crate::state::State;
 
 named! {
@@ -121,5 +123,32 @@ impl AlertInstance {
 impl State {
     pub fn alert_instances_of(&self, alert: &Alert) -> Vec<&AlertInstance> {
         under(&self.plain.alert_instances, &alert.tenant, &alert.id)
+    }
+}
+
+impl Record for AlertInstance {
+    const INFO: KindInfo = KindInfo::new("matter", "firing alert")
+        .summary("The alert instances that have not resolved yet.")
+        .listed(KindGroup::Alerts, 30)
+        .columns("alert count opened_at last_at")
+        .read_only("An alert creates an instance when it fires, and removes it when it resolves.")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (
+        |level| {
+            (limits::INSTANCES_PER_ALERT_MAX + 1) * limits::ALERTS_PER_TENANT_MAX
+                + limits::FIRST_USE_ALERTS_PER_TENANT_MAX * limits::first_uses_max(level)
+        },
+        "open matters in one tenant",
+    );
+
+    fn size_bytes(&self) -> usize {
+        texts([
+            self.tenant.as_str(),
+            self.id.as_str(),
+            self.alert.as_str(),
+            &self.subject,
+            &self.title,
+            &self.text,
+        ])
     }
 }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
-use crate::model::{Glob, Issuer, KeyTerms, Login};
+use crate::limits;
+use crate::lookup::Lifetime;
+use crate::model::{Glob, Issuer, KeyTerms, KindGroup, KindInfo, Login, ReplayImpact};
+use crate::records::{CountBound, Keyed, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// An API key without its secret. `mac` is the HMAC-SHA3-256 of the secret under the cluster's key-hash key. The
@@ -49,6 +52,18 @@ pub struct SelfService {
 }
 
 impl ApiKey {
+    /// When a login or run-as key expires unless it is used again; `None` for other keys and revoked ones.
+    pub fn ends_at(&self) -> Option<TimestampMs> {
+        if self.revoked_at.is_some() {
+            return None;
+        }
+        let Some(login) = &self.login else { return self.run_as.as_ref().and(self.expires_at) };
+        let used_at =
+            self.last_used_at.map_or(self.created_at, |at| at.plus_ms(limits::KEY_USE_PRECISION_MS));
+        let idle_ms = if login.waits { limits::LOGIN_STEPS_MS } else { login.idle_ms };
+        (idle_ms > 0).then(|| used_at.plus_ms(idle_ms)).into_iter().chain(self.expires_at).min()
+    }
+
     /// Whether the key only calls tools, and so administers and approves nothing.
     pub fn is_for_tools_only(&self) -> bool {
         !self.tools.is_empty() || self.self_service.is_some()
@@ -84,6 +99,16 @@ impl ApiKey {
     pub fn provider(&self) -> Option<&RecordId> {
         let of_login = self.login.as_ref().map(|login| &login.provider);
         of_login.or_else(|| self.self_service.as_ref()?.provider.as_ref())
+    }
+
+    /// The duration that the key was created with; `None` if it never expires.
+    pub fn lifetime_ms(&self) -> Option<u64> {
+        self.expires_at.map(|at| at.since_ms(self.created_at))
+    }
+
+    /// When the key expires or its revocation takes effect, whichever comes first.
+    pub fn invalid_from(&self) -> Option<TimestampMs> {
+        self.expires_at.into_iter().chain(self.revoked_at).min()
     }
 }
 
@@ -124,4 +149,93 @@ pub struct JoinToken {
     pub mac: Digest,
     pub created_at: TimestampMs,
     pub expires_at: TimestampMs,
+}
+
+impl Keyed for ApiKey {
+    type Key = ApiKeyId;
+
+    fn key(&self) -> Self::Key {
+        self.id.clone()
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.tenant
+    }
+}
+
+impl Record for ApiKey {
+    const INFO: KindInfo = KindInfo::new("api_key", "API key")
+        .summary("The keys and login sessions with which principals authenticate.")
+        .listed(KindGroup::People, 20)
+        .columns("principal created_at expires_at revoked_at")
+        .read_only("A key is created for a person or service account, and can then be rotated or revoked.")
+        .page("keys")
+        .impact(ReplayImpact::Everything);
+    /// The limit is per principal; see [`check_capacity`].
+    const BOUND: CountBound = (|_| usize::MAX, "api keys in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.id.as_str(), self.tenant.as_str(), self.principal.as_str(), &self.label]),
+            texts(self.tools.iter().map(|glob| glob.as_str())),
+            texts(&self.rotated_from),
+            texts(&self.projects),
+            self.token.as_ref().map_or(0, |rule| rule.size_bytes()),
+            self.login.as_ref().map_or(0, |login| {
+                sum([
+                    texts([login.provider.as_str(), &login.client]),
+                    login.provider_token.len(),
+                    texts(&login.roles),
+                    texts(&login.agent),
+                ])
+            }),
+            self.run_as
+                .as_ref()
+                .map_or(0, |by| texts([by.tenant.as_str(), by.principal.as_str(), &by.reason])),
+            self.self_service.as_ref().map_or(0, |own| sum([texts(&own.provider), texts(&own.parent)])),
+            self.terms.as_ref().map_or(0, |terms| terms.size_bytes()),
+        ])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        // A revoked login stays until it expires, because the caller's tokens could otherwise recreate it.
+        let end =
+            if self.login.is_some() { self.expires_at.or(self.revoked_at) } else { self.invalid_from() };
+        end.map(Lifetime::Until)
+    }
+
+    fn index(lookup: &mut crate::lookup::Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let place = |key: &Self| (key.tenant.clone(), key.principal.clone(), key.id.clone());
+        let by_issuer = |key: &Self| {
+            let issuer = key.token.as_ref()?.issuer.clone();
+            Some((key.tenant.clone(), issuer, key.id.clone()))
+        };
+        let temporary = |key: &Self| {
+            let issuer = key.renewable_until().and(key.issuer())?;
+            Some((issuer.tenant.clone(), issuer.principal.clone(), key.id.clone()))
+        };
+        if let Some(old) = old {
+            lookup.keys_of.remove(&place(old));
+            temporary(old).map(|place| lookup.temporary_keys_by.remove(&place));
+            old.ends_at().map(|at| lookup.keys_by_end.remove(&(at, old.id.clone())));
+            lookup.run_as.remove(&old.id);
+            by_issuer(old).map(|place| lookup.keys_by_issuer.remove(&place));
+        }
+        if let Some(new) = new {
+            lookup.keys_of.insert(place(new));
+            temporary(new).map(|place| lookup.temporary_keys_by.insert(place));
+            new.ends_at().map(|at| lookup.keys_by_end.insert((at, new.id.clone())));
+            if new.run_as.is_some() && new.revoked_at.is_none() {
+                lookup.run_as.insert(new.id.clone());
+            }
+            by_issuer(new).map(|place| lookup.keys_by_issuer.insert(place));
+        }
+    }
+}
+
+impl TokenRule {
+    pub fn size_bytes(&self) -> usize {
+        let claims = self.claims.iter().flat_map(|(name, pattern)| [name.as_str(), pattern.as_str()]);
+        sum([texts([&self.issuer, &self.audience, &self.jwks]), texts(claims)])
+    }
 }

@@ -2,7 +2,11 @@
 
 use crate::agent::AgentId;
 use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
-use crate::model::{Confidential, ExposingCall, Glob};
+use crate::limits;
+use crate::lookup::Lookup;
+use crate::model::{Confidential, ExposingCall, Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// Who may decide. If no role or principal is named, anyone with `RoleAssign`.
@@ -17,6 +21,10 @@ pub struct Approvers {
 impl Approvers {
     pub fn names_nobody(&self) -> bool {
         self.roles.is_empty() && self.principals.is_empty()
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        sum([texts(&self.roles), texts(&self.principals), texts(&self.relays)])
     }
 }
 
@@ -144,6 +152,10 @@ impl Approval {
         }
         shown
     }
+
+    pub fn is_of_call(&self, called: &str, of_arguments: Digest) -> bool {
+        matches!(&self.wanted, ApprovalSubject::Call { item, digest } if item == called && *digest == of_arguments)
+    }
 }
 
 /// One step of an approval. The actor of the entry takes it.
@@ -188,4 +200,45 @@ impl ApprovalStep {
             Self::End => "end",
         }
     }
+}
+
+impl Record for Approval {
+    const INFO: KindInfo = KindInfo::new("approval", "approval")
+        .summary("Requests for a call or for access, pending or decided.")
+        .listed(KindGroup::Access, 170)
+        .columns("principal wanted status asked_at")
+        .read_only("People request approvals and approvers decide them. They expire by themselves.")
+        .page("approvals")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::approvals_per_tenant_max, "approvals in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.rule.as_str()]),
+            texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
+            texts(&self.grant),
+            texts(&self.agent),
+            self.encrypted_item.as_ref().map_or(0, |item| texts([item.as_str()])),
+            self.secrets.size_bytes(),
+            calls_bytes(&self.exposed_by),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let by_asker = |one: &Self| (one.tenant.clone(), one.principal.clone(), one.id.clone());
+        let by_end = |one: &Self| (one.ends_at, one.key());
+        if let Some(old) = old {
+            lookup.approvals_of.remove(&by_asker(old));
+            lookup.approvals_by_end.remove(&by_end(old));
+        }
+        if let Some(new) = new {
+            lookup.approvals_of.insert(by_asker(new));
+            lookup.approvals_by_end.insert(by_end(new));
+        }
+    }
+}
+
+/// The bytes of the calls, with what the encoding adds.
+pub fn calls_bytes(calls: &[ExposingCall]) -> usize {
+    sum(calls.iter().map(|call| sum([texts([call.label.name(), &call.item]), 2 * LINE_BYTES])))
 }

@@ -1,7 +1,10 @@
 //! Attributions: the cost center and team that pay for the calls of a principal, a project or an API key.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::limits::NAME_BYTES_MAX;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, texts};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Attribution {
@@ -27,7 +30,7 @@ pub enum AttributionTarget<'a> {
 
 impl<'a> AttributionTarget<'a> {
     /// The bytes of a shortened id that are a slash and a digest.
-    pub(crate) const DIGEST_BYTES: usize = 1 + 64;
+    pub const DIGEST_BYTES: usize = 1 + 64;
 
     /// Parses `key/ID`, `project/ID`, `principal/ID` or `tenant`.
     pub fn parse(text: &'a str) -> Option<Self> {
@@ -59,5 +62,26 @@ impl<'a> AttributionTarget<'a> {
     /// Returns the key of the target's attribution.
     pub fn key(self, tenant: &TenantId) -> Option<(TenantId, RecordId)> {
         Some((tenant.clone(), self.id()?))
+    }
+}
+
+impl Record for Attribution {
+    const INFO: KindInfo = KindInfo::new("attribution", "attribution")
+        .summary("The cost center and team of a principal, project or key.")
+        .listed(KindGroup::Costs, 60)
+        .columns("cost_center team")
+        .main("id cost_center team")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (|_| limits::ATTRIBUTIONS_PER_TENANT_MAX, "attributions in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        texts([
+            self.tenant.as_str(),
+            self.id.as_str(),
+            &self.cost_center,
+            &self.team,
+            &self.cost_center_attribute,
+            &self.team_attribute,
+        ])
     }
 }

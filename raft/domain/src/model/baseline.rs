@@ -2,8 +2,10 @@
 //! read the history again.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::lookup::under;
-use crate::model::Alert;
+use crate::model::{Alert, KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,5 +42,28 @@ impl Baseline {
 impl State {
     pub fn baselines_of(&self, alert: &Alert) -> Vec<&Baseline> {
         under(&self.plain.baselines, &alert.tenant, &alert.id)
+    }
+}
+
+/// The longest encoding of a 64-bit number.
+const VALUE_BYTES: usize = 10;
+
+impl Record for Baseline {
+    const INFO: KindInfo = KindInfo::new("baseline", "baseline")
+        .summary("What alerts have learned about keys and principals.")
+        .listed(KindGroup::Alerts, 60)
+        .columns("alert subject first_at last_at")
+        .read_only("An alert on new networks or result volume keeps one for each key or principal.")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (
+        |_| limits::LEARNING_ALERTS_PER_TENANT_MAX * limits::BASELINES_PER_ALERT_MAX,
+        "baselines in one tenant",
+    );
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.alert.as_str(), &self.subject]),
+            self.values.len().saturating_mul(VALUE_BYTES),
+        ])
     }
 }

@@ -2,7 +2,11 @@
 //! Source: specification, "Cost Tracking & Chargeback".
 
 use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
-use crate::model::Glob;
+use crate::limits;
+use crate::lookup::{Lookup, set_member};
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// The quantity that a limit counts.
@@ -156,4 +160,44 @@ pub struct Budget {
     pub description: String,
     pub created_at: TimestampMs,
     pub created_by: String,
+}
+
+impl Record for Budget {
+    const INFO: KindInfo = KindInfo::new("budget", "budget")
+        .summary("Limits cost, tokens or calls in each period.")
+        .listed(KindGroup::Costs, 10)
+        .columns("amount measure period scope per soft count_earlier")
+        .main("id description measure amount period per soft count_earlier scope")
+        .presets("measure=cost period=month")
+        .page("budgets")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::budgets_per_tenant_max, "budgets in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let scope = &self.scope;
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.zone, &self.description, &self.created_by]),
+            texts(&scope.project),
+            texts(&scope.principal),
+            texts(&scope.upstream),
+            texts(scope.tools.iter().map(|glob| glob.as_str())),
+            texts(scope.model.iter().chain(&scope.cost_center)),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (budget, is_stored) in [(old, false), (new, true)] {
+            let Some(budget) = budget else { continue };
+            let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
+            set_member(&mut lookup.budgets_by_scope, member, is_stored);
+            let member = (budget.tenant.clone(), String::new(), budget.id.clone());
+            set_member(&mut lookup.budgets_with_earlier, member, is_stored && budget.earlier.is_some());
+            set_member(&mut lookup.counting_budgets, budget.key(), is_stored && budget.is_counting());
+            let each = (budget.per == Some(Dimension::CostCenter)).then(String::new);
+            if let Some(center) = budget.scope.cost_center.clone().or(each).filter(|_| budget.hard) {
+                let member = (budget.tenant.clone(), center, budget.id.clone());
+                set_member(&mut lookup.hard_budgets_by_cost_center, member, is_stored);
+            }
+        }
+    }
 }

@@ -3,7 +3,8 @@
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::Upstream;
+use crate::model::{KindGroup, KindInfo, ReplayImpact, Upstream};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,5 +61,23 @@ impl State {
                 .and_then(|one| one.pin_tools)
                 .unwrap_or(upstream.tenant.is_system() && !upstream.is_personal())
             && !catalog.is_some_and(|one| one.unpinned.iter().any(|id| id == upstream.id.as_str()))
+    }
+}
+
+impl Record for Catalog {
+    const INFO: KindInfo = KindInfo::new("catalogue", "catalog")
+        .summary("How tools are listed to clients, and whether their definitions are pinned.")
+        .listed(KindGroup::Upstreams, 30)
+        .columns("address published tools_max pin_tools")
+        .main("address namespace tools_max most_used pin_tools published")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (|_| 1, "catalogues in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.address, &self.namespace]),
+            texts(&self.published),
+            texts(&self.unpinned),
+        ])
     }
 }

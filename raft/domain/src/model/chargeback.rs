@@ -3,7 +3,10 @@
 //! The statements themselves are audit events. The state only says where they are in the chain.
 
 use crate::ids::{AuditIndex, RecordId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 /// The action of an event whose state after the change is a statement.
@@ -125,5 +128,43 @@ impl State {
     /// Whether the month lacks statements that can still be issued. They must be, before the next month is closed.
     pub fn is_closing(&self, month: &ClosedMonth) -> bool {
         !month.is_complete() && month.starts_at_ms >= self.costs_expired_before(&month.tenant).0
+    }
+}
+
+/// The most that the start and the size of one part take in a row.
+const PART_BYTES: usize = 16;
+
+impl Record for ClosedMonth {
+    const INFO: KindInfo = KindInfo::new("closed_month", "closed month")
+        .summary("The months whose statements have been issued.")
+        .listed(KindGroup::Costs, 80)
+        .columns("total currency statements closed_at")
+        .read_only("Closing a month creates its record, which never changes.")
+        .page("statements")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (|_| limits::CLOSED_MONTHS_PER_TENANT_MAX, "closed months in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.currency, &self.usd_per_unit]),
+            texts([&self.markup_percent, &self.cost_usd, &self.total, &self.issued_usd]),
+            self.part_starts.len().saturating_mul(PART_BYTES),
+        ])
+    }
+}
+
+impl Record for StatementPolicy {
+    const INFO: KindInfo = KindInfo::new("statement_policy", "statement policy")
+        .summary("The currency, markup and layout of chargeback statements.")
+        .listed(KindGroup::Costs, 70)
+        .columns("zone currency markup_percent")
+        .main("title zone currency markup_percent issuer note")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| 1, "statement policies in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let Self { tenant, id, zone, currency, markup_percent, title, issuer, note, template } = self;
+        texts([tenant.as_str(), id.as_str(), zone, currency, markup_percent, title, issuer, note, template])
     }
 }

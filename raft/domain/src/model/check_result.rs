@@ -2,8 +2,10 @@
 //! audit events.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::named;
+use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::DAY_MS;
 
@@ -72,5 +74,24 @@ impl State {
     /// Whether the tenant's checks have had no summary on this UTC day.
     pub fn is_check_summary_due(&self, tenant: &TenantId) -> bool {
         self.check_results(tenant).all(|result| result.summarized_at_ms / DAY_MS < self.log_time.0 / DAY_MS)
+    }
+}
+
+impl Record for CheckResult {
+    const INFO: KindInfo = KindInfo::new("check_result", "check result")
+        .summary("The last recorded result of each control check.")
+        .listed(KindGroup::Alerts, 120)
+        .columns("status since finding")
+        .read_only("The checks of a tenant with a framework run every minute, and record what has changed.")
+        .page("compliance")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (|_| limits::CHECK_RESULTS_PER_TENANT_MAX, "check results in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.status, &self.finding, &self.remedy]),
+            texts(&self.controls),
+        ])
     }
 }

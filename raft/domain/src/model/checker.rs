@@ -4,7 +4,8 @@ use std::fmt;
 
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::named;
+use crate::model::{KindGroup, KindInfo, ReplayImpact, is_encrypted_or_local, named};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 named! {
@@ -64,11 +65,38 @@ impl Checker {
     pub fn effective_timeout_ms(&self) -> u64 {
         if self.timeout_ms == 0 { limits::CHECKER_TIMEOUT_MS } else { self.timeout_ms }
     }
+
+    /// Whether its requests use TLS, or do not leave the node's host.
+    pub fn is_encrypted_in_transit(&self) -> bool {
+        is_encrypted_or_local(&self.url)
+    }
 }
 
 impl State {
     pub fn checker(&self, tenant: &TenantId, id: &str) -> Option<&Checker> {
         let key = (tenant.clone(), RecordId::new(id).ok()?);
         self.plain.checkers.get(&key).map(|record| &record.value)
+    }
+}
+
+impl Record for Checker {
+    const INFO: KindInfo = KindInfo::new("checker", "checker")
+        .summary("An external service that inspection rules ask about the content of calls.")
+        .listed(KindGroup::Access, 90)
+        .columns("type url timeout fail_open")
+        .main("id type url description secret timeout fail_open")
+        .presets("type=presidio")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not hold the content of calls, so this change cannot be replayed.",
+        );
+    const BOUND: CountBound = (|_| limits::CHECKERS_PER_TENANT_MAX, "checkers in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.r#type, &self.url, &self.secret, &self.language, &self.description]),
+            texts(&self.entities),
+        ])
     }
 }

@@ -75,7 +75,7 @@ impl Rewinds {
         Self(self.0.iter().copied().filter(|rewind| rewind.index <= last).collect())
     }
 
-    pub(crate) fn with(&self, rewind: ClockRewind) -> Self {
+    pub fn with(&self, rewind: ClockRewind) -> Self {
         let forgotten = self.0.len().saturating_sub(limits::REWINDS_KEPT - 1);
         Self(self.0.iter().copied().skip(forgotten).chain([rewind]).collect())
     }
@@ -99,7 +99,7 @@ impl State {
     }
 
     /// Whether the key is valid, or would be if log time returned. Whatever ends valid keys must end these. INVARIANT: P4
-    pub(crate) fn may_be_valid(&self, key: &ApiKey) -> bool {
+    pub fn may_be_valid(&self, key: &ApiKey) -> bool {
         key.revoked_at.is_none_or(|at| at > self.log_time)
             && key.expires_at.is_none_or(|at| at > self.return_limit())
     }

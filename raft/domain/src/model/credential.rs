@@ -1,12 +1,15 @@
 //! Credentials: a user's password and second factors, and the failed attempts that lock them.
 
-use crate::ids::{PrincipalId, RecordId, TenantId};
-use crate::limits;
-use crate::model::{Confidential, Counter, Issuer, Method};
-use crate::state::State;
-use crate::time::TimestampMs;
 use std::collections::BTreeMap;
 use std::fmt;
+
+use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::limits;
+use crate::lookup::{Lookup, relist};
+use crate::model::{Confidential, Counter, Issuer, KindGroup, KindInfo, Method, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
+use crate::state::State;
+use crate::time::TimestampMs;
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credential {
@@ -73,5 +76,30 @@ impl State {
             locked_until: BTreeMap::new(),
             issued_by: None,
         })
+    }
+}
+
+impl Record for Credential {
+    const INFO: KindInfo = KindInfo::new("credential", "credential")
+        .summary("Which passwords and second factors people have set up.")
+        .listed(KindGroup::People, 60)
+        .columns("methods invited_at")
+        .read_only(
+            "People change their own credentials. Administrators can invite, unlock or reset a person.",
+        )
+        .page("people")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (limits::subjects_per_tenant_max, "credentials in one tenant");
+
+    /// Excludes the counters: a tenant at its storage quota must not get uncounted guesses.
+    fn size_bytes(&self) -> usize {
+        let ids = texts([self.tenant.as_str(), self.id.as_str(), &self.invitation]);
+        let inviter = self.issued_by.as_ref().map_or(0, |inviter| inviter.size_bytes());
+        sum([ids, inviter, self.secrets.size_bytes(), texts(self.methods.iter().chain(&self.names))])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let [old, new] = [old, new].map(|one| one.map(|one| (&one.tenant, &one.id, &*one.names)));
+        relist(&mut lookup.named, old, new);
     }
 }

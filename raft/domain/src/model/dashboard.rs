@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{RecordId, TenantId};
-use crate::model::named;
+use crate::limits;
+use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
 
 named! {
     WidgetType {
@@ -50,4 +52,23 @@ pub struct Widget {
     pub title: String,
     /// One SELECT statement. It runs with the permissions of whoever views the dashboard.
     pub query: String,
+}
+
+impl Record for Dashboard {
+    const INFO: KindInfo = KindInfo::new("dashboard", "dashboard")
+        .summary("A page of charts and tables, each from a SQL query.")
+        .listed(KindGroup::Alerts, 130)
+        .columns("params")
+        .page("dashboards")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::DASHBOARDS_PER_TENANT_MAX, "dashboards in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.title]),
+            texts(self.params.iter().flat_map(|(name, value)| [name, value])),
+            texts(self.widgets.iter().flat_map(|one| [&one.id, &one.r#type, &one.title, &one.query])),
+        ])
+    }
 }

@@ -3,8 +3,10 @@
 use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId};
 use crate::inspection::Finding;
+use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Detector, Glob, Place, named};
+use crate::model::{Detector, Glob, KindGroup, KindInfo, Place, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 named! {
@@ -135,5 +137,35 @@ impl State {
     /// Whether a declaration of the tenant covers the item.
     pub fn declares_data(&self, tenant: &TenantId, item: &str) -> bool {
         self.data_declarations(tenant).any(|declaration| declaration.covers(item))
+    }
+}
+
+impl Record for DataDeclaration {
+    const INFO: KindInfo = KindInfo::new("data_declaration", "data declaration")
+        .summary("Which tools carry health data or customers' personal data, and whose.")
+        .listed(KindGroup::Access, 100)
+        .columns("data_class tools purposes require_purpose")
+        .main("id data_class tools subject_arguments subject_results purposes require_purpose description")
+        .presets("data_class=phi_data")
+        .on_delete("Later calls of its tools need no agreement, and do not appear in access reports.")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Earlier calls stated no purpose that was recorded, so this change cannot be replayed.",
+        );
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "data declarations in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([
+                self.tenant.as_str(),
+                self.id.as_str(),
+                self.data_class.name(),
+                self.description.as_str(),
+            ]),
+            texts(self.tools.iter().chain(&self.except_tools).map(Glob::as_str)),
+            texts(self.arguments.iter().chain(&self.results)),
+            texts(self.subject_arguments.iter().chain(&self.subject_results)),
+            texts(&self.purposes),
+        ])
     }
 }

@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::hash::Sha3;
 use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::limits;
+use crate::lookup::Lookup;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 
 /// A decoy is either a tool or a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -38,5 +42,29 @@ impl Decoy {
     /// `None` only for an id that `apply` refuses.
     pub fn actor(&self) -> Option<PrincipalId> {
         PrincipalId::new(format!("{}{}", Self::ACTOR_PREFIX, self.id)).ok()
+    }
+}
+
+impl Record for Decoy {
+    const INFO: KindInfo = KindInfo::new("decoy", "decoy")
+        .summary("A tool or key that no legitimate caller uses. An alert reports each use.")
+        .listed(KindGroup::Alerts, 50)
+        .columns("tool description")
+        .main("id tool description arguments")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Nobody can have called a tool that does not exist yet, so there is nothing to replay.",
+        );
+    const BOUND: CountBound = (|_| limits::DECOYS_PER_TENANT_MAX, "decoys in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.tool, &self.description, &self.key_digest]),
+            texts(self.arguments.iter().flat_map(|(argument, meaning)| [argument, meaning])),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        lookup.decoys.update(old, new);
     }
 }

@@ -1,7 +1,10 @@
 //! Evidence from outside the gateway, such as a penetration test. Only its reference and hash are stored.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,5 +40,26 @@ impl State {
         tenant: &'s TenantId,
     ) -> impl Iterator<Item = &'s EvidenceDocument> {
         of_tenant(&self.plain.evidence_documents, tenant)
+    }
+}
+
+impl Record for EvidenceDocument {
+    const INFO: KindInfo = KindInfo::new("evidence_document", "evidence document")
+        .summary("The reference and hash of evidence from outside the gateway.")
+        .listed(KindGroup::Alerts, 110)
+        .columns("title controls expires_at")
+        .main("id title controls reference sha256 issuer expires_at")
+        .page("compliance")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound =
+        (|_| limits::EVIDENCE_DOCUMENTS_PER_TENANT_MAX, "evidence documents in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.title, &self.reference, &self.sha256, &self.issuer]),
+            texts(&self.controls),
+        ])
     }
 }

@@ -1,7 +1,10 @@
 //! Exposures: which labeled content the agent behind a key or login has received, and through which calls.
 
 use crate::ids::{ApiKeyId, CallId, PrincipalId, RecordId, TenantId};
-use crate::model::{FlowLabel, FlowLabels};
+use crate::lookup::Lookup;
+use crate::model::{FlowLabel, FlowLabels, KindGroup, KindInfo, ReplayImpact, calls_bytes};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -46,5 +49,38 @@ impl State {
     /// Returns the labels to which the key is exposed as of log time.
     pub fn exposure_of(&self, tenant: &TenantId, key: &ApiKeyId) -> FlowLabels {
         self.exposing_calls(tenant, key).map(|call| call.label).collect()
+    }
+}
+
+impl Record for Exposure {
+    const INFO: KindInfo = KindInfo::new("exposure", "exposure")
+        .summary("The keys and logins that have read untrusted or private content.")
+        .listed(KindGroup::Access, 70)
+        .columns("id calls")
+        .read_only("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")
+        .on_delete(
+            "Flow rules treat the key as if it had read nothing. Its agent should have started a new \
+             conversation.",
+        )
+        .impact(ReplayImpact::None)
+        .not_replayed("Clearing a key affects only its future calls, so there is nothing to replay.");
+    /// A key has one at most. Refusing another would lose what a flow rule must know.
+    const BOUND: CountBound = (|_| usize::MAX, "exposures in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str()]),
+            calls_bytes(&self.calls),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let by_end = |one: &Self| Some((one.calls.iter().map(|call| call.expires_at).min()?, one.key()));
+        if let Some(place) = old.and_then(by_end) {
+            lookup.exposures_by_end.remove(&place);
+        }
+        if let Some(place) = new.and_then(by_end) {
+            lookup.exposures_by_end.insert(place);
+        }
     }
 }

@@ -1,7 +1,10 @@
 //! Compliance frameworks: the controls that a tenant is audited against, and the reports that support them.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, TEXT_OVERHEAD_BYTES, sum, texts};
 use crate::state::State;
 
 /// The fields are documented in `frameworks.proto`.
@@ -86,12 +89,41 @@ impl State {
     }
 
     /// Returns the SQL of a schedule, if its report is a query.
-    pub(crate) fn scheduled_query(&self, tenant: &TenantId, id: &str) -> Option<&str> {
+    pub fn scheduled_query(&self, tenant: &TenantId, id: &str) -> Option<&str> {
         let stored = self.plain.schedules.get(&(tenant.clone(), RecordId::new(id).ok()?))?;
         Some(stored.value.query.as_str()).filter(|query| !query.is_empty())
     }
 
-    pub(crate) fn saved_query(&self, tenant: &TenantId, id: &str) -> Option<&str> {
+    pub fn saved_query(&self, tenant: &TenantId, id: &str) -> Option<&str> {
         self.plain.dashboards.get(&(tenant.clone(), RecordId::new(id).ok()?))?.value.saved_query()
+    }
+}
+
+fn control_bytes(control: &FrameworkControl) -> usize {
+    sum([
+        TEXT_OVERHEAD_BYTES,
+        texts([&control.id, &control.category, &control.description]),
+        texts(control.standard_ids.iter().chain(&control.implementation).chain(&control.evidence)),
+    ])
+}
+
+impl Record for Framework {
+    const INFO: KindInfo = KindInfo::new("framework", "framework")
+        .summary("The controls of a compliance standard, and the reports that support them.")
+        .listed(KindGroup::Tenant, 40)
+        .columns("standard auditor schedules queries")
+        .main("id standard auditor reporting_frequency schedules queries")
+        .page("compliance/reports")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::FRAMEWORKS_PER_TENANT_MAX, "frameworks in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.standard, &self.reporting_frequency, &self.auditor]),
+            texts(self.schedules.iter().chain(&self.queries).chain(&self.report_sections)),
+            sum(self.controls.iter().map(control_bytes)),
+        ])
     }
 }

@@ -1,7 +1,9 @@
 //! One assignment of a role to a principal, with its own conditions.
 
 use crate::ids::{GrantId, PrincipalId, ProjectId, RoleId, TenantId};
-use crate::model::{Constraints, StandingApproval};
+use crate::lookup::{Lifetime, Lookup, count};
+use crate::model::{CallConditions, Constraints, KindGroup, KindInfo, ReplayImpact, StandingApproval};
+use crate::records::{CountBound, Record, constraints_bytes, sum, texts};
 use crate::time::TimestampMs;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,5 +39,49 @@ impl Grant {
 
     pub fn is_in_force(&self, now: TimestampMs) -> bool {
         now.is_between(self.starts_at, self.expires_at)
+    }
+}
+
+impl Record for Grant {
+    const INFO: KindInfo = KindInfo::new("grant", "grant")
+        .summary("Gives a role to a person or service account, permanently or for a time.")
+        .listed(KindGroup::Access, 20)
+        .columns("projects starts_at expires_at created_at created_by")
+        .main("principal role starts_at expires_at projects")
+        .impact(ReplayImpact::Scoped);
+    /// The limit is per principal; see [`Kind::check`].
+    const BOUND: CountBound = (|_| usize::MAX, "grants in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.role.as_str()]),
+            texts([&self.created_by]),
+            texts(&self.projects),
+            constraints_bytes(&self.conditions),
+            self.approves.as_ref().map_or(0, |of| texts([of.rule.as_str(), of.tools.as_str()])),
+        ])
+    }
+
+    fn call_conditions(&self) -> Option<&CallConditions> {
+        self.conditions.calls.as_deref()
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let by_holder = |grant: &Self| (grant.tenant.clone(), grant.principal.clone(), grant.id.clone());
+        let by_role = |grant: &Self| (grant.tenant.clone(), grant.role.clone(), grant.id.clone());
+        if let Some(old) = old {
+            lookup.grants_of.remove(&by_holder(old));
+            lookup.grants_to.remove(&by_role(old));
+            count(&mut lookup.grants_per_role, &(old.tenant.clone(), old.role.clone()), false);
+        }
+        if let Some(new) = new {
+            lookup.grants_of.insert(by_holder(new));
+            lookup.grants_to.insert(by_role(new));
+            count(&mut lookup.grants_per_role, &(new.tenant.clone(), new.role.clone()), true);
+        }
     }
 }

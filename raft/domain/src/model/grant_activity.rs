@@ -21,8 +21,8 @@ pub struct GrantActivity {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct GrantActivities {
     /// When the cluster began to record the use of grants; `None` below feature level 24.
-    pub(crate) since: Option<TimestampMs>,
-    pub(crate) grants: OrdMap<(TenantId, GrantId), GrantActivity>,
+    pub since: Option<TimestampMs>,
+    pub grants: OrdMap<(TenantId, GrantId), GrantActivity>,
 }
 
 /// A row of `Table::GrantActivity`.
@@ -33,7 +33,7 @@ pub enum GrantActivityRow {
 }
 
 impl GrantActivities {
-    pub(crate) fn of(&self, grant: &Grant) -> Option<&GrantActivity> {
+    pub fn of(&self, grant: &Grant) -> Option<&GrantActivity> {
         self.grants.get(&(grant.tenant.clone(), grant.id.clone()))
     }
 
@@ -47,7 +47,7 @@ impl GrantActivities {
         self.since.map(GrantActivityRow::Since).into_iter().chain(grants)
     }
 
-    pub(crate) fn set(&mut self, row: GrantActivityRow) {
+    pub fn set(&mut self, row: GrantActivityRow) {
         match row {
             GrantActivityRow::Since(since) => self.since = Some(since),
             GrantActivityRow::Grant { tenant, grant, activity } => {

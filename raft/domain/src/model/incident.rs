@@ -1,7 +1,11 @@
 //! Security incidents: what is under investigation, since when it is known, and whose data must be preserved.
 
 use crate::ids::{RecordId, TenantId};
-use crate::model::named;
+use crate::limits;
+use crate::lookup::Lifetime;
+use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
+use crate::time::TimestampMs;
 
 named! {
     /// What a write did to an incident. It is the detail `step` of its event.
@@ -96,5 +100,30 @@ impl Incident {
         let named = all.into_iter().filter(|(_, id)| !id.is_empty());
         let named: Vec<String> = named.map(|(kind, id)| format!("{kind} {id}")).collect();
         if named.is_empty() { "all activity".to_owned() } else { named.join(", ") }
+    }
+}
+
+impl Record for Incident {
+    const INFO: KindInfo = KindInfo::new("incident", "incident")
+        .summary("A security incident, with its legal holds, tickets and notification deadline.")
+        .listed(KindGroup::Alerts, 40)
+        .columns("title aware_at notified_at closed_at")
+        .main("id title aware_at api_key principal upstream since until notified_at legal_holds sinks")
+        .page("compliance/incidents")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::INCIDENTS_PER_TENANT_MAX, "incidents in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts([&self.title, &self.description, &self.resolution]),
+            texts([&self.api_key, &self.principal, &self.upstream]),
+            texts(self.legal_holds.iter().chain(&self.sinks)),
+        ])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        (!self.is_open()).then_some(Lifetime::Until(TimestampMs(self.closed_at_ms)))
     }
 }

@@ -5,10 +5,12 @@ use std::fmt;
 use crate::hash::sha256;
 use crate::ids::{RecordId, TenantId};
 use crate::inspection::Finding;
-use crate::model::{Glob, Place};
-use crate::secret;
+use crate::lookup::Lifetime;
+use crate::model::{Glob, KindGroup, KindInfo, Place, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
+use crate::{limits, secret};
 
 /// The length of a salt, and of a hash.
 const HEX_CHARS: usize = 64;
@@ -93,5 +95,32 @@ impl ValueDigest {
 impl fmt::Debug for ValueDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[redacted]")
+    }
+}
+
+impl Record for InspectionExemption {
+    const INFO: KindInfo = KindInfo::new("inspection_exemption", "inspection exemption")
+        .summary("Makes an inspection rule ignore one value, or one finding.")
+        .listed(KindGroup::Access, 85)
+        .columns("rule tools kind reason expires_at")
+        .main("id rule value tools place kind pointer reason expires_at")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not hold the content of calls, so this change cannot be replayed.",
+        );
+    const BOUND: CountBound =
+        (|_| limits::INSPECTION_EXEMPTIONS_PER_TENANT_MAX, "inspection exemptions in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.rule.as_str(), self.tools.as_str()]),
+            texts([&self.kind, &self.pointer, &self.reason]),
+            texts(self.place.map(Place::name)),
+            texts(self.value.as_ref().map(ValueDigest::as_str)),
+        ])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
     }
 }

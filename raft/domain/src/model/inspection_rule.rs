@@ -1,7 +1,9 @@
 //! Inspection rules, which look at the content of calls. The evaluator selects them; the gateway applies them.
 
 use crate::ids::{RecordId, RoleId, RuleId, TenantId};
-use crate::model::{Approvers, Glob, named};
+use crate::limits;
+use crate::model::{Approvers, Glob, KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
 
 named! {
     /// The part of a call that is inspected.
@@ -149,5 +151,39 @@ impl InspectionRule {
     /// Returns the name of the rule `id` in approvals and refusals. `apply` refuses ids that are too long for it.
     pub fn rule_id(id: &RecordId) -> RuleId {
         RuleId::new(format!("{}{id}", Self::RULE_PREFIX)).unwrap_or_else(|_| id.into())
+    }
+}
+
+impl Record for InspectionRule {
+    const INFO: KindInfo = KindInfo::new("inspection_rule", "inspection rule")
+        .summary(
+            "Looks for patterns, secrets, personal data or invalid arguments in calls, and acts on what it \
+             finds.",
+        )
+        .listed(KindGroup::Access, 80)
+        .columns("tools action places description")
+        .main("id tools action description detectors patterns input_schema places")
+        .presets("action=observe")
+        .on_delete("Its exemptions are deleted with it.")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not hold the content of calls, so this change cannot be replayed. Use \
+             the action observe to see what it finds.",
+        );
+    const BOUND: CountBound = (|_| limits::INSPECTION_RULES_PER_TENANT_MAX, "inspection rules in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let custom = |one: &CustomDetector| sum([texts([&one.name, &one.regex]), texts(&one.keywords)]);
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), self.action.name()]),
+            texts([&self.checker, &self.description]),
+            texts(self.roles.iter().chain(&self.except_roles)),
+            texts(self.patterns.iter().chain(&self.detectors)),
+            texts(self.places.iter().map(|place| place.name())),
+            sum(self.custom_detectors.iter().map(custom)),
+            texts(self.not_checked.map(NotChecked::name)),
+            texts(self.only.map(InspectedCalls::name)),
+            self.approvers.size_bytes(),
+        ])
     }
 }

@@ -1,6 +1,7 @@
 //! Who issued a key, an invitation or an access offer. These outlast their request, so its authority is kept with them.
 
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RoleId, TenantId};
+use crate::records::{sum, texts};
 use crate::time::TimestampMs;
 
 /// The conditions that a request has met, as the admitting node found. `apply` knows neither addresses nor local times.
@@ -46,5 +47,21 @@ impl KeyTerms {
     /// `None` if nothing is set.
     pub fn boxed(self) -> Option<Box<Self>> {
         (self != Self::default()).then(|| Box::new(self))
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        let issuer = self.issued_by.as_ref().map_or(0, Issuer::size_bytes);
+        sum([issuer, texts(&self.rotated_by), texts(&self.withheld_grants)])
+    }
+}
+
+impl Issuer {
+    pub fn size_bytes(&self) -> usize {
+        let grants = texts(self.conditions_met.grants.iter().chain(&self.excluded_grants));
+        sum([
+            texts([self.tenant.as_str(), self.principal.as_str()]),
+            grants,
+            texts(&self.conditions_met.roles),
+        ])
     }
 }

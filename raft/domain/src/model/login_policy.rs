@@ -1,11 +1,13 @@
 //! A tenant's login policy: session and token lifetimes, MFA requirements, self-service keys and the look of the login pages.
 
-use crate::ids::{RecordId, RoleId, TenantId};
-use crate::lookup::of_tenant;
-use crate::model::{Method, Protocol, Provider};
-use crate::state::State;
 use std::collections::BTreeMap;
 use std::fmt;
+
+use crate::ids::{RecordId, RoleId, TenantId};
+use crate::lookup::of_tenant;
+use crate::model::{KindGroup, KindInfo, Method, Protocol, Provider, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
+use crate::state::State;
 
 /// A numeric field that is 0 takes its default.
 #[derive(Clone, PartialEq, Eq)]
@@ -97,5 +99,24 @@ impl State {
         let all = named.is_empty() && provider.protocol() == Protocol::Password;
         let counts = |method: &Method| all || named.iter().any(|name| name == method.name());
         Method::FACTORS.into_iter().filter(counts).collect()
+    }
+}
+
+impl Record for LoginPolicy {
+    const INFO: KindInfo = KindInfo::new("login_policy", "login policy")
+        .summary("How long logins last, and who needs a second factor.")
+        .listed(KindGroup::People, 40)
+        .columns("session idle mfa_roles mfa_methods")
+        .main("session idle administrator_idle colour mfa_roles mfa_methods")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (|_| 1, "login policies in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.jwt_secret, &self.colour]),
+            if self.logo.is_empty() { 0 } else { texts([&self.logo]) },
+            texts(self.mfa_roles.iter().chain(&self.mfa_methods)),
+            texts(self.client_documents.iter().flat_map(|(address, text)| [address, text])),
+        ])
     }
 }

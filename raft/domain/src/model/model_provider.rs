@@ -2,6 +2,7 @@
 
 use crate::limits;
 use crate::model::{ModelApi, ModelEndpoint, ModelPreset, Upstream};
+use crate::records::{sum, texts};
 
 /// Starts the name of a tool that a provider runs itself, as in `openai__tool.web_search`.
 pub const PROVIDER_TOOL_PREFIX: &str = "tool.";
@@ -64,6 +65,18 @@ impl ModelProvider {
             (ModelPreset::Anthropic, _) | (_, None) => format!("{base}/v1/{path}"),
             (_, Some(_)) => format!("{base}/{path}"),
         }
+    }
+
+    /// The overhead that is counted for a model's texts also covers its two numbers.
+    pub fn size_bytes(&self) -> usize {
+        let models = self.models.iter();
+        sum([
+            texts([self.preset.name(), self.api_version.as_str()]),
+            texts(self.apis.iter().map(|api| api.name())),
+            texts(
+                models.flat_map(|model| [&model.name, &model.id, &model.price_provider, &model.price_model]),
+            ),
+        ])
     }
 }
 

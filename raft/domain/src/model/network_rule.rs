@@ -6,6 +6,9 @@ use std::str::FromStr;
 use ipnet::IpNet;
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, networks_bytes, sum, texts};
 
 const PERIODS: [(&str, u64); 4] =
     [("second", 1_000), ("minute", 60_000), ("hour", 3_600_000), ("day", 86_400_000)];
@@ -113,6 +116,28 @@ impl NetworkRule {
             || rates.iter().any(Option::is_some)
             || self.connections_max > 0
             || self.requests_per_connection_max > 0
+    }
+}
+
+impl Record for NetworkRule {
+    const INFO: KindInfo = KindInfo::new("network_rule", "network rule")
+        .summary("Blocks or throttles clients by address or country. Rules belong to the tenant system.")
+        .listed(KindGroup::Tenant, 20)
+        .columns("block countries limits refuse_above observe")
+        .main("id description block networks countries exempt limits unauthenticated_only observe")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "Network rules act before a call is decided, so there is nothing to replay. Set observe to try \
+             one.",
+        );
+    const BOUND: CountBound = (|_| limits::NETWORK_RULES_MAX, "network rules");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.description]),
+            texts(&self.countries),
+            networks_bytes(self.networks.len().saturating_add(self.exempt.len())),
+        ])
     }
 }
 

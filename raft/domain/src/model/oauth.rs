@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::proof::named;
 use crate::ids::{PrincipalId, TenantId, UpstreamId};
 use crate::model::Confidential;
+use crate::records::{sum, texts};
 
 named! {
     Flow {
@@ -107,6 +108,39 @@ impl OAuth {
         self.flow == Flow::PersonalKey
             || self.options != OAuthOptions::default()
             || self.key != PersonalKey::default()
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        let OAuth {
+            flow: _,
+            client_id,
+            client_secret,
+            scopes,
+            issuer,
+            authorize_url,
+            token_url,
+            audience,
+            address,
+            options: _,
+            key: _,
+        } = self;
+        sum([
+            texts([client_id, client_secret, issuer, authorize_url, token_url, audience, address]),
+            texts(scopes),
+            self.options_bytes(),
+        ])
+    }
+
+    fn options_bytes(&self) -> usize {
+        if !self.has_extensions() {
+            return 0;
+        }
+        let OAuth { options, key, .. } = self;
+        sum([
+            texts([&options.client_auth, &key.header, &key.prefix, &key.instructions]),
+            texts(options.authorize_parameters.keys()),
+            texts(options.authorize_parameters.values()),
+        ])
     }
 }
 

@@ -52,15 +52,15 @@ pub(crate) type VersionKey = (TenantId, u64, u32);
 /// The policy history. It is empty below the feature level that introduced it.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct PolicyHistory {
-    pub(crate) since: Option<TimestampMs>,
-    pub(crate) gaps: OrdMap<TimestampMs, TimestampMs>,
-    pub(crate) dropped: OrdMap<TenantId, TimestampMs>,
-    pub(crate) versions: OrdMap<VersionKey, Arc<Version>>,
+    pub since: Option<TimestampMs>,
+    pub gaps: OrdMap<TimestampMs, TimestampMs>,
+    pub dropped: OrdMap<TenantId, TimestampMs>,
+    pub versions: OrdMap<VersionKey, Arc<Version>>,
     /// Derived from `versions`, like the next two.
-    pub(crate) by_age: OrdSet<(TimestampMs, VersionKey)>,
-    pub(crate) bytes: OrdMap<TenantId, usize>,
+    pub by_age: OrdSet<(TimestampMs, VersionKey)>,
+    pub bytes: OrdMap<TenantId, usize>,
     /// The tenants that are above the lowest bound of any feature level.
-    pub(crate) large: OrdSet<TenantId>,
+    pub large: OrdSet<TenantId>,
 }
 
 impl PolicyHistory {
@@ -70,7 +70,7 @@ impl PolicyHistory {
     }
 
     /// Returns the versions of a tenant, oldest first.
-    pub(crate) fn of_tenant<'p>(
+    pub fn of_tenant<'p>(
         &'p self,
         tenant: &TenantId,
     ) -> impl DoubleEndedIterator<Item = &'p Arc<Version>> + use<'p> {

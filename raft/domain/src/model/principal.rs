@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{PrincipalId, ProjectId, TenantId};
-use crate::model::Personal;
+use crate::limits;
+use crate::lookup::Lookup;
+use crate::model::{KindGroup, KindInfo, Personal, ReplayImpact};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -49,5 +53,42 @@ impl State {
     pub fn held_since(&self, tenant: &TenantId, id: &PrincipalId) -> TimestampMs {
         let holder = self.vacated_at(tenant, id).and(self.principals.get(&(tenant.clone(), id.clone())));
         holder.map_or(TimestampMs(0), |holder| holder.value.created_at)
+    }
+
+    /// Returns the number of a tenant's principals that count towards its bound and its quota `max_users`.
+    pub fn user_count(&self, tenant: &TenantId) -> usize {
+        self.count_of::<Principal>(tenant).saturating_sub(self.departed_count(tenant))
+    }
+}
+
+impl Record for Principal {
+    const INFO: KindInfo = KindInfo::new("principal", "principal")
+        .summary("The people and service accounts that can call the gateway.")
+        .listed(KindGroup::People, 10)
+        .columns("kind email enabled projects")
+        .main("id kind display_name email enabled projects")
+        .on_delete("Its grants and keys are deleted with it. To keep them, disable it instead.")
+        .page("people")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::principals_per_tenant_max, "principals in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.display_name, &self.email]),
+            self.personal.as_ref().map_or(0, |personal| personal.slot.ciphertext.len()),
+            texts(&self.projects),
+            texts(self.attributes.keys()),
+            texts(self.attributes.values()),
+        ])
+    }
+
+    fn count(state: &State, tenant: &TenantId) -> usize {
+        state.user_count(tenant)
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        if let Some(user) = new.or(old) {
+            lookup.departed.set_disabled(user.key(), new.is_some_and(|new| !new.enabled));
+        }
     }
 }

@@ -1,6 +1,9 @@
 //! Processing activities: the purposes in a record of processing. Source: GDPR, article 30(1).
 
 use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::limits;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 
 /// It only documents, and affects no decision.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -64,5 +67,48 @@ impl ProcessingActivity {
 
     pub fn covers(&self, upstream: &UpstreamId) -> bool {
         self.upstreams.iter().any(|id| id == upstream.as_str())
+    }
+
+    pub fn text_fields(&self) -> [(&'static str, &str); 6] {
+        [
+            ("purpose", self.purpose.as_str()),
+            ("legal_basis", self.legal_basis.as_str()),
+            ("controller", self.controller.as_str()),
+            ("contact", self.contact.as_str()),
+            ("transfers", self.transfers.as_str()),
+            ("retention", self.retention.as_str()),
+        ]
+    }
+
+    pub fn list_fields(&self) -> [(&'static str, &[String]); 4] {
+        [
+            ("upstreams", self.upstreams.as_slice()),
+            ("data_subjects", self.data_subjects.as_slice()),
+            ("data_categories", self.data_categories.as_slice()),
+            ("recipients", self.recipients.as_slice()),
+        ]
+    }
+}
+
+impl Record for ProcessingActivity {
+    const INFO: KindInfo = KindInfo::new("processing_activity", "processing activity")
+        .summary("A purpose in the record of processing, and its upstreams.")
+        .listed(KindGroup::Tenant, 30)
+        .columns("purpose legal_basis upstreams gateway")
+        .main(
+            "id purpose legal_basis controller contact upstreams gateway data_subjects data_categories \
+             recipients transfers retention",
+        )
+        .page("compliance/privacy/processing")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "processing activities in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts(self.text_fields().map(|(_, value)| value)),
+            texts(self.list_fields().into_iter().flat_map(|(_, values)| values)),
+        ])
     }
 }

@@ -29,9 +29,9 @@ named! {
 
 use Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
 
-pub(crate) const GITHUB: &str = "https://github.com";
+pub const GITHUB: &str = "https://github.com";
 /// A placeholder in an issuer URL for the organization's id at the provider.
-pub(crate) const PLACEHOLDER: &str = "{tenant}";
+pub const PLACEHOLDER: &str = "{tenant}";
 
 impl Provider {
     pub fn protocol(&self) -> Protocol {

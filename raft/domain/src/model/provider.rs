@@ -1,12 +1,14 @@
 //! Identity providers, and the roles that their groups map to.
 
-use crate::ids::{RecordId, TenantId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Protocol, Tenant};
+use crate::model::{KindGroup, KindInfo, Protocol, ReplayImpact, Tenant};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
-use std::collections::BTreeMap;
-use std::fmt;
 
 /// An identity provider. `apply/kinds/provider/protocol.rs` lists the fields of each type.
 #[derive(Clone, PartialEq, Eq)]
@@ -147,7 +149,7 @@ impl Provider {
         self.scope_tools.get(scope).into_iter().flat_map(|patterns| patterns.split_whitespace())
     }
 
-    pub(crate) fn session_ms(&self) -> u64 {
+    pub fn session_ms(&self) -> u64 {
         if self.session_ms == 0 { limits::LOGIN_MS_DEFAULT } else { self.session_ms }
     }
 
@@ -163,6 +165,25 @@ impl Provider {
     pub fn own_issuer(&self) -> String {
         format!("{}/t/{}", self.address, self.tenant)
     }
+
+    /// Whether a changed mapping can give roles to earlier logins. An external token starts a login with its new roles.
+    pub fn extends_logins(&self, state: &State) -> bool {
+        state.feature_level() >= limits::FEATURE_LEVEL_GROUP_ROLES
+            && self.enabled
+            && self.protocol() != Protocol::Tokens
+    }
+
+    /// The roles that these groups give. A role may have been deleted since it was named.
+    pub fn roles_of(&self, state: &State, groups: &[String]) -> BTreeSet<RoleId> {
+        let roles = self.roles.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
+        let roles = roles.filter_map(|(_, role)| RoleId::new(role).ok());
+        roles.filter(|role| crate::lookup::role(state, &self.tenant, role).is_some()).collect()
+    }
+
+    /// Whether some group gives the project.
+    pub fn maps_project(&self, project: &str) -> bool {
+        self.projects.values().any(|mapped| mapped == project)
+    }
 }
 
 impl State {
@@ -174,5 +195,31 @@ impl State {
     /// Returns the enabled providers that support browser login.
     pub fn browser_providers<'s>(&'s self, tenant: &'s TenantId) -> impl Iterator<Item = &'s Provider> {
         self.login_providers(tenant).filter(|provider| provider.protocol() != Protocol::Tokens)
+    }
+}
+
+impl Record for Provider {
+    const INFO: KindInfo = KindInfo::new("provider", "identity provider")
+        .summary("Where people log in: OpenID Connect, SAML, LDAP or passwords.")
+        .listed(KindGroup::People, 30)
+        .columns("type issuer enabled")
+        .main(
+            "id title type preset issuer client_id client_secret authorize_url token_url userinfo_url \
+             metadata_url metadata server bind_dn bind_password search_base search_filter audience address \
+             enabled roles",
+        )
+        .presets("type=oidc")
+        .on_delete("Its SCIM users and groups, and the grants that follow from them, are deleted with it.")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (|_| limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.title, &self.issuer, &self.client_id]),
+            texts([&self.client_secret, &self.address, &self.groups_claim]),
+            texts(self.scopes.iter().chain(&self.mail_domains)),
+            texts(self.roles.iter().flat_map(|(group, role)| [group, role])),
+            self.newer_bytes(),
+        ])
     }
 }

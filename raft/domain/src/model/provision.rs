@@ -33,7 +33,7 @@ pub enum Provisioned {
 }
 
 impl Provision {
-    pub(crate) fn deactivates(&self) -> bool {
+    pub fn deactivates(&self) -> bool {
         self.revision > 0 && matches!(&self.what, Provisioned::User { person, .. } if !person.enabled)
     }
 }

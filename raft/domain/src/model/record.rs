@@ -5,49 +5,34 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
-use crate::model::Checker;
-use crate::model::Incident;
-use crate::model::ModelAlias;
-use crate::model::ProcessingActivity;
-use crate::model::{
-    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalog, ClosedMonth,
-    Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
-    ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
-    UpstreamLogin, VirtualServer, Webhook,
-};
-use crate::model::{AccessReview, ReviewCampaign};
-use crate::model::{Agreement, DataDeclaration};
-use crate::model::{Baseline, Decoy};
-use crate::model::{CheckResult, EvidenceDocument};
-use crate::model::{Dashboard, NetworkRule, RecordingRule, Schedule, ScheduleState};
-use crate::model::{Exposure, ToolLabel};
-use crate::model::{Framework, RetentionPolicy};
-use crate::model::{InspectionExemption, InspectionRule};
+use crate::model::*;
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
-/// Invokes the macro `$generate` with the list of all kinds, so that the types here and the storage code in `apply` come
-/// from one list.
+/// Invokes the macro `$generate` with the list of all kinds, so that their types, storage and visitors come from one
+/// list. The caller imports the kinds' types.
+#[macro_export]
 macro_rules! for_all_kinds {
-    ($generate:ident) => {
+    ($generate:path $(, $argument:ident)?) => {
         $generate! {
-            // Kinds with tables of their own: the type, its key, and its map in the state. No kind is added here
+            $($argument)?
+            // Kinds with tables of their own: the type and its map in the state. No kind is added here
             // anymore.
             tables {
-                Tenant(Tenant: TenantId) in tenants = Tenants;
-                Principal(Principal: (TenantId, PrincipalId)) in principals = Principals;
-                ApiKey(ApiKey: ApiKeyId) in api_keys = ApiKeys;
-                Role(Role: (TenantId, RoleId)) in roles = Roles;
-                Grant(Grant: (TenantId, GrantId)) in grants = Grants;
-                Restriction(ToolRestriction: (TenantId, RuleId)) in restrictions = Restrictions;
-                Deny(DenyRule: (TenantId, RuleId)) in denies = Denies;
-                Upstream(Upstream: (TenantId, UpstreamId)) in upstreams = Upstreams;
-                Budget(Budget: (TenantId, BudgetId)) in budgets = Budgets;
-                Price(Arc<PriceEntry>: (TenantId, PriceId)) in prices = Prices;
-                Metering(Arc<Metering>: (TenantId, MeteringId)) in meterings = Meterings;
-                Discount(Arc<Discount>: (TenantId, DiscountId)) in discounts = Discounts;
-                ExchangeRate(ExchangeRate: (Currency, TimestampMs)) in rates = Rates;
-                Webhook(Webhook: (TenantId, WebhookId)) in webhooks = Webhooks;
+                Tenant(Tenant) in tenants = Tenants;
+                Principal(Principal) in principals = Principals;
+                ApiKey(ApiKey) in api_keys = ApiKeys;
+                Role(Role) in roles = Roles;
+                Grant(Grant) in grants = Grants;
+                Restriction(ToolRestriction) in restrictions = Restrictions;
+                Deny(DenyRule) in denies = Denies;
+                Upstream(Upstream) in upstreams = Upstreams;
+                Budget(Budget) in budgets = Budgets;
+                Price(Arc<PriceEntry>) in prices = Prices;
+                Metering(Arc<Metering>) in meterings = Meterings;
+                Discount(Arc<Discount>) in discounts = Discounts;
+                ExchangeRate(ExchangeRate) in rates = Rates;
+                Webhook(Webhook) in webhooks = Webhooks;
             }
             // All others, in the order of their names.
             plain {
@@ -144,11 +129,9 @@ macro_rules! for_all_kinds {
     };
 }
 
-pub(crate) use for_all_kinds;
-
 macro_rules! record_types {
     (
-        tables { $($variant:ident($kind:ty: $key:ty) in $map:ident = $table:ident;)* }
+        tables { $($variant:ident($kind:ty) in $map:ident = $table:ident;)* }
         plain { $($(#[$doc:meta])* $new:ident($new_kind:ty) in $new_map:ident;)* }
     ) => {
         /// A record of any kind.

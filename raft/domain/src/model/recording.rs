@@ -1,9 +1,14 @@
 //! Rules that have the content of calls recorded. The content itself is never in the state or the log: a call's
 //! admission only says what is to be recorded, so that a missing recording can be told from one that was never due.
 
+use std::cell::OnceCell;
+
 use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::Glob;
+use crate::lookup::of_tenant;
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::query::holdings::Holdings;
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -124,5 +129,59 @@ impl State {
     ) -> bool {
         (now < expires_at && self.purge_of(&caller.0).is_none())
             || self.subjects.get(caller).is_some_and(|subject| !subject.hold.is_empty())
+    }
+
+    /// Returns what is recorded of a call of `item` in `tenant`; `None` if nothing is. Each part gets the longest
+    /// retention and the largest size of the rules that record it. Operators hold no role of the tenant, so a rule's
+    /// roles do not exempt them.
+    pub fn recording_plan(
+        &self,
+        tenant: &TenantId,
+        (caller_tenant, principal): (&TenantId, &PrincipalId),
+        item: &str,
+        now: impl Fn() -> TimestampMs,
+    ) -> Option<RecordingPlan> {
+        if self.plain.recording_rules.is_empty() {
+            return None;
+        }
+        let held = OnceCell::new();
+        let is_member = |role: &RoleId| {
+            held.get_or_init(|| Holdings::roles(self, tenant, principal, now())).contains(role)
+        };
+        let mut found: Option<(RecordingPlan, TimestampMs)> = None;
+        for rule in of_tenant(&self.plain.recording_rules, tenant).filter(|rule| rule.covers(item)) {
+            if rule.roles.is_empty() || caller_tenant != tenant || rule.roles.iter().any(is_member) {
+                let (plan, at) = found.get_or_insert_with(|| (RecordingPlan::default(), now()));
+                plan.arguments = rule.extend(plan.arguments, CallPart::Arguments, *at);
+                plan.result = rule.extend(plan.result, CallPart::Result, *at);
+            }
+        }
+        found.map(|(plan, _)| plan)
+    }
+}
+
+impl Record for RecordingRule {
+    const INFO: KindInfo = KindInfo::new("recording_rule", "recording rule")
+        .summary("Records the arguments and results of some tools' calls.")
+        .listed(KindGroup::Access, 120)
+        .columns("tools only retention description")
+        .main("id tools description only retention")
+        .on_delete("Existing recordings are kept until they expire.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "recording rules in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([
+                self.tenant.as_str(),
+                self.id.as_str(),
+                self.tools.as_str(),
+                &self.only,
+                &self.description,
+            ]),
+            texts(&self.except_tools),
+            texts(&self.roles),
+        ])
     }
 }

@@ -3,6 +3,8 @@
 
 use crate::audit::{DropRule, RetentionClass};
 use crate::ids::{AuditIndex, Digest, PrincipalId, RecordId, TenantId};
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, texts};
 use crate::time::{DAY_MS, TimestampMs};
 
 /// How many days each class of events is kept, and cost records.
@@ -202,4 +204,21 @@ pub struct AppliedDrop {
     pub drop: PayloadDrop,
     /// The audit event that records the drop; 0 if no payload was dropped, which leaves no event.
     pub record: AuditIndex,
+}
+
+impl Record for RetentionPolicy {
+    const INFO: KindInfo = KindInfo::new("retention_policy", "retention policy")
+        .summary(
+            "How many days audit events are kept in all tenants. The policy belongs to the tenant system.",
+        )
+        .listed(KindGroup::Tenant, 50)
+        .columns("default_days authentication_days data_access_days configuration_days")
+        .on_delete("The retention stays as it is.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| 1, "retention policies");
+
+    fn size_bytes(&self) -> usize {
+        texts([self.tenant.as_str(), self.id.as_str()])
+    }
 }

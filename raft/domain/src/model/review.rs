@@ -4,7 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, TenantId};
-use crate::model::named;
+use crate::limits;
+use crate::lookup::{Lifetime, Lookup, set_member};
+use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, Record, sum, texts};
+use crate::time::TimestampMs;
 
 // `apply` causes these events, so no proposer signs them. Released verifiers accept that for actions under `admin.`.
 pub const REVIEW_OPEN_ACTION: &str = "admin.review.open";
@@ -157,4 +162,68 @@ pub struct ReviewCommand {
     /// The grants to keep or revoke: all of them, or none.
     pub grants: Vec<GrantId>,
     pub reason: String,
+}
+
+impl Record for AccessReview {
+    const INFO: KindInfo = KindInfo::new("access_review", "access review")
+        .summary("Has reviewers keep or revoke grants, in recurring campaigns.")
+        .listed(KindGroup::Access, 140)
+        .columns("frequency roles reviewers revoke_unreviewed")
+        .main("id title frequency reviewers team_reviewers roles duration_days revoke_unreviewed")
+        .presets("frequency=quarterly")
+        .page("compliance/reviews")
+        .on_delete("Its closed campaigns and their reports are kept.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::ACCESS_REVIEWS_PER_TENANT_MAX, "access reviews in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.title, &self.frequency]),
+            texts(self.roles.iter().chain([&self.principal_kind]).chain(self.team_reviewers.keys())),
+            texts(self.all_reviewers()),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (review, is_stored) in [(old, false), (new, true)] {
+            if let Some(review) = review.filter(|review| review.next_at_ms > 0) {
+                set_member(&mut lookup.reviews_due, (review.next_at_ms, review.key()), is_stored);
+            }
+        }
+    }
+}
+
+impl Record for ReviewCampaign {
+    const INFO: KindInfo = KindInfo::new("review_campaign", "review campaign")
+        .summary("The open and closed campaigns of access reviews.")
+        .listed(KindGroup::Access, 150)
+        .columns("review opened_at grants outcomes")
+        .read_only("An access review opens them. They expire with the retention of compliance events.")
+        .page("compliance/reviews")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (|_| limits::REVIEW_CAMPAIGNS_PER_TENANT_MAX, "review campaigns in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.review.as_str(), &self.title, &self.cursor]),
+            texts(self.roles.iter().chain([&self.principal_kind]).chain(self.outcomes.keys())),
+        ])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.is_closed().then_some(Lifetime::Until(TimestampMs(self.expires_at_ms)))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (campaign, is_stored) in [(old, false), (new, true)] {
+            let Some(campaign) = campaign.filter(|campaign| !campaign.is_closed()) else { continue };
+            let due_ms = match campaign.pending() {
+                0 => 0,
+                _ => campaign.remind_at_ms.min(campaign.ends_at_ms),
+            };
+            set_member(&mut lookup.campaigns_due, (due_ms, campaign.key()), is_stored);
+            set_member(&mut lookup.active_campaigns, campaign.key(), is_stored);
+        }
+    }
 }

@@ -1,7 +1,10 @@
 //! Roles, and the four built-in ones.
 
 use crate::ids::{RoleId, TenantId};
-use crate::model::{Constraints, Glob, Permission};
+use crate::limits;
+use crate::lookup::Lookup;
+use crate::model::{CallConditions, Constraints, Glob, KindGroup, KindInfo, Permission, ReplayImpact};
+use crate::records::{CountBound, Record, TEXT_OVERHEAD_BYTES, constraints_bytes, sum, texts};
 use crate::time::TimestampMs;
 
 /// The ids of the built-in roles, which no tenant may redefine.
@@ -69,4 +72,42 @@ pub fn built_in_roles() -> Vec<Role> {
     .into_iter()
     .flatten()
     .collect()
+}
+
+impl Record for Role {
+    const INFO: KindInfo = KindInfo::new("role", "role")
+        .summary("A named set of permissions, with the conditions under which they count.")
+        .listed(KindGroup::Access, 10)
+        .columns("description permissions inherits_from")
+        .main("id name description permissions inherits_from")
+        .page("roles")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::roles_per_tenant_max, "roles in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let permissions = self.permissions.iter().map(|permission| {
+            let pattern = permission.pattern().map_or(0, |glob| glob.as_str().len());
+            pattern.saturating_add(TEXT_OVERHEAD_BYTES)
+        });
+        sum([
+            sum(permissions),
+            texts([self.tenant.as_str(), self.id.as_str(), &self.name, &self.description, &self.created_by]),
+            texts(&self.inherits_from),
+            constraints_bytes(&self.constraints),
+        ])
+    }
+
+    fn call_conditions(&self) -> Option<&CallConditions> {
+        self.constraints.calls.as_deref()
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let place = |role: &Self, parent: &RoleId| (role.tenant.clone(), parent.clone(), role.id.clone());
+        for (role, parent) in old.iter().flat_map(|role| role.inherits_from.iter().map(|p| (*role, p))) {
+            lookup.heirs.remove(&place(role, parent));
+        }
+        for (role, parent) in new.iter().flat_map(|role| role.inherits_from.iter().map(|p| (*role, p))) {
+            lookup.heirs.insert(place(role, parent));
+        }
+    }
 }

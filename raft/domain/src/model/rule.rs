@@ -3,7 +3,11 @@
 use std::sync::Arc;
 
 use crate::ids::{PrincipalId, RoleId, RuleId, TenantId};
-use crate::model::{Approvers, CallConditions, Glob};
+use crate::limits;
+use crate::lookup::{Lifetime, Lookup};
+use crate::model::{Approvers, CallConditions, Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::records::record::Keyed as _;
+use crate::records::{CountBound, Record, conditions_bytes, sum, texts};
 use crate::time::TimestampMs;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -74,5 +78,63 @@ pub struct DenyRule {
 impl DenyRule {
     pub fn is_in_force(&self, now: TimestampMs) -> bool {
         now.is_between(self.starts_at, self.expires_at)
+    }
+}
+
+impl Record for DenyRule {
+    const INFO: KindInfo = KindInfo::new("deny", "deny rule")
+        .summary("Forbids tools, whatever the caller's roles allow.")
+        .listed(KindGroup::Access, 30)
+        .columns("tools subject observe expires_at")
+        .main("id tools description subject observe")
+        .presets("subject=everyone")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "explicit denies in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let subject = match &self.subject {
+            DenySubject::Everyone => 0,
+            DenySubject::Principal(id) => texts([id]),
+            DenySubject::Role(id) => texts([id]),
+        };
+        let own = [self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), &self.description];
+        sum([texts(own), subject, conditions_bytes(self.when.as_deref())])
+    }
+
+    fn call_conditions(&self) -> Option<&CallConditions> {
+        self.when.as_deref()
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
+    }
+}
+
+impl Record for ToolRestriction {
+    const INFO: KindInfo = KindInfo::new("restriction", "restriction")
+        .summary("Reserves tools for certain roles, limits their rate, or requires approval.")
+        .listed(KindGroup::Access, 40)
+        .columns("tools allowed_roles require_approval rate_limit")
+        .main("id tools description allowed_roles everyone require_approval rate_limit observe")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "tool restrictions in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let own = [self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), &self.description];
+        let when = conditions_bytes(self.when.as_deref());
+        sum([texts(own), texts(&self.allowed_roles), when, self.approvers.size_bytes()])
+    }
+
+    fn call_conditions(&self) -> Option<&CallConditions> {
+        self.when.as_deref()
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        if let Some(old) = old {
+            lookup.rated.remove(&old.key());
+        }
+        if let Some(new) = new.filter(|new| new.rate_limit.is_some()) {
+            lookup.rated.insert(new.key());
+        }
     }
 }

@@ -1,5 +1,7 @@
 //! What the process of a stdio upstream may access, and how much of that a kernel can enforce.
 
+use crate::records::{sum, texts};
+
 /// The port that a sandbox allows unless it denies HTTPS. Launchers such as `npx` download their server through it.
 const HTTPS_PORT: u16 = 443;
 
@@ -87,6 +89,11 @@ impl Sandbox {
         let named = self.connect_ports.iter().filter_map(|port| u16::try_from(*port).ok());
         named.chain((!self.deny_https).then_some(HTTPS_PORT)).collect()
     }
+
+    pub fn size_bytes(&self) -> usize {
+        let ports = sum([self.connect_ports.len(), self.listen_ports.len()]);
+        sum([texts(&self.read), texts(&self.write), ports.saturating_mul(PORT_BYTES)])
+    }
 }
 
 impl super::Upstream {
@@ -131,3 +138,6 @@ impl LandlockAbi {
         RESTRICTIONS.into_iter().filter(|(_, since)| *since > self.0).map(|(name, _)| name).collect()
     }
 }
+
+/// An upper bound on the stored size of a port number.
+const PORT_BYTES: usize = 5;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{RecordId, TenantId};
-use crate::model::{JobId, Sink, SinkType, named};
+use crate::limits;
+use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, Sink, SinkType, named};
+use crate::records::{CountBound, Record, sum, texts};
 
 named! {
     Frequency {
@@ -160,6 +162,26 @@ impl Schedule {
     pub fn job(&self) -> JobId {
         JobId::Schedule { tenant: self.tenant.clone(), schedule: self.id.clone() }
     }
+
+    /// The text fields by their names, except for the id.
+    pub fn text_fields(&self) -> [(&'static str, &str); 14] {
+        [
+            ("frequency", &self.frequency),
+            ("day", &self.day),
+            ("at", &self.at),
+            ("zone", &self.zone),
+            ("period", &self.period),
+            ("run_as", &self.run_as),
+            ("run_as_tenant", &self.run_as_tenant),
+            ("report", &self.report),
+            ("title", &self.title),
+            ("format", &self.format),
+            ("focus_version", &self.focus_version),
+            ("layout", &self.layout),
+            ("query", &self.query),
+            ("dashboard", &self.dashboard),
+        ]
+    }
 }
 
 impl Sink {
@@ -226,4 +248,47 @@ pub struct RunResult {
     pub error: String,
     /// Whether a scheduled run that failed stays due.
     pub will_retry: bool,
+}
+
+impl Record for Schedule {
+    const INFO: KindInfo = KindInfo::new("schedule", "report schedule")
+        .summary("Delivers a report after each day, week, month, quarter or year.")
+        .listed(KindGroup::Alerts, 90)
+        .columns("report frequency sinks enabled")
+        .main("id title report format frequency day at zone sinks enabled")
+        .presets("report=cost_report frequency=monthly")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::SCHEDULES_PER_TENANT_MAX, "schedules in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts(self.text_fields().map(|(_, value)| value)),
+            texts(self.sinks.iter().chain(&self.by).chain(&self.tables)),
+            texts(self.params.iter().flat_map(|(name, value)| [name, value])),
+        ])
+    }
+}
+
+/// The most that the numbers of one delivery take.
+const DELIVERY_NUMBERS_BYTES: usize = 128;
+
+impl Record for ScheduleState {
+    const INFO: KindInfo = KindInfo::new("schedule_state", "schedule state")
+        .summary("How far each schedule has delivered, and its last error.")
+        .listed(KindGroup::Alerts, 100)
+        .columns("requested_at")
+        .read_only("The runs of a schedule update its state.")
+        .impact(ReplayImpact::None);
+    /// There is one for each schedule.
+    const BOUND: CountBound = (|_| usize::MAX, "schedule states in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            texts(self.deliveries.iter().flat_map(|one| [&one.sink, &one.last_error, &one.request_error])),
+            self.deliveries.len().saturating_mul(DELIVERY_NUMBERS_BYTES),
+        ])
+    }
 }

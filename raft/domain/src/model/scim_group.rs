@@ -1,8 +1,10 @@
 //! Groups provisioned by SCIM. Members list their groups, so that a group of any size fits in a row.
 
 use crate::ids::{RecordId, TenantId};
-use crate::lookup::of_tenant;
-use crate::model::Provider;
+use crate::limits;
+use crate::lookup::{Lookup, of_tenant, set_member};
+use crate::model::{KindGroup, KindInfo, Provider, ReplayImpact};
+use crate::records::{CountBound, Record, texts};
 use crate::state::{State, Versioned};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,5 +27,28 @@ impl State {
 
     pub fn scim_groups<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimGroup> {
         of_tenant(&self.plain.scim_groups, &provider.tenant).filter(|group| group.provider == provider.id)
+    }
+}
+
+impl Record for ScimGroup {
+    const INFO: KindInfo = KindInfo::new("scim_group", "SCIM group")
+        .summary("Groups that an identity provider provisions.")
+        .listed(KindGroup::People, 80)
+        .columns("provider external_id updated_at")
+        .read_only("The identity provider changes these records through SCIM.")
+        .page("groups")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (limits::scim_groups_per_tenant_max, "SCIM groups in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        texts([self.tenant.as_str(), self.id.as_str(), self.provider.as_str(), &self.name, &self.external_id])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (group, is_stored) in [(old, false), (new, true)] {
+            let Some(group) = group else { continue };
+            let member = (group.tenant.clone(), group.name.to_ascii_lowercase(), group.id.clone());
+            set_member(&mut lookup.groups_named, member, is_stored);
+        }
     }
 }

@@ -1,8 +1,10 @@
 //! Users provisioned by SCIM.
 
 use crate::ids::{PrincipalId, RecordId, TenantId};
-use crate::lookup::of_tenant;
-use crate::model::{Confidential, Provider};
+use crate::limits;
+use crate::lookup::{Lookup, of_tenant, relist};
+use crate::model::{Confidential, KindGroup, KindInfo, Provider, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::{State, Versioned};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,5 +50,30 @@ impl State {
     /// Includes deleted users.
     pub fn scim_users<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimUser> {
         of_tenant(&self.plain.scim_users, &provider.tenant).filter(|user| user.provider == provider.id)
+    }
+}
+
+impl Record for ScimUser {
+    const INFO: KindInfo = KindInfo::new("scim_user", "SCIM user")
+        .summary("People whom an identity provider provisions.")
+        .listed(KindGroup::People, 70)
+        .columns("provider active deleted")
+        .read_only("The identity provider changes these records through SCIM.")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (limits::subjects_per_tenant_max, "SCIM users in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let ids = texts([self.tenant.as_str(), self.id.as_str(), self.provider.as_str()]);
+        sum([ids, self.profile.size_bytes(), texts(self.names.iter().chain(&self.groups))])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        let [before, after] = [old, new].map(|one| one.map(|one| (&one.tenant, &one.id, &*one.names)));
+        relist(&mut lookup.named, before, after);
+        let [before, after] = [old, new].map(|one| one.map(|one| (&one.tenant, &one.id, &*one.groups)));
+        relist(&mut lookup.members, before, after);
+        if let Some(user) = new.or(old) {
+            lookup.departed.set_provisioned(&(user.tenant.clone(), (&user.id).into()), new);
+        }
     }
 }

@@ -1,9 +1,12 @@
 //! Senders: a tenant's settings for sending email and SMS.
 
+use std::fmt;
+
 use crate::ids::{RecordId, TenantId};
 use crate::lookup::of_tenant;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, texts};
 use crate::state::State;
-use std::fmt;
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Sender {
@@ -35,10 +38,38 @@ impl fmt::Debug for Sender {
 impl Sender {
     pub const MAIL: &'static str = "mail";
     pub const SMS: &'static str = "sms";
+
+    /// The OAuth settings that are set.
+    pub fn oauth_fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let all = [("token_url", &*self.token_url), ("client_id", &self.client_id), ("scope", &self.scope)];
+        all.into_iter().filter(|(_, value)| !value.is_empty())
+    }
 }
 
 impl State {
     pub fn sender<'s>(&'s self, tenant: &'s TenantId, id: &str) -> Option<&'s Sender> {
         of_tenant(&self.plain.senders, tenant).find(|sender| sender.id.as_str() == id)
+    }
+}
+
+impl Record for Sender {
+    const INFO: KindInfo = KindInfo::new("sender", "sender")
+        .summary("The mail server or SMS service through which messages reach people.")
+        .listed(KindGroup::Alerts, 80)
+        .columns("url user from")
+        .main("id url user password from")
+        .presets("id=mail")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| 2, "senders in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let Self { tenant, id, url, certificate_authority, user, password, from, .. } = self;
+        let oauth = self.oauth_fields().map(|(_, value)| value);
+        texts(
+            [tenant.as_str(), id.as_str(), url, certificate_authority, user, password, from]
+                .into_iter()
+                .chain(oauth),
+        )
     }
 }

@@ -1,10 +1,13 @@
 //! Sinks: destinations for audit events and alert notifications.
 
-use crate::ids::{RecordId, TenantId};
-use crate::model::{JobId, SinkType};
-use crate::state::{State, Versioned};
 use std::collections::BTreeMap;
 use std::fmt;
+
+use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, SinkType};
+use crate::records::{CountBound, Record, sum, texts};
+use crate::state::{State, Versioned};
 
 /// `apply/kinds/sink/types.rs` lists the fields of each type.
 #[derive(Clone, PartialEq, Eq)]
@@ -149,5 +152,22 @@ impl Sink {
 impl State {
     pub fn sink(&self, tenant: &TenantId, id: &str) -> Option<&Versioned<Sink>> {
         self.plain.sinks.get(&(tenant.clone(), RecordId::new(id).ok()?))
+    }
+}
+
+impl Record for Sink {
+    const INFO: KindInfo = KindInfo::new("sink", "sink")
+        .summary("Where audit events, alerts and reports are sent.")
+        .listed(KindGroup::Alerts, 10)
+        .columns("type url enabled")
+        .main("id type url user secret to project index table region endpoint node_identity enabled")
+        .page("sinks")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::SINKS_PER_TENANT_MAX, "sinks in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let fields = self.fields_set().into_iter().map(|(_, _, values)| texts(values));
+        sum(fields.chain([texts([self.tenant.as_str(), self.id.as_str()])]))
     }
 }

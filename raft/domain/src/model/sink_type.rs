@@ -36,7 +36,7 @@ impl SinkType {
     }
 
     /// The first is the default.
-    pub(crate) fn forms(self) -> &'static [&'static str] {
+    pub fn forms(self) -> &'static [&'static str] {
         match self {
             Splunk | Datadog | Elastic | Beats | Otlp | Webhook => &["json", "ocsf"],
             Syslog | File => &["json", "ocsf", "cef"],

@@ -4,7 +4,13 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{TenantId, UpstreamId};
-use crate::model::{Constraints, CostTags, SealMode, TenantKey};
+use crate::limits;
+use crate::lookup::Lookup;
+use crate::model::{
+    CallConditions, Constraints, CostTags, KindGroup, KindInfo, ReplayImpact, SealMode, TenantKey,
+};
+use crate::records::{CountBound, Keyed, Record, constraints_bytes, networks_bytes, sum, texts};
+use crate::state::State;
 use crate::time::TimestampMs;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -174,4 +180,77 @@ pub struct Tenant {
     pub reporting_zone: Option<String>,
     /// The month in which the fiscal year begins, 1 to 12. `None`: January.
     pub fiscal_year_start: Option<u32>,
+}
+
+impl Keyed for Tenant {
+    type Key = TenantId;
+
+    fn key(&self) -> Self::Key {
+        self.id.clone()
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.id
+    }
+}
+
+impl Record for Tenant {
+    const INFO: KindInfo = KindInfo::new("tenant", "tenant")
+        .summary("The name, quotas, branding and network rules of a tenant.")
+        .listed(KindGroup::Tenant, 10)
+        .columns("tier status data_region")
+        .main("id name tier cost_center")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (|_| limits::TENANTS_MAX, "tenants");
+
+    fn call_conditions(&self) -> Option<&CallConditions> {
+        self.constraints.calls.as_deref()
+    }
+
+    fn size_bytes(&self) -> usize {
+        let isolation = match &self.isolation_mode {
+            IsolationMode::Logical { namespace, database_schema } => texts([namespace, database_schema]),
+            IsolationMode::Hybrid { dedicated_nodes, .. } => dedicated_nodes.len().saturating_mul(10),
+            IsolationMode::Physical { dedicated_cluster, dedicated_database, dedicated_network } => {
+                texts([dedicated_cluster, dedicated_database, dedicated_network])
+            }
+        };
+        let branding = self.branding.as_ref();
+        sum([
+            isolation,
+            texts([
+                self.id.as_str(),
+                &self.name,
+                &self.data_region,
+                &self.encryption_key_id,
+                &self.cost_center,
+            ]),
+            texts(self.custom_domain.iter()),
+            self.key.as_ref().map_or(0, |key| texts([&key.by]).saturating_add(key.bytes.len())),
+            branding.map_or(0, |branding| texts([&branding.display_name, &branding.logo_url])),
+            texts([&self.billing_account.id, &self.billing_account.contact]),
+            texts(&self.network_config.allowed_origins),
+            networks_bytes(self.network_config.ip_allowlist.len()),
+            texts(self.tool_seal_modes.keys()),
+            self.shared_upstreams.as_ref().map_or(0, texts),
+            constraints_bytes(&self.constraints),
+            texts(self.cost_tags.fixed.iter().flat_map(|(key, value)| [key, value])),
+            texts(&self.cost_tags.attributes),
+            texts(&self.cost_tags.call_keys),
+            self.reporting_zone.as_ref().map_or(0, |zone| texts([zone])),
+        ])
+    }
+
+    fn count(state: &State, _tenant: &TenantId) -> usize {
+        state.tenants.len()
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        if let Some(domain) = old.and_then(|old| old.custom_domain.as_ref()) {
+            lookup.domains.remove(domain);
+        }
+        if let Some((domain, id)) = new.and_then(|new| Some((new.custom_domain.clone()?, new.id.clone()))) {
+            lookup.domains.insert(domain, id);
+        }
+    }
 }

@@ -3,7 +3,8 @@
 use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Glob, named};
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::{CountBound, Record, sum, texts};
 
 named! {
     FlowLabel {
@@ -127,5 +128,24 @@ impl CallFlow {
     /// The labels to which the call exposes its key.
     pub fn sources(&self) -> FlowLabels {
         self.labels.intersection(FlowLabels::SOURCES)
+    }
+}
+
+impl Record for ToolLabel {
+    const INFO: KindInfo = KindInfo::new("tool_label", "tool label")
+        .summary("Which tools read untrusted content, read private data, or send outward.")
+        .listed(KindGroup::Access, 60)
+        .columns("labels tools except_tools exposure")
+        .main("id labels tools except_tools exposure description")
+        .on_delete("Keys that its tools have exposed stay exposed until that expires.")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "tool labels in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.description]),
+            texts(self.tools.iter().chain(&self.except_tools).map(Glob::as_str)),
+            texts(self.labels.names()),
+        ])
     }
 }

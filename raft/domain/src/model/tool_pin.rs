@@ -5,7 +5,8 @@ use serde_json::Value;
 
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::model::{Upstream, named};
+use crate::model::{KindGroup, KindInfo, ReplayImpact, Upstream, named};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 named! {
@@ -117,5 +118,44 @@ impl State {
     pub fn holds_marked(&self, tenant: &TenantId, upstream: &UpstreamId) -> bool {
         self.feature_level() >= limits::FEATURE_LEVEL_PROTECTION
             && self.tool_pin(tenant, upstream, "").is_none_or(|first| first.holds_marked)
+    }
+}
+
+/// `None` for tools, whose events name no kind.
+pub fn pin_kind_name(kind: PinKind) -> Option<&'static str> {
+    (kind != PinKind::Tool).then(|| kind.name())
+}
+
+impl Record for ToolPin {
+    const INFO: KindInfo = KindInfo::new("tool_pin", "tool pin")
+        .summary(
+            "The approved definition of each tool and prompt, a server's instructions, and any change that \
+             awaits approval.",
+        )
+        .listed(KindGroup::Upstreams, 40)
+        .columns("upstream marks")
+        .read_only(
+            "Nodes pin a tool when they first see it. Approve a changed definition on its upstream's page.",
+        )
+        .page("upstreams")
+        .impact(ReplayImpact::Everything);
+    const BOUND: CountBound = (
+        |level| limits::PINS_PER_UPSTREAM_MAX.saturating_mul(limits::upstreams_per_tenant_max(level)),
+        "pinned tools in one tenant",
+    );
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([
+                self.tenant.as_str(),
+                self.id.as_str(),
+                self.upstream.as_str(),
+                &self.tool,
+                &self.approved,
+                &self.seen,
+            ]),
+            texts(&self.marks),
+            texts(pin_kind_name(self.kind)),
+        ])
     }
 }

@@ -3,7 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{TenantId, UpstreamId};
-use crate::model::{EncryptedSlot, Environment, Flow, OAuth, Sandbox, SandboxMode};
+use crate::limits;
+use crate::model::{
+    EncryptedSlot, Environment, Flow, KindGroup, KindInfo, ModelProvider, OAuth, ReplayImpact, Sandbox,
+    SandboxMode, UpstreamTls, is_encrypted_or_local,
+};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// How the gateway reaches the server. `Debug` shows no secret, see [`crate::redact`].
@@ -156,5 +161,51 @@ impl Upstream {
             ..self.handling.clone()
         };
         Self { transport: self.transport.redacted(), handling, ..self.clone() }
+    }
+
+    /// Whether its calls use TLS, or do not leave the node's host.
+    pub fn is_encrypted_in_transit(&self) -> bool {
+        match &self.transport {
+            Transport::Http { .. } => self.urls().all(is_encrypted_or_local),
+            Transport::Stdio { .. } => true,
+        }
+    }
+}
+
+impl Record for Upstream {
+    const INFO: KindInfo = KindInfo::new("upstream", "upstream")
+        .summary("The MCP servers, HTTP APIs and model providers behind the gateway.")
+        .listed(KindGroup::Upstreams, 10)
+        .columns("description transport enabled")
+        .main("id description transport headers enabled")
+        .presets("transport=http")
+        .on_delete("Its tool pins and the accounts that people have connected to it are deleted with it.")
+        .page("upstreams")
+        .impact(ReplayImpact::Scoped);
+    const BOUND: CountBound = (limits::upstreams_per_tenant_max, "upstreams in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let transport = match &self.transport {
+            Transport::Http { url } => texts([url]),
+            Transport::Stdio { command, args, env } => {
+                sum([texts([command]), texts(args), texts(env.keys()), texts(env.values())])
+            }
+        };
+        sum([
+            transport,
+            texts([self.tenant.as_str(), self.id.as_str(), &self.description]),
+            texts(self.headers.iter().map(|header| &header.name)),
+            texts(self.headers.iter().map(|header| &header.value)),
+            self.secrets.as_ref().map_or(0, |secrets| secrets.ciphertext.len()),
+            texts(&self.disabled_tools),
+            self.handling.oauth.as_deref().map_or(0, OAuth::size_bytes),
+            self.handling.openapi.len(),
+            texts(&self.handling.replicas),
+            texts(&self.handling.forward_headers),
+            self.handling.identity_header.len(),
+            self.handling.sandbox.as_deref().map_or(0, Sandbox::size_bytes),
+            self.handling.tls.as_deref().map_or(0, UpstreamTls::size_bytes),
+            self.model_provider().map_or(0, ModelProvider::size_bytes),
+        ])
     }
 }

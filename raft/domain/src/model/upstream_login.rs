@@ -2,7 +2,9 @@
 
 use crate::ids::{PrincipalId, RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::model::Confidential;
+use crate::lookup::{Lookup, set_member};
+use crate::model::{Confidential, KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 use crate::state::{State, Versioned};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,5 +32,36 @@ impl State {
         upstream: &UpstreamId,
     ) -> Option<&Versioned<UpstreamLogin>> {
         self.plain.upstream_logins.get(&(tenant.clone(), RecordId::under(upstream, principal.as_str())))
+    }
+}
+
+impl Record for UpstreamLogin {
+    const INFO: KindInfo = KindInfo::new("upstream_login", "upstream login")
+        .summary("The accounts that people have connected to upstreams.")
+        .listed(KindGroup::Upstreams, 50)
+        .columns("upstream")
+        .read_only("People connect their own accounts. Deleting a record disconnects one.")
+        .impact(ReplayImpact::Everything)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (
+        |level| {
+            limits::principals_per_tenant_max(level).saturating_mul(limits::upstreams_per_tenant_max(level))
+        },
+        "logins at upstreams in one tenant",
+    );
+
+    fn size_bytes(&self) -> usize {
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.principal.as_str(), self.upstream.as_str()]),
+            self.secrets.size_bytes(),
+        ])
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (login, is_stored) in [(old, false), (new, true)] {
+            let Some(login) = login else { continue };
+            let member = (login.tenant.clone(), login.principal.clone(), login.id.clone());
+            set_member(&mut lookup.upstream_logins_of, member, is_stored);
+        }
     }
 }

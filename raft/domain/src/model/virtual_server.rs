@@ -1,9 +1,12 @@
 //! Virtual servers: a selection of items served at its own URL. Policy refers to the items by their real names.
 
+use std::collections::BTreeMap;
+
 use crate::decide::Matching;
 use crate::ids::{RecordId, TenantId, UpstreamId};
-use crate::model::Glob;
-use std::collections::BTreeMap;
+use crate::limits;
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, sum, texts};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VirtualServer {
@@ -55,7 +58,7 @@ impl VirtualServer {
         self.offers_by(Matching::Uris, item)
     }
 
-    pub(crate) fn offers_by(&self, matching: Matching, item: &str) -> bool {
+    pub fn offers_by(&self, matching: Matching, item: &str) -> bool {
         let is_of_upstream =
             self.upstream.is_empty() || item.split_once("__").is_some_and(|(id, _)| id == self.upstream);
         let matches = |pattern| Glob::new(pattern).is_ok_and(|glob| matching.allows(&glob, item));
@@ -69,5 +72,28 @@ impl VirtualServer {
             None if self.upstream.is_empty() => shown.to_owned(),
             None => format!("{}__{shown}", self.upstream),
         }
+    }
+}
+
+impl Record for VirtualServer {
+    const INFO: KindInfo = KindInfo::new("virtual_server", "virtual server")
+        .summary("A selection of tools, served at its own URL.")
+        .listed(KindGroup::Upstreams, 20)
+        .columns("upstream items description")
+        .main("id title description upstream items")
+        .impact(ReplayImpact::None)
+        .not_replayed(
+            "The audit trail does not record which virtual server a call came through, so this change \
+             cannot be replayed.",
+        );
+    const BOUND: CountBound = (limits::virtual_servers_per_tenant_max, "virtual servers in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let changed = self.names.iter().chain(&self.descriptions).flat_map(|(real, text)| [real, text]);
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), &self.title, &self.description, &self.upstream]),
+            texts(&self.items),
+            texts(changed),
+        ])
     }
 }

@@ -2,6 +2,9 @@
 
 use crate::command::Secret32;
 use crate::ids::{TenantId, WebhookId};
+use crate::limits;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
+use crate::records::{CountBound, Record, texts};
 use crate::time::TimestampMs;
 
 /// An event that a webhook can subscribe to.
@@ -68,5 +71,21 @@ impl Webhook {
     pub fn signing_keys(&self, now: TimestampMs) -> impl Iterator<Item = &Secret32> {
         let old = self.old_keys.iter().rev().filter(move |old| old.until > now).map(|old| &old.key);
         std::iter::once(&self.key).chain(old)
+    }
+}
+
+impl Record for Webhook {
+    const INFO: KindInfo = KindInfo::new("webhook", "budget webhook")
+        .summary("Posts budget levels and overruns to a URL.")
+        .listed(KindGroup::Alerts, 70)
+        .columns("url events disabled")
+        .on_delete("Events that were not delivered yet are not sent.")
+        .impact(ReplayImpact::None)
+        .not_replayed(KindInfo::NOT_ACCESS);
+    const BOUND: CountBound = (|_| limits::WEBHOOKS_PER_TENANT_MAX, "webhooks in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        texts([self.tenant.as_str(), self.id.as_str(), &self.url, &self.description, &self.created_by])
+            .saturating_add(self.key_reference.len())
     }
 }

@@ -1,8 +1,13 @@
 //! Currencies and their exchange rates.
 
+use crate::ids::TenantId;
+use crate::limits;
 use crate::limits::EXCHANGE_RATE_MAX;
+use crate::lookup::Lifetime;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
 use crate::money::Exact;
 use crate::price::{Problem, ValidationError};
+use crate::records::{CountBound, Keyed, Record, texts};
 use crate::time::TimestampMs;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -58,6 +63,41 @@ impl ExchangeRate {
             return fault("usd_per_unit", Problem::TooLarge { max: EXCHANGE_RATE_MAX });
         }
         Ok(())
+    }
+}
+
+static SYSTEM: std::sync::LazyLock<TenantId> = std::sync::LazyLock::new(TenantId::system);
+
+impl Keyed for ExchangeRate {
+    type Key = (Currency, TimestampMs);
+
+    fn key(&self) -> Self::Key {
+        (self.currency, self.valid_from)
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &SYSTEM
+    }
+}
+
+impl Record for ExchangeRate {
+    const INFO: KindInfo = KindInfo::new("exchange_rate", "exchange rate")
+        .summary("Converts other currencies to USD. Rates belong to the tenant system.")
+        .listed(KindGroup::Costs, 50)
+        .columns("usd_per_unit valid_from")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::rates_max, "exchange rates");
+
+    fn size_bytes(&self) -> usize {
+        texts([self.currency.to_string(), self.usd_per_unit.to_string()])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime::UntilSuperseded {
+            subject: self.currency.to_string(),
+            valid_from: self.valid_from,
+            is_kept: false,
+        })
     }
 }
 

@@ -2,13 +2,17 @@
 //! Source: specification, "Cost Attribution Engine": (token + compute) x cache x volume x commitment.
 
 use std::num::NonZeroU64;
+use std::sync::Arc;
 
 use crate::ids::{DiscountId, TenantId};
 use crate::limits::{DECIMAL_SCALE_MAX, DISCOUNTS_PER_TENANT_MAX, TIERS_MAX, UNITS_MAX};
+use crate::lookup::Lifetime;
+use crate::model::{KindGroup, KindInfo, ReplayImpact};
 use crate::money::{Exact, Overflow, Wide};
 use crate::price::tier::{pieces, reachable};
 use crate::price::validation::ensure;
 use crate::price::{Amounts, Meter, Problem, ValidationError};
+use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// A discount for calls whose input came largely from a cache.
@@ -88,6 +92,32 @@ impl VolumeDiscount {
             before = Some(*from);
         }
         Ok(())
+    }
+
+    fn largest_after(&self, used: u64) -> Exact {
+        let before_first = self.tiers.first().is_none_or(|tier| used < tier.from).then_some(Exact::ONE);
+        let reachable = reachable(&self.tiers, |tier| tier.from, used).map(|tier| tier.factor);
+        reachable.chain(before_first).max().unwrap_or(Exact::ONE)
+    }
+
+    fn apply(&self, all: Multiplier, used: u64, tokens: u64) -> Result<Multiplier, Overflow> {
+        let Some(count) = NonZeroU64::new(tokens) else {
+            let here = self.tiers.iter().take_while(|tier| tier.from <= used).last();
+            return all.times(here.map_or(Exact::ONE, |tier| tier.factor));
+        };
+        let (mut sum, mut rest) = (Wide::ZERO, tokens);
+        for (tier, units) in pieces(&self.tiers, |tier| tier.from, used, tokens) {
+            let part = tier.factor.scaled_to(DECIMAL_SCALE_MAX)?.checked_mul(Wide::new(units.into()))?;
+            sum = sum.checked_add(part)?;
+            rest = rest.checked_sub(units).ok_or(Overflow)?;
+        }
+        let in_full = Exact::from(rest).scaled_to(DECIMAL_SCALE_MAX)?;
+        Ok(Multiplier {
+            numerator: all.numerator.checked_mul(sum.checked_add(in_full)?)?,
+            scale: all.scale + u32::from(DECIMAL_SCALE_MAX),
+            // Only this discount sets a denominator, and a call has at most one of it.
+            denominator: count,
+        })
     }
 }
 
@@ -170,34 +200,6 @@ impl CacheDiscount {
     }
 }
 
-impl VolumeDiscount {
-    fn largest_after(&self, used: u64) -> Exact {
-        let before_first = self.tiers.first().is_none_or(|tier| used < tier.from).then_some(Exact::ONE);
-        let reachable = reachable(&self.tiers, |tier| tier.from, used).map(|tier| tier.factor);
-        reachable.chain(before_first).max().unwrap_or(Exact::ONE)
-    }
-
-    fn apply(&self, all: Multiplier, used: u64, tokens: u64) -> Result<Multiplier, Overflow> {
-        let Some(count) = NonZeroU64::new(tokens) else {
-            let here = self.tiers.iter().take_while(|tier| tier.from <= used).last();
-            return all.times(here.map_or(Exact::ONE, |tier| tier.factor));
-        };
-        let (mut sum, mut rest) = (Wide::ZERO, tokens);
-        for (tier, units) in pieces(&self.tiers, |tier| tier.from, used, tokens) {
-            let part = tier.factor.scaled_to(DECIMAL_SCALE_MAX)?.checked_mul(Wide::new(units.into()))?;
-            sum = sum.checked_add(part)?;
-            rest = rest.checked_sub(units).ok_or(Overflow)?;
-        }
-        let in_full = Exact::from(rest).scaled_to(DECIMAL_SCALE_MAX)?;
-        Ok(Multiplier {
-            numerator: all.numerator.checked_mul(sum.checked_add(in_full)?)?,
-            scale: all.scale + u32::from(DECIMAL_SCALE_MAX),
-            // Only this discount sets a denominator, and a call has at most one of it.
-            denominator: count,
-        })
-    }
-}
-
 /// An exact fraction: `numerator / (10^scale x denominator)`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Multiplier {
@@ -212,6 +214,38 @@ impl Multiplier {
     fn times(self, factor: Exact) -> Result<Self, Overflow> {
         let numerator = self.numerator.checked_mul(Wide::new(factor.digits()))?;
         Ok(Self { numerator, scale: self.scale + u32::from(factor.scale()), ..self })
+    }
+}
+
+impl Record for Arc<Discount> {
+    const INFO: KindInfo = KindInfo::new("discount", "discount")
+        .summary("Reduces token costs by volume, caching or commitment.")
+        .listed(KindGroup::Costs, 40)
+        .columns("kind valid_from")
+        .presets("kind=commitment")
+        .impact(ReplayImpact::None);
+    /// The discounts of a tenant are checked together.
+    const BOUND: CountBound = (|_| usize::MAX, "discounts in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let terms = match &self.kind {
+            DiscountKind::Cache(_) | DiscountKind::Commitment(_) => 1,
+            DiscountKind::Volume(terms) => terms.tiers.len(),
+        };
+        sum([texts([self.tenant.as_str(), self.id.as_str()]), terms.saturating_mul(LINE_BYTES)])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        let subject = match self.kind {
+            DiscountKind::Cache(_) => "cache",
+            DiscountKind::Volume(_) => "volume",
+            DiscountKind::Commitment(_) => "commitment",
+        };
+        Some(Lifetime::UntilSuperseded {
+            subject: subject.to_owned(),
+            valid_from: self.valid_from,
+            is_kept: true,
+        })
     }
 }
 

@@ -1,13 +1,17 @@
 //! One entry of the price book, and the checks of its validity.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::ids::{PriceId, TenantId};
+use crate::limits;
 use crate::limits::{NAME_BYTES_MAX, PRICE_LINES_MAX, PRICE_MAX, PRICE_UNIT_MAX, TIERS_MAX, UNITS_MAX};
-use crate::model::Glob;
+use crate::lookup::Lifetime;
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
 use crate::money::Exact;
 use crate::price::validation::{check_text, ensure};
 use crate::price::{Currency, Meter, PriceVariant, Problem, TokenLimits, ValidationError};
+use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// The model or the tools that a price is for.
@@ -147,6 +151,46 @@ pub(super) fn check_line(
     ensure(line.unit <= PRICE_UNIT_MAX, || path("unit"), Problem::TooLarge { max: PRICE_UNIT_MAX })?;
     ensure(!line.price.is_zero(), || path("price"), Problem::ZeroPrice)?;
     ensure(line.price <= PRICE_MAX.into(), || path("price"), Problem::TooLarge { max: PRICE_MAX })
+}
+
+impl Record for Arc<PriceEntry> {
+    const INFO: KindInfo = KindInfo::new("price", "price")
+        .summary("What the calls of a model or a tool cost.")
+        .listed(KindGroup::Costs, 20)
+        .columns("subject lines currency valid_from")
+        .presets("subject=tools")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::prices_per_tenant_max, "prices in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let subject = match &self.subject {
+            PriceSubject::Model { provider, model } => texts([provider, model]),
+            PriceSubject::Tool(tools) => texts([tools.as_str()]),
+        };
+        let lines = self.lines.len().saturating_add(self.free.len()).saturating_mul(LINE_BYTES);
+        let variants: usize = self
+            .variants
+            .iter()
+            .map(|variant| texts(variant.service.names()) + (variant.lines.len() + 1) * LINE_BYTES)
+            .sum();
+        sum([texts([self.tenant.as_str(), self.id.as_str()]), subject, lines, variants])
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime::UntilSuperseded {
+            subject: series_name(&self.subject),
+            valid_from: self.valid_from,
+            is_kept: true,
+        })
+    }
+}
+
+/// Returns a text that differs for different subjects.
+pub fn series_name(subject: &PriceSubject) -> String {
+    match subject {
+        PriceSubject::Tool(tools) => format!("tools {}", tools.as_str()),
+        PriceSubject::Model { provider, model } => format!("model {} {provider} {model}", provider.len()),
+    }
 }
 
 #[cfg(test)]

@@ -87,7 +87,7 @@ impl Meter {
     }
 
     /// Returns the bound on a list of these meters. Rejections state it, so it is unchanged for lists of earlier levels.
-    pub(crate) fn count_max(mut listed: impl Iterator<Item = Self>) -> usize {
+    pub fn count_max(mut listed: impl Iterator<Item = Self>) -> usize {
         if listed.any(Self::needs_models_level) { Self::ALL.len() } else { Self::ORIGINAL.len() }
     }
 

@@ -1,15 +1,19 @@
 //! Meterings: how the usage of a tool's calls is measured. A metering names the model, the numbers in the response, and
 //! the most that one call can use.
 
+use std::sync::Arc;
+
 use crate::ids::{MeteringId, TenantId};
+use crate::limits;
 use crate::limits::{
     NAME_BYTES_MAX, OTHER_MODELS_MAX, POINTER_BYTES_MAX, POINTERS_MAX, TAG_KEY_BYTES_MAX,
     TAG_VALUE_BYTES_MAX, TAGS_MAX, UNITS_MAX,
 };
-use crate::model::{Glob, Tags, is_tag_key};
+use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact, Tags, is_tag_key};
 use crate::price::names::is_same_model;
 use crate::price::validation::{check_text, ensure};
 use crate::price::{Amounts, Meter, Problem, ValidationError};
+use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 
 /// The source of one meter's units. Pointers refer to whole numbers in the `result` of the response.
 /// Source: RFC 6901.
@@ -281,5 +285,35 @@ pub(super) mod tests {
             |units| metering(&[(Meter::Output, at("/a"))], Amounts::default().with(Meter::Output, units));
         assert_eq!(bounded(UNITS_MAX).validate(), Ok(()));
         refused(bounded(UNITS_MAX + 1), "bounds.output", Problem::TooLarge { max: UNITS_MAX });
+    }
+}
+
+impl Record for Arc<Metering> {
+    const INFO: KindInfo = KindInfo::new("metering", "metering")
+        .summary("Which usage of a tool is counted, and where its responses report it.")
+        .listed(KindGroup::Costs, 30)
+        .columns("tools provider model")
+        .main("id tools provider model usage bounds")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let usage = self.usage.iter().map(|(_, source)| {
+            let pointers = match source {
+                UsageSource::Counted => 0,
+                UsageSource::Pointer(pointer) => texts([pointer]),
+                UsageSource::Difference { of, minus } => sum([texts([of]), texts(minus)]),
+            };
+            pointers.saturating_add(LINE_BYTES)
+        });
+        let own = [self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), &self.provider, &self.model];
+        sum([
+            texts(own),
+            texts(self.model_pointer.iter().chain(&self.total_pointer)),
+            texts(self.other_models.iter().flat_map(|(provider, model)| [provider, model])),
+            sum(usage),
+            self.bounds.iter().count().saturating_mul(LINE_BYTES),
+            texts(self.tags.iter().flat_map(|(key, value)| [key, value])),
+        ])
     }
 }

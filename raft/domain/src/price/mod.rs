@@ -61,7 +61,7 @@ pub use discount::{
     CacheDiscount, CommitmentDiscount, Discount, DiscountKind, Discounts, HeldDiscount, VolumeDiscount,
     VolumeTier, check_discounts,
 };
-pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject};
+pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject, series_name};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
 pub use model_call::{ModelBounds, ModelPricing, ModelSettlement};

@@ -50,7 +50,7 @@ impl ServiceMode {
         }
     }
 
-    pub(crate) fn is_valid(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         self.names().into_iter().all(is_name)
     }
 }

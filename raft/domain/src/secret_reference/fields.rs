@@ -30,7 +30,7 @@ pub struct SecretField<'r> {
 
 impl SecretField<'_> {
     /// Replaces references by a valid value, so that the rules for literals can check the rest of the record.
-    pub(crate) fn use_stand_in(self) {
+    pub fn use_stand_in(self) {
         let Some(template) = Template::from_stored(self.text) else { return };
         *self.text = match self.format {
             SecretFormat::HttpsUrl => "https://secret.invalid/".to_owned(),

@@ -1,8 +1,8 @@
 //! Which permission each command needs: one table, checked against every single permission.
 
+use only1mcp_apply::{Required, required};
 use only1mcp_domain::Rejection;
 use only1mcp_domain::activity::Record;
-use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::{Actor, Command, RecordCommand, Via};
 use only1mcp_domain::ids::{Incarnation, McpSessionId, NodeId};
 use only1mcp_domain::model::*;

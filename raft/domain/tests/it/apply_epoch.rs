@@ -1,14 +1,13 @@
 //! Beginning a new epoch: the members it removes, their allowances, and the records a restored cluster keeps.
 
-use only1mcp_domain::apply::first_node_of_next_epoch;
+use only1mcp_apply::first_node_of_next_epoch;
 use only1mcp_domain::audit::{EventKind, Severity, epoch_begun};
 use only1mcp_domain::command::{
     BackupNote, BeginEpoch, Command, EpochCause, RegisterNode, Restored, Secret32,
 };
 use only1mcp_domain::ids::{Digest, NodeId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::NodeRole;
-use only1mcp_domain::{Outcome, Rejection};
+use only1mcp_domain::{Outcome, Rejection, limits};
 
 use crate::apply_world::*;
 use crate::ledger::{Books, account, ask, budget, part};

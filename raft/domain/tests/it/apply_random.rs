@@ -1,7 +1,6 @@
 //! Random entries. Stored rows match the state, equal states stay equal, a state rebuilt from its rows behaves like the
 //! original, and nothing panics.
 
-use only1mcp_domain::State;
 use only1mcp_domain::activity::*;
 use only1mcp_domain::audit::{
     EventSignature, OriginStatement, Severity, Statement, carries_entry_signature,
@@ -14,11 +13,11 @@ use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{AccountKey, LimitId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::*;
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::*;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
 use proptest::prelude::*;
 
 use crate::apply_world::*;
@@ -360,7 +359,7 @@ fn entry(dice: &mut Dice<'_>, state: &State, now_ms: &mut u64) -> Entry {
 
 /// The entry with signatures, which `apply` does not verify, and the statement that the node's key would sign.
 fn signed(state: &State, mut entry: Entry) -> (Entry, Option<Statement>) {
-    let statement = only1mcp_domain::apply::statement(state, &entry, NodeId(1), || Digest([5; 32]));
+    let statement = only1mcp_apply::statement(state, &entry, NodeId(1), || Digest([5; 32]));
     entry.signature = statement.as_ref().map(|statement| Signed {
         node: statement.node,
         content: statement.proposed.digest(),

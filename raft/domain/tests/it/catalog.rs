@@ -1,11 +1,10 @@
 //! Pins, people's tokens for upstreams, and what records of feature level 14 refuse.
 
-use only1mcp_domain::apply::{Required, required};
+use only1mcp_apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::*;
-use only1mcp_domain::model::{Catalog, ToolPin, VirtualServer};
+use only1mcp_domain::model::{Catalog, ToolPin, VirtualServer, *};
 
 use crate::apply_world::*;
 use crate::login_policy::pass_ms;

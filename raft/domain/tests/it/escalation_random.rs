@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_apply::{Required, required, required_for_change};
 use only1mcp_domain::State;
-use only1mcp_domain::apply::{Required, required, required_for_change};
 use only1mcp_domain::command::{Actor, Command};
 use only1mcp_domain::decide::{Action, CompiledPolicy, Request};
 use only1mcp_domain::limits::*;

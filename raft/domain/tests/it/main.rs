@@ -64,7 +64,6 @@ mod inspection_exemptions;
 mod inspection_rules;
 mod interop;
 mod intrusion;
-mod layering;
 mod ledger;
 mod ledger_age;
 mod ledger_permits;

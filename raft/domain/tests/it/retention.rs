@@ -1,6 +1,6 @@
 //! Retention: the classes of events, the age at which payloads may be dropped, and the node that may drop them.
 
-use only1mcp_domain::apply::statement;
+use only1mcp_apply::statement;
 use only1mcp_domain::audit::{
     AuditEvent, DropRule, EventKind, EventOutcome, EventSet, Expired, Proposed, RetentionClass, Statement,
     decode, encode, stays,

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icon, icons};
-use only1mcp_domain::apply::OwnKeyRefusal;
+use only1mcp_domain::query::keys::OwnKeyRefusal;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::ApiKeyInfo;
 use only1mcp_text::visible;

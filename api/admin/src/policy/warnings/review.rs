@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use only1mcp_apply::{Apply as _, dry_run};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, RecordName};
@@ -54,7 +55,7 @@ pub(crate) async fn of_entry(
 
 fn applied_to(state: &State, entry: &Entry) -> Option<State> {
     if matches!(entry.command, Command::Record(_) | Command::Change(_)) {
-        let (after, outcome) = state.dry_run(entry, false);
+        let (after, outcome) = dry_run(state, entry, false);
         return outcome.is_ok().then_some(after);
     }
     let mut after = state.clone();

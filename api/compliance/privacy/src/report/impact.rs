@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::decide::ItemClass;
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_domain::lookup::{self, of_tenant};
 use only1mcp_domain::model::{DataClass, Permission, PrincipalKind};
+use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_proto::admin as pb;
 use pb::privacy_report::Section;
 

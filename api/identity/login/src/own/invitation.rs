@@ -35,7 +35,7 @@ fn invited<'h>(
             site.refused("This invitation was used or has expired. Ask your administrator for a new one.")
         );
     };
-    if site.state.check_inviter(&site.tenant.id, &person).is_err() {
+    if !flow.port.is_invitation_valid(&site.state, &site.tenant.id, &person) {
         flow.port.failed(Some(provider), request.source, "the inviter can no longer invite this person");
         return Err(site.refused(
             "Your access or that of the person who invited you has changed. Ask your administrator for a new invitation.",

@@ -13,7 +13,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::Refusal;
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::decide::CompiledPolicy;
-use only1mcp_domain::ids::{ApiKeyId, NodeId, RecordId, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, NodeId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_domain::model::{AnyRecord, ClusterSettings, Confidential, Principal, Provider, Upstream};
 use only1mcp_domain::outcome::Outcome;
@@ -95,6 +95,10 @@ impl LoginPort for Cluster {
 
     fn zones(&self) -> &dyn Zones {
         self
+    }
+
+    fn is_invitation_valid(&self, state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
+        only1mcp_apply::check_inviter(state, tenant, person).is_ok()
     }
 
     fn refused(&self, _: Refusal) {}

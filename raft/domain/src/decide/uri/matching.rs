@@ -162,7 +162,7 @@ impl Glob {
 
 /// How `apply` matches patterns, which all nodes must do alike.
 #[derive(Clone, Copy)]
-pub(crate) enum Matching {
+pub enum Matching {
     Literal,
     /// Like `Uris`, without Unicode normalization and the authority as URL parsers read it.
     UnnormalizedUris,
@@ -172,7 +172,7 @@ pub(crate) enum Matching {
 }
 
 impl Matching {
-    pub(crate) fn of(state: &State) -> Self {
+    pub fn of(state: &State) -> Self {
         match state.feature_level() {
             limits::FEATURE_LEVEL_SUCCESSION.. => Self::Uris,
             limits::FEATURE_LEVEL_DELEGATION => Self::LiteralOrigins,
@@ -181,14 +181,14 @@ impl Matching {
         }
     }
 
-    pub(crate) fn allows(self, pattern: &Glob, item: &str) -> bool {
+    pub fn allows(self, pattern: &Glob, item: &str) -> bool {
         match self {
             Self::Literal => pattern.matches(item),
             Self::UnnormalizedUris | Self::LiteralOrigins | Self::Uris => pattern.allows(item),
         }
     }
 
-    pub(crate) fn restricts(self, pattern: &Glob, item: &str) -> bool {
+    pub fn restricts(self, pattern: &Glob, item: &str) -> bool {
         match self {
             Self::Literal => pattern.matches(item),
             Self::UnnormalizedUris => Resource::of(item)
@@ -202,7 +202,7 @@ impl Matching {
     }
 
     /// Whether a rule for `tools`, apart from `except`, applies to the item.
-    pub(crate) fn covers(self, tools: &[Glob], except: &[Glob], item: &str) -> bool {
+    pub fn covers(self, tools: &[Glob], except: &[Glob], item: &str) -> bool {
         tools.iter().any(|one| self.restricts(one, item)) && !except.iter().any(|one| self.allows(one, item))
     }
 }

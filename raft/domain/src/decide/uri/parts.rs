@@ -5,7 +5,7 @@ use crate::decide::split_item;
 const DEFAULT_PORTS: [(&str, &str); 4] = [("http", "80"), ("https", "443"), ("ws", "80"), ("wss", "443")];
 
 /// Whether an item is treated as a URI. Rules do not know an item's kind, and some servers use URIs without a scheme.
-pub(crate) fn is_uri(item: &str) -> bool {
+pub fn is_uri(item: &str) -> bool {
     item.bytes().any(|byte| matches!(byte, b':' | b'/' | b'\\' | b'%' | b'?' | b'#'))
 }
 

@@ -70,7 +70,7 @@ impl Readings {
 }
 
 /// Returns one text for all spellings that a server may read as the same resource.
-pub(crate) fn coarsest_reading(item: &str) -> String {
+pub fn coarsest_reading(item: &str) -> String {
     let parsed = with_parsed_authority(item);
     let item = canonical(&parsed);
     let Readings { is_file, mut with_host, mut without_host, .. } = Readings::of(&item, nfkc);

@@ -1,0 +1,104 @@
+//! Whoever issued a key has seen its secret, and would gain every role that its owner gets later. So a new grant counts
+//! for such a key only if the issuer could have given it. The key keeps working for everything else.
+
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource, Severity};
+use only1mcp_domain::ids::{GrantId, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{ApiKey, Approval, Grant, Issuer};
+use only1mcp_domain::state::Versioned;
+
+use super::entitlement::{Entitlement, Recipient};
+use super::own_rules;
+use crate::activity_event::{detail, event_by_node};
+use crate::change::Change;
+use crate::escalation::entitlement::checks_delegation;
+use crate::escalation::issuer::issuer_name;
+use crate::records::fits_row;
+use crate::validate::Check;
+
+/// Runs after every entry, so that it sees the grants of logins, SCIM and approvals too.
+pub(crate) fn follow_grants(change: &mut Change<'_>, before: &OrdMap<(TenantId, GrantId), Versioned<Grant>>) {
+    if before.ptr_eq(&change.state.grants) || change.state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY {
+        return;
+    }
+    let after = change.state.grants.clone();
+    for item in before.diff(&after) {
+        let (old, new) = match item {
+            DiffItem::Add(_, new) => (None, Some(&new.value)),
+            DiffItem::Remove(_, old) => (Some(&old.value), None),
+            DiffItem::Update { old: (_, old), new: (_, new) } => (Some(&old.value), Some(&new.value)),
+        };
+        if old.map(|old| (&old.principal, &old.role)) != new.map(|new| (&new.principal, &new.role)) {
+            old.into_iter().for_each(|grant| forget(change, grant));
+            new.into_iter().for_each(|grant| withhold(change, grant));
+        }
+    }
+}
+
+fn issued_keys(change: &Change<'_>, grant: &Grant) -> Vec<ApiKey> {
+    let keys = change.state.keys_of(&grant.tenant, &grant.principal);
+    keys.filter(|key| key.issuer().is_some() && change.state.may_be_valid(key)).cloned().collect()
+}
+
+fn forget(change: &mut Change<'_>, grant: &Grant) {
+    for mut key in
+        issued_keys(change, grant).into_iter().filter(|key| key.withheld_grants().contains(&grant.id))
+    {
+        key.terms.iter_mut().for_each(|terms| terms.withheld_grants.retain(|id| *id != grant.id));
+        change.put(key);
+        change.policy_changed(Some(&grant.tenant));
+    }
+}
+
+fn withhold(change: &mut Change<'_>, grant: &Grant) {
+    // An approver has allowed this one tool to whoever asked for it, usually with that very key.
+    if [grant.id.as_str(), grant.role.as_str()].iter().all(|id| id.starts_with(Approval::MADE_ID_PREFIX)) {
+        return;
+    }
+    for key in issued_keys(change, grant) {
+        if key.issuer().is_none_or(|issuer| could_give(change, issuer, &key, grant).is_ok()) {
+            continue;
+        }
+        let mut limited = key.clone();
+        limited.terms.iter_mut().for_each(|terms| terms.withheld_grants.push(grant.id.clone()));
+        let fits = fits_row(&limited).is_ok();
+        let mut event =
+            key_event(change, &key, if fits { "api_key.withhold_grant" } else { "api_key.revoke" });
+        event.details.push(detail("grant", grant.id.as_str()));
+        change.put(if fits { limited } else { ApiKey { revoked_at: Some(change.now()), ..key } });
+        change.policy_changed(Some(&grant.tenant));
+        change.seal(&event);
+    }
+}
+
+/// The event for a key that is limited or revoked because of its issuer.
+pub(super) fn key_event(change: &Change<'_>, key: &ApiKey, action: &str) -> AuditEvent {
+    AuditEvent {
+        kind: EventKind::PermissionChanged,
+        severity: Severity::Warning,
+        tenant: key.tenant.clone(),
+        action: action.to_owned(),
+        resource: EventResource { kind: "api_key".to_owned(), id: key.id.to_string() },
+        details: vec![
+            detail("principal", key.principal.as_str()),
+            detail("issued_by", key.issuer().map(issuer_name).unwrap_or_default()),
+        ],
+        ..event_by_node(change, change.node(), change.now())
+    }
+}
+
+fn could_give(change: &Change<'_>, issuer: &Issuer, key: &ApiKey, grant: &Grant) -> Check {
+    // A scoped login can be the issuer of its owner's key, and the grant must not justify itself.
+    let mut issuer = issuer.clone();
+    issuer.excluded_grants.push(grant.id.clone());
+    let rights = change.rights(&grant.tenant);
+    let mut given = rights.with_reach(rights.of_grant(grant, None)?)?;
+    given.iter_mut().for_each(|right| right.end_at(key.renewable_until()));
+    let entitled = Entitlement::of(&issuer, rights)?;
+    if checks_delegation(change.state) {
+        own_rules::check_acting_as(rights, &entitled.issuer, &grant.principal, std::iter::once(grant))?;
+    }
+    entitled.check(&[], &given, Recipient::Other)
+}

@@ -1,0 +1,97 @@
+//! Prices of calls. A change makes a new version that counts from its entry on. Calls in progress keep the version at
+//! which they were held.
+
+use std::sync::Arc;
+
+use only1mcp_domain::ids::{PriceId, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Glob, Permission};
+use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, series_name};
+use only1mcp_domain::records::Record as _;
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+
+use crate::change::Change;
+use crate::json::Object;
+use crate::kinds::exchange_rate::rates_of;
+use crate::records::{Kind, displaced_by, sweep_one};
+use crate::validate::Check;
+
+/// Returns the price with which every cluster begins: a call is free unless another price covers it. The built-in
+/// developer role has a hard limit on cost, which refuses calls without a price. Without this record every call of a
+/// developer would be refused until all tools had prices. It counts only for such limits of roles, grants and tenants;
+/// a budget in money still refuses calls without a price. It can be deleted like any other price, and then tools
+/// without a price are refused everywhere.
+pub(crate) fn free_calls(version: u64) -> Option<PriceEntry> {
+    Some(PriceEntry {
+        id: PriceId::new(FREE_CALLS).ok()?,
+        tenant: TenantId::system(),
+        subject: PriceSubject::Tool(Glob::new("*").ok()?),
+        currency: Currency::USD,
+        valid_from: TimestampMs(0),
+        version,
+        lines: Vec::new(),
+        free: vec![Meter::Call],
+        variants: Vec::new(),
+        token_limits: Default::default(),
+    })
+}
+
+impl Kind for Arc<PriceEntry> {
+    const PERMISSION: Permission = Permission::CostBudgetSet;
+
+    type Options = ();
+
+    fn describe(&self, _level: u32) -> String {
+        let object = match &self.subject {
+            PriceSubject::Tool(tools) => Object::new().text("tools", tools.as_str()),
+            PriceSubject::Model { provider, model } => {
+                Object::new().text("provider", provider).text("model", model)
+            }
+        };
+        let line = |line: &PriceLine| {
+            let PriceLine { meter, tier_from, unit, price } = line;
+            format!("{meter} from {tier_from}: {price} for {unit}")
+        };
+        let object = Object::new()
+            .text("id", &self.id)
+            .object("subject", object)
+            .text("currency", self.currency.to_string())
+            .number("valid_from_ms", self.valid_from.0)
+            .number("version", self.version)
+            .texts("lines", self.lines.iter().map(line))
+            .texts("free", self.free.iter().map(|meter| meter.code()))
+            .some_texts("variants", self.variants.iter().map(ToString::to_string));
+        let token_limits =
+            [("context_tokens", self.token_limits.context), ("output_tokens_max", self.token_limits.output)];
+        let known = token_limits.into_iter().filter(|(_, tokens)| *tokens > 0);
+        known.fold(object, |object, (name, tokens)| object.number(name, tokens)).bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.needs_models_level() { limits::FEATURE_LEVEL_MODELS } else { Self::SINCE_LEVEL }
+    }
+
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+        self.validate(|currency| rates_of(state, currency).next().is_some())?;
+        let series = (Self::NAME.to_owned(), self.tenant.clone(), series_name(&self.subject));
+        let later = state.lookup.lifetimes.valid_from(&series, self.valid_from);
+        let simultaneous = later
+            .take_while(|(from, _)| *from == self.valid_from)
+            .filter_map(|(_, id)| state.prices.get(&(self.tenant.clone(), PriceId::new(id).ok()?)));
+        Ok(self.check_overlap(simultaneous.map(|other| &*other.value))?)
+    }
+
+    fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        let count_max = limits::prices_per_tenant_max(change.state.feature_level());
+        if let Some(key) = displaced_by(change.state, self, count_max) {
+            sweep_one::<Self>(change, &key);
+        }
+        Ok(Arc::new(PriceEntry { version: change.log_index, ..PriceEntry::clone(self) }))
+    }
+
+    fn announce(change: &mut Change<'_>, tenant: &TenantId) {
+        change.shared_policy_changed(tenant);
+    }
+}

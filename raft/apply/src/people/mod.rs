@@ -1,0 +1,15 @@
+//! User lifecycle: logins, credentials, provisioning and impersonation. Start at `login.rs`.
+
+pub(super) mod administrators;
+pub(super) mod ending;
+pub mod expiry;
+mod extended_roles;
+pub mod groups;
+pub(super) mod leftovers;
+pub(super) mod login;
+pub(super) mod own_key;
+mod person;
+pub(super) mod proof;
+pub(super) mod provision;
+pub(super) mod run_as;
+pub(super) mod withdrawal;

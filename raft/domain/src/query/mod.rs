@@ -1,0 +1,14 @@
+//! Read-only questions about the state, which both `apply` and the layers above ask. Most are methods of `State`.
+
+pub mod administrators;
+pub mod approvals;
+pub mod clock;
+pub mod costs;
+pub mod grant_usage;
+pub mod holdings;
+pub mod keys;
+mod legal_holds;
+mod logins;
+mod members;
+mod retention;
+pub mod reviews;
