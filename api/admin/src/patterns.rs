@@ -4,26 +4,15 @@
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{ARGUMENT_CONDITIONS_MAX, CONDITION_TEXT_BYTES_MAX};
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{AnyRecord, CallConditions, InspectionRule, Pattern};
+use only1mcp_domain::model::{CallConditions, InspectionRule, Pattern};
 use only1mcp_domain::state::State;
 use only1mcp_inspection::{Scanner, compile_cost};
 
 use crate::error::AdminError;
+use crate::policy::lint::RULE_COST_BYTES_MAX;
 
-/// What one inspection rule may cost to compile, and all rules of a tenant.
-pub(crate) const RULE_COST_BYTES_MAX: usize = 64 << 20;
+/// What all inspection rules of a tenant may cost to compile.
 const TENANT_COST_BYTES_MAX: usize = 256 << 20;
-
-pub(crate) fn conditions_of(record: &AnyRecord) -> Option<&CallConditions> {
-    match record {
-        AnyRecord::Tenant(tenant) => tenant.constraints.calls.as_deref(),
-        AnyRecord::Role(role) => role.constraints.calls.as_deref(),
-        AnyRecord::Grant(grant) => grant.conditions.calls.as_deref(),
-        AnyRecord::Deny(rule) => rule.when.as_deref(),
-        AnyRecord::Restriction(rule) => rule.when.as_deref(),
-        _ => None,
-    }
-}
 
 /// Conditions beyond the limits are skipped, because `apply` refuses them.
 pub(crate) fn check_conditions(conditions: &CallConditions) -> Result<(), AdminError> {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 pub use only1mcp_cluster::{
     AuditReadError, Committed, MembershipError, NodeRecall, NotEncrypted, Opened, PersonalPort, ProposeError,
-    ReadError, Recalled, RetentionDue, Scrub,
+    ReadError, Recalled, RetentionDue, Scrub, View,
 };
 pub use only1mcp_cluster::{ChunkedFile, SegmentPayloads};
 use only1mcp_domain::activity::{AuditRead, Caller};
@@ -18,7 +18,7 @@ use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::Entry;
 pub use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::cost::CostRecord;
-use only1mcp_domain::decide::{CompiledPolicy, Reason};
+use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, DecisionId, Digest, NodeId, PrincipalId, PublicKey, Revision, TenantId, UpstreamId,
 };
@@ -62,15 +62,6 @@ pub struct CertificateIssuedAt {
 /// connection's own address counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SourceAddress(pub IpAddr);
-
-/// A state, the policy compiled from it, and the time at which decisions are made.
-#[derive(Clone, Debug)]
-pub struct View {
-    pub state: Arc<State>,
-    pub policy: Arc<CompiledPolicy>,
-    /// Log time as this node estimates it.
-    pub now: TimestampMs,
-}
 
 /// How new the state of a read must be.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -14,6 +14,7 @@ use only1mcp_proto::model as m;
 
 use crate::error::AdminError;
 use crate::patterns;
+use crate::policy::tenant_records::conditions_of;
 use crate::ports::View;
 
 /// Keeps from the log what older versions do not know, while the feature level admits them.
@@ -98,7 +99,7 @@ pub(crate) fn seal_mode(mode: SealMode) -> i32 {
 /// Checks that all nodes know all fields of the record, and that its regular expressions compile.
 pub(crate) fn check_record(record: &AnyRecord, view: &View) -> Result<(), AdminError> {
     check_level(&record.name().kind, since_level(record), view)?;
-    patterns::conditions_of(record).map_or(Ok(()), patterns::check_conditions)
+    conditions_of(record).map_or(Ok(()), patterns::check_conditions)
 }
 
 /// Checks that all nodes know the constraints, and that their time zone exists. The proposer does this, because `apply` has

@@ -32,7 +32,7 @@ pub use model_demand::{HeldLimits, ModelDemand, ToolLoop};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, OnSync, ProposeError};
-pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
+pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub, View};
 pub use recordings::{RecordedText, RecordingSearch, RecordingsPort};
 pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
 pub use secrets::{SecretReport, SecretState, SecretStatus, SecretsPort};

@@ -1,7 +1,21 @@
 //! Results and errors of reading the cluster's state and audit trail.
 
+use std::sync::Arc;
+
 use only1mcp_domain::audit::RetentionClass;
+use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::model::PayloadDrop;
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+
+/// A state, the policy compiled from it, and the time at which decisions are made.
+#[derive(Clone, Debug)]
+pub struct View {
+    pub state: Arc<State>,
+    pub policy: Arc<CompiledPolicy>,
+    /// Log time as this node estimates it.
+    pub now: TimestampMs,
+}
 
 /// Why the state could not be read.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

@@ -1,6 +1,7 @@
 //! Converts amounts between the API's decimal text and the ledger's integers, exactly and without floats.
 
 use only1mcp_domain::model::Measure;
+use only1mcp_domain::money::PicoUsd;
 
 /// Digits after the point of an amount in USD.
 const PICO_DIGITS: usize = 12;
@@ -38,26 +39,18 @@ pub(super) fn parse(measure: Measure, text: &str) -> Result<i128, &'static str> 
 
 pub(crate) fn text(measure: Measure, amount: i128) -> String {
     match measure {
-        Measure::Cost => usd(amount),
+        Measure::Cost => PicoUsd(amount).to_string(),
         Measure::Tokens | Measure::Calls => amount.to_string(),
-    }
-}
-
-/// Formats an amount in pico-USD as exact decimal text in USD.
-pub(crate) fn usd(pico: i128) -> String {
-    const PICO_PER_USD: u128 = 1_000_000_000_000;
-    let sign = if pico < 0 { "-" } else { "" };
-    let (whole, fraction) = (pico.unsigned_abs() / PICO_PER_USD, pico.unsigned_abs() % PICO_PER_USD);
-    let fraction = format!("{fraction:0>PICO_DIGITS$}");
-    match fraction.trim_end_matches('0') {
-        "" => format!("{sign}{whole}"),
-        digits => format!("{sign}{whole}.{digits}"),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn usd(pico: i128) -> String {
+        text(Measure::Cost, pico)
+    }
 
     #[test]
     fn usd_amounts_convert_exactly_both_ways() {

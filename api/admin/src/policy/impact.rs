@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
+use only1mcp_domain::lookup::{of_tenant, role};
 use only1mcp_domain::model::{
     AnyRecord, CallConditions, Constraints, DenyRule, DenySubject, Glob, Grant, ReplayImpact, Role, Tenant,
     ToolRestriction,
 };
 use only1mcp_domain::state::State;
 
-use super::tenant_records::{names_item, of_tenant, role, with_inherited};
+use super::tenant_records::{names_item, with_inherited};
 
 pub(super) struct Impact {
     /// Before and after the change.

@@ -3,10 +3,9 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::{ActiveRule, Request};
 use only1mcp_domain::model::{Approvers, InspectionRule};
-
-use crate::ports::View;
 
 /// Whether the call has other enforcing rules, or other checkers behind them, in the second view than in the first.
 pub(super) fn inspection_differs([before, after]: &[View; 2], request: &Request<'_>) -> bool {

@@ -1,8 +1,8 @@
 //! Replays the steps of admission that follow the access decision: prices, limits and data declarations.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::{Reason, Request};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::time::{TimestampMs, Zones};
@@ -11,9 +11,7 @@ use only1mcp_proto::admin as pb;
 
 use super::decided::Outcome;
 use super::warnings::follows_access;
-use crate::core::Core;
-use crate::outlook::preview_of_records;
-use crate::ports::View;
+use crate::policy::node::NodePort;
 
 /// The kinds that these steps read.
 const KINDS: [&str; 13] = [
@@ -35,7 +33,6 @@ const KINDS: [&str; 13] = [
 pub(super) struct LimitReplay {
     /// Today's, and the changed one.
     previews: [Preview; 2],
-    zones: Arc<dyn Zones>,
     /// For each view, what the replayed calls take of each limit and subject, in the one period that the scan has reached.
     used: [Usage; 2],
 }
@@ -44,12 +41,11 @@ type Usage = BTreeMap<AccountKey, (TimestampMs, i128)>;
 
 impl LimitReplay {
     /// Returns `None` if the change cannot affect these steps.
-    pub(super) fn new(core: &Core, views: &[View; 2]) -> Option<Self> {
+    pub(super) fn new(node: &dyn NodePort, views: &[View; 2]) -> Option<Self> {
         let [today, changed] = views;
         let records = changed.state.records_changed_since(&today.state);
         records.iter().any(|(name, _)| KINDS.contains(&name.kind.as_str())).then(|| Self {
-            previews: views.each_ref().map(|view| preview_of_records(core, view)),
-            zones: core.ports.zones.clone(),
+            previews: views.each_ref().map(|view| node.preview_of_records(view)),
             used: Default::default(),
         })
     }
@@ -57,13 +53,13 @@ impl LimitReplay {
     /// Returns the refusal that only the change gives a call. The call counts with the least that it can take of a limit.
     pub(super) fn refusal(
         &mut self,
+        zones: &dyn Zones,
         as_today: &Request<'_>,
         as_changed: &Request<'_>,
     ) -> Option<pb::PolicyDecision> {
         let ([today, changed], [used_today, used_changed]) = (&self.previews, &mut self.used);
-        let old = admit(today, used_today, &*self.zones, as_today);
-        let (reason, rule) =
-            admit(changed, used_changed, &*self.zones, as_changed).filter(|_| old.is_none())?;
+        let old = admit(today, used_today, zones, as_today);
+        let (reason, rule) = admit(changed, used_changed, zones, as_changed).filter(|_| old.is_none())?;
         let deny = Outcome::Deny.to_wire();
         Some(pb::PolicyDecision {
             at_worst: deny,

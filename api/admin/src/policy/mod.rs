@@ -2,17 +2,21 @@
 //! decisions come from the evaluator. Start at `decided.rs` (decisions with unknown facts), then `rehearse.rs`.
 
 pub(crate) mod cases;
+pub(crate) mod checkers;
 mod decided;
 mod impact;
 mod inspected;
 mod limited;
 pub(crate) mod lint;
+pub(crate) mod lint_request;
+pub(crate) mod node;
 pub(crate) mod observed;
+mod port;
 mod recorded;
 pub(crate) mod rehearse;
+mod replay;
 mod scan;
 mod shared;
-mod tenant_records;
+pub(crate) mod tenant_records;
 pub(crate) mod warnings;
-
-pub(crate) use lint::{checker_warnings, checkers_of_change};
+pub(crate) mod write_warnings;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::ids::RuleId;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use pb::observed_summary::Rule;
@@ -12,7 +13,6 @@ use pb::sum_observed_response::Part;
 
 use super::recorded::{details, is_admission};
 use super::scan::{AuditScan, EventConsumer};
-use super::tenant_records::of_tenant;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use only1mcp_cluster::{Opened, PersonalPort};
 use only1mcp_domain::activity::PROVIDER_TOOLS_DETAIL;
 use only1mcp_domain::agent::{AGENT_DETAIL, AgentId};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
@@ -11,7 +12,6 @@ use only1mcp_domain::model::SlotPart;
 use only1mcp_domain::state::State;
 
 use super::decided::Outcome;
-use crate::ports::{Opened, PersonalPort};
 
 /// The refusals that a change of the policy can turn around. The others are of keys, limits and nodes.
 const OF_POLICY: [Reason; 25] = [

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 
+use super::node::view_of;
 use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -34,17 +34,6 @@ pub(super) async fn changed_view(
     let Some(change) = change else { return Ok(view.clone()) };
     let (state, view) = (applied_to_copy(core, call, view, change).await?, view.clone());
     in_background(call, move |_| Ok(view_of(&view, state))).await
-}
-
-/// Compiles a state that differs from that of `view` by a change.
-pub(super) fn view_of(view: &View, state: Arc<State>) -> View {
-    let changed = state.records_changed_since(&view.state).into_iter().map(|(name, _)| name.tenant);
-    let mut tenants: Vec<TenantId> = changed.collect();
-    tenants.sort();
-    tenants.dedup();
-    // The records of `system` are shared with all tenants.
-    let only = Some(&*tenants).filter(|tenants| !tenants.iter().any(TenantId::is_system));
-    View { policy: Arc::new(view.policy.rebuild(&state, only)), state, now: view.now }
 }
 
 /// Runs slow work of a long read, whose place bounds how many there are.

@@ -1,30 +1,13 @@
-//! Finds the records of one tenant in a state, and the roles behind a role.
+//! Finds the roles behind a role, their holders, and the conditions of a record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use imbl::OrdMap;
 use only1mcp_domain::decide::ItemClass;
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
-use only1mcp_domain::model::{BUILT_IN_ROLES, Role};
-use only1mcp_domain::state::{State, Versioned};
-
-use crate::wire::{self, TextId};
-
-pub(super) fn of_tenant<'s, I: TextId + Ord + Clone, V: Clone>(
-    map: &'s OrdMap<(TenantId, I), Versioned<V>>,
-    tenant: &TenantId,
-) -> impl Iterator<Item = &'s V> + use<'s, I, V> {
-    let (start, tenant) = (wire::start::<I>(tenant, None).ok(), tenant.clone());
-    let rest = start.into_iter().flat_map(|start| map.range((start, std::ops::Bound::Unbounded)));
-    rest.take_while(move |((owner, _), _)| *owner == tenant).map(|(_, record)| &record.value)
-}
-
-/// Returns the role that `id` means in `tenant`.
-pub(super) fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
-    let home = if BUILT_IN_ROLES.contains(&id.as_str()) { TenantId::system() } else { tenant.clone() };
-    state.roles.get(&(home, id.clone())).map(|record| &record.value)
-}
+use only1mcp_domain::lookup::{of_tenant, role};
+use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, CallConditions, Role};
+use only1mcp_domain::state::State;
 
 /// Returns the roles `first`, and all that they inherit from.
 pub(super) fn with_inherited<'s>(
@@ -87,4 +70,16 @@ pub(super) fn can_be_obtained(state: &State, tenant: &TenantId, roles: &[RoleId]
     let ids = with_heirs(state, tenant, roles);
     let mut offered = of_tenant(&state.plain.access_offers, tenant).flat_map(|offer| &offer.roles);
     offered.any(|role| ids.contains(role)) || is_mapped(state, tenant, roles)
+}
+
+/// Returns the conditions that a record sets on calls.
+pub(crate) fn conditions_of(record: &AnyRecord) -> Option<&CallConditions> {
+    match record {
+        AnyRecord::Tenant(tenant) => tenant.constraints.calls.as_deref(),
+        AnyRecord::Role(role) => role.constraints.calls.as_deref(),
+        AnyRecord::Grant(grant) => grant.conditions.calls.as_deref(),
+        AnyRecord::Deny(rule) => rule.when.as_deref(),
+        AnyRecord::Restriction(rule) => rule.when.as_deref(),
+        _ => None,
+    }
 }

@@ -30,8 +30,10 @@ use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
-use crate::policy::warnings::{self, WARNINGS_MAX};
-use crate::policy::{checker_warnings, checkers_of_change};
+use crate::policy::checkers::checker_warnings;
+use crate::policy::lint::checkers_of_change;
+use crate::policy::warnings::WARNINGS_MAX;
+use crate::policy::write_warnings;
 use crate::ports::{Consistency, DryRun, View, WriteFailure};
 use crate::write::Draft;
 use crate::{patterns, wire};
@@ -109,7 +111,7 @@ pub(crate) async fn apply(
     let mut answer =
         pb::ApplyResponse { differences, unchanged, left, shortens_retention, ..Default::default() };
     let review =
-        warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
+        write_warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
     let found = if request.message.dry_run {
         review.await
     } else {

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use only1mcp_domain::limits::FEATURE_LEVEL_INTEROP;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{Alert, AnyRecord, PrincipalKind, Quota, RecordName};
 
 use super::check::{Code, Lint, LintFinding, Warning};
 use super::references::{REFERRING_KINDS, is_referable};
-use crate::policy::tenant_records::of_tenant;
 
 /// The kinds whose rules can contradict each other. Grants are too many to look at with each change.
 const RULE_KINDS: [&str; 3] = ["role", "deny", "restriction"];

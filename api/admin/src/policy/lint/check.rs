@@ -2,17 +2,17 @@
 
 use std::cell::{Cell, OnceCell};
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, DenyRule, Glob, RecordName, ToolRestriction};
 use only1mcp_domain::state::State;
 
 use super::known::KnownTargets;
 use super::schemas::SchemaGaps;
-use crate::core::Core;
-use crate::patterns::conditions_of;
-use crate::policy::tenant_records::of_tenant;
-use crate::ports::View;
+use crate::policy::node::NodePort;
+use crate::policy::tenant_records::conditions_of;
 
 /// Comparisons for one tenant, of which each takes less than a microsecond.
 const STEPS_MAX: usize = 10_000_000;
@@ -30,7 +30,7 @@ pub(crate) enum Code {
 }
 
 impl Code {
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Contradiction => "contradiction",
             Self::Unreachable => "unreachable",
@@ -68,7 +68,7 @@ impl Warning {
 type MayRead<'l> = &'l dyn Fn(&str) -> bool;
 
 pub(crate) struct Lint<'l> {
-    pub(super) core: &'l Core,
+    pub(super) node: &'l dyn NodePort,
     /// A view from which `state` differs by the change alone.
     pub(super) base: &'l View,
     pub(super) state: &'l State,
@@ -84,9 +84,14 @@ pub(crate) struct Lint<'l> {
 }
 
 impl<'l> Lint<'l> {
-    pub(crate) fn new(core: &'l Core, base: &'l View, state: &'l State, tenant: &'l TenantId) -> Self {
+    pub(crate) fn new(
+        node: &'l dyn NodePort,
+        base: &'l View,
+        state: &'l State,
+        tenant: &'l TenantId,
+    ) -> Self {
         Self {
-            core,
+            node,
             base,
             state,
             tenant,
@@ -113,7 +118,7 @@ impl<'l> Lint<'l> {
         self.writer.is_none_or(|may_read| may_read(kind))
     }
 
-    pub(super) fn of_kinds<'k>(&'k self, kinds: &'k [&str]) -> impl Iterator<Item = Warning> + 'k {
+    pub(crate) fn of_kinds<'k>(&'k self, kinds: &'k [&str]) -> impl Iterator<Item = Warning> + 'k {
         let records = kinds.iter().filter_map(|kind| self.state.records_of_kind(kind, self.tenant));
         records
             .flat_map(|records| records.into_values())
@@ -152,8 +157,8 @@ impl<'l> Lint<'l> {
             .collect()
     }
 
-    pub(super) fn known(&self) -> &KnownTargets {
-        self.known.get_or_init(|| KnownTargets::new(self.core, self.state, self.tenant))
+    pub(crate) fn known(&self) -> &KnownTargets {
+        self.known.get_or_init(|| KnownTargets::new(self.node, self.state, self.tenant))
     }
 
     pub(super) fn policy(&self) -> &CompiledPolicy {

@@ -5,14 +5,14 @@ use std::ops::Bound;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
 use only1mcp_domain::model::{AnyRecord, Glob, PinKind};
 use only1mcp_domain::state::State;
 
 use super::check::{Lint, beginning};
 use super::references::References;
-use crate::core::Core;
-use crate::policy::tenant_records::of_tenant;
+use crate::policy::node::NodePort;
 
 /// The upstreams and tools that a tenant can call.
 pub(in crate::policy) struct KnownTargets {
@@ -24,7 +24,7 @@ pub(in crate::policy) struct KnownTargets {
 }
 
 impl KnownTargets {
-    pub(in crate::policy) fn new(core: &Core, state: &State, tenant: &TenantId) -> Self {
+    pub(in crate::policy) fn new(node: &dyn NodePort, state: &State, tenant: &TenantId) -> Self {
         let mut known =
             Self { upstreams: BTreeMap::new(), tools: BTreeSet::new(), providers: BTreeSet::new() };
         for owner in BTreeSet::from([tenant, &TenantId::system()]) {
@@ -38,7 +38,7 @@ impl KnownTargets {
                     );
                     continue;
                 }
-                let seen = core.ports.host.known_tools(owner, &upstream.id);
+                let seen = node.known_tools(owner, &upstream.id);
                 known.upstreams.insert(upstream.id.to_string(), seen.is_some());
                 known.tools.extend(seen.iter().flat_map(|tools| tools.iter().cloned()));
             }

@@ -1,14 +1,13 @@
 //! Looks up the names that a record refers to, and suggests a similar one for each that does not exist.
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, Attribution, BUILT_IN_ROLES, InspectionRule, RecordName};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_files::did_you_mean;
 
 use super::check::Lint;
 use super::references::Referent;
-use crate::policy::tenant_records::of_tenant;
-use crate::subjects::open_principal;
 
 /// The names among which a similar one is looked for.
 const CANDIDATES_MAX: usize = 2_000;
@@ -199,9 +198,7 @@ impl Lint<'_> {
                     .state
                     .principals_of(self.tenant)
                     .take_while(move |_| self.spend(STEPS_PER_DECRYPTION));
-                principals.filter_map(move |one| {
-                    open_principal(self.core, self.state, one).attributes.remove(attribute)
-                })
+                principals.filter_map(move |one| self.node.attribute(self.state, one, attribute))
             });
         Box::new(all().map(|(value, _)| value.clone()).chain(of_principals).filter(|name| !name.is_empty()))
     }

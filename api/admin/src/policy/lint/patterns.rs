@@ -6,7 +6,9 @@ use only1mcp_domain::model::{InspectedCalls, InspectionAction, InspectionRule, P
 use only1mcp_inspection::{OrdinaryMatch, compile_cost, ordinary_matches};
 
 use super::check::{Code, Lint, LintFinding};
-use crate::patterns::RULE_COST_BYTES_MAX;
+
+/// What one inspection rule may cost to compile.
+pub(crate) const RULE_COST_BYTES_MAX: usize = 64 << 20;
 
 /// Compiling this much takes about as long as one comparison.
 const COST_BYTES_PER_STEP: usize = 64;

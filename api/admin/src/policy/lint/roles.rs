@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{RoleId, UpstreamId};
+use only1mcp_domain::lookup::role;
 use only1mcp_domain::model::{Constraints, DenySubject, Glob, Grant, Permission, RecordName, Role, Tenant};
 
 use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict, excluded_upstream, steps};
-use crate::policy::tenant_records::role;
 
 /// The conditions of a role on a path of inheritance.
 type Step<'s> = (&'s RoleId, &'s Constraints);

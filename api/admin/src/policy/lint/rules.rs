@@ -2,6 +2,7 @@
 
 use only1mcp_domain::decide::{Action, CallContext, Context, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{PrincipalId, RoleId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
     Approvers, CallConditions, DenyRule, DenySubject, FlowLabels, Glob, Permission, RecordName,
     ToolRestriction,
@@ -10,7 +11,7 @@ use only1mcp_domain::model::{
 use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict_of_calls, excluded_upstream};
 use super::item_list::item_list;
-use crate::policy::tenant_records::{can_be_obtained, holders, is_mapped, of_tenant};
+use crate::policy::tenant_records::{can_be_obtained, holders, is_mapped};
 
 /// The steps that one question to the evaluator counts as.
 const STEPS_OF_DECISION: usize = 5;
@@ -158,7 +159,7 @@ impl Lint<'_> {
             || named.iter().chain(holders(self.state, self.tenant, roles)).any(|principal| {
                 let call =
                     CallContext { unknown: UnspecifiedContext::ALL, lenient: true, ..CallContext::default() };
-                let (now, zones) = (self.base.now, &*self.core.ports.zones);
+                let (now, zones) = (self.base.now, self.node.zones());
                 !self.spend(STEPS_OF_DECISION)
                     || may(&Request {
                         tenant: self.tenant,

@@ -1,10 +1,10 @@
 //! Warns about tools whose schemas a rule or a mask cannot fully check.
 
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, NotChecked, PinKind, RecordName};
 use only1mcp_inspection::SchemaGap;
 
 use super::check::{Code, Lint, LintFinding};
-use crate::policy::tenant_records::of_tenant;
 
 /// The tools of one upstream that a warning names.
 const NAMED_MAX: usize = 5;
@@ -55,7 +55,7 @@ impl Lint<'_> {
         let mut all = Vec::new();
         for upstream in self.base.policy.mcp_upstreams(self.tenant) {
             let (owner, id) = (&upstream.tenant, &upstream.id);
-            let gaps = self.core.ports.host.schema_gaps(owner, id).unwrap_or_else(|| {
+            let gaps = self.node.schema_gaps(owner, id).unwrap_or_else(|| {
                 let pins = of_tenant(&self.state.plain.tool_pins, owner).take_while(|_| self.spend(1));
                 let pins = pins.filter(|pin| pin.kind == PinKind::Tool && pin.upstream == *id);
                 let tools: Vec<_> =

@@ -1,11 +1,11 @@
 //! Names the settings of upstreams that the detector `upstream_secret` does not search for.
 
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{Detector, InspectionRule, Upstream};
 use only1mcp_domain::redact::CredentialName;
 use only1mcp_inspection::unsearched_settings;
 
 use super::check::{Code, Lint, LintFinding};
-use crate::policy::tenant_records::of_tenant;
 
 /// Decrypting an upstream's settings takes about as long as this many comparisons.
 const STEPS_PER_UPSTREAM: usize = 100;
@@ -34,7 +34,7 @@ impl Lint<'_> {
         if !upstream.enabled || !self.spend(STEPS_PER_UPSTREAM) {
             return None;
         }
-        let decrypted = self.core.upstream_with_values(self.state, upstream);
+        let decrypted = self.node.decrypted_upstream(self.state, upstream);
         let settings = unsearched_settings(decrypted.as_ref().unwrap_or(upstream)).into_iter();
         let names: Vec<String> =
             settings.filter(|(_, class)| counts(*class)).map(|(name, _)| format!("`{name}`")).collect();

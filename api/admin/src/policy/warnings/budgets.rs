@@ -1,54 +1,29 @@
 //! Finds the budgets that are used up in ways that a preview does not show: by usage from before they were set, or in the
 //! account of a caller who was not tried. Also finds new budgets that repeat another.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{BudgetId, TenantId};
 use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, Budget};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
-use tokio::time::{Instant, timeout_at};
 
 use super::outages::Outage;
 use super::review::Review;
 use super::wording::quantity;
-use crate::budgets::earlier::add_up;
 use crate::policy::lint::RecordEdit;
-use crate::policy::tenant_records::of_tenant;
-use crate::ports::Ports;
 
 /// The opening balances of budgets, by subject.
-pub(super) type EarlierSpend = BTreeMap<(TenantId, BudgetId), BTreeMap<Arc<str>, i128>>;
+pub(crate) type EarlierSpend = BTreeMap<(TenantId, BudgetId), BTreeMap<Arc<str>, i128>>;
 
-fn starts_counting(before: &State, budget: &Budget) -> bool {
+/// Whether a change makes a hard budget count earlier usage, which the caller then has to add up.
+pub(crate) fn starts_counting(before: &State, budget: &Budget) -> bool {
     let old = before.budgets.get(&(budget.tenant.clone(), budget.id.clone()));
     budget.hard && budget.is_counting() && old.is_none_or(|old| old.value.earlier.is_none())
-}
-
-/// Leaves out the budgets whose usage cannot be added up by the deadline.
-pub(super) async fn earlier_spend(
-    ports: &Ports,
-    before: &State,
-    after: &State,
-    deadline: Instant,
-) -> EarlierSpend {
-    let tenants: BTreeSet<TenantId> = after
-        .counting_budgets()
-        .filter(|budget| starts_counting(before, budget))
-        .map(|budget| budget.tenant.clone())
-        .collect();
-    let mut all = EarlierSpend::new();
-    for tenant in tenants {
-        if let Ok(Ok(sums)) = timeout_at(deadline, Box::pin(add_up(ports, before, after, &tenant))).await {
-            for (id, (_, balances)) in sums {
-                all.insert((tenant.clone(), id), balances.by_subject);
-            }
-        }
-    }
-    all
 }
 
 impl Review {

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, DenyRule, DenySubject};
 use only1mcp_domain::state::State;
 
 use super::review::Review;
 use crate::policy::lint::{KnownTargets, RecordEdit, item_list};
-use crate::policy::tenant_records::{holders, names_item, of_tenant, with_inherited};
+use crate::policy::tenant_records::{holders, names_item, with_inherited};
 
 /// The roles of a principal, a group or a role's members, before and after a change.
 type Membership = [BTreeSet<RoleId>; 2];
@@ -31,7 +32,7 @@ impl Review {
         if memberships.is_empty() {
             return Vec::new();
         }
-        let known = KnownTargets::new(&self.core, &self.after, tenant);
+        let known = KnownTargets::new(&*self.node, &self.after, tenant);
         let mut stopped = BTreeMap::<_, BTreeSet<String>>::new();
         for [old, new] in memberships.iter().take_while(|_| self.has_time()) {
             let (old, new) = (with_inherited(before, tenant, old), with_inherited(after, tenant, new));

@@ -4,12 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::ids::{RoleId, TenantId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, DenySubject, Glob, Role};
 use only1mcp_domain::state::State;
 
 use super::review::Review;
 use crate::policy::lint::{KnownTargets, RecordEdit, item_list};
-use crate::policy::tenant_records::{holders, names_item, of_tenant, with_inherited};
+use crate::policy::tenant_records::{holders, names_item, with_inherited};
 
 type Held<'s> = BTreeMap<&'s RoleId, &'s Role>;
 
@@ -68,7 +69,7 @@ impl Review {
             let (old, new) = (with_inherited(before, tenant, old), with_inherited(after, tenant, new));
             for rule in rules.iter().take_while(|_| self.has_time()) {
                 let Some(cause) = rule.lifted_by(&old, &new) else { continue };
-                let known = known.get_or_insert_with(|| KnownTargets::new(&self.core, after, tenant));
+                let known = known.get_or_insert_with(|| KnownTargets::new(&*self.node, after, tenant));
                 for item in known.items().filter(|item| rule.covers(item)) {
                     if allows(after, tenant, &new, &item) {
                         lifted.entry((rule.kind, rule.id, cause.clone())).or_default().insert(item);
@@ -106,7 +107,8 @@ impl Review {
         if rules.is_empty() {
             return Vec::new();
         }
-        let (known, members) = (KnownTargets::new(&self.core, after, tenant), self.members(tenant, &changed));
+        let (known, members) =
+            (KnownTargets::new(&*self.node, after, tenant), self.members(tenant, &changed));
         let mut texts = Vec::new();
         for rule in rules.iter().take_while(|_| self.has_time()) {
             let mut items = BTreeSet::<String>::new();

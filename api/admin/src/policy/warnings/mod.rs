@@ -15,5 +15,6 @@ mod second_factors;
 mod unpriced;
 mod wording;
 
+pub(crate) use budgets::{EarlierSpend, starts_counting};
 pub(super) use outages::follows_access;
-pub(crate) use review::{WARNINGS_MAX, of_change, of_entry};
+pub(crate) use review::{Author, ChangeWarnings, NOT_CHECKED, Review, WARNINGS_MAX};

@@ -5,19 +5,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::{ItemClass, Reason};
 use only1mcp_domain::ids::{PrincipalId, RoleId, RuleId, TenantId};
 use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, Permission};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::{Obstacle, Preview};
 
 use super::reach::{Reach, is_indirect};
 use super::review::Review;
-use crate::outlook::preview_of_records;
 use crate::policy::lint::{KnownTargets, RecordEdit};
-use crate::policy::tenant_records::{can_be_obtained, holders, of_tenant, with_inherited};
-use crate::ports::View;
+use crate::policy::tenant_records::{can_be_obtained, holders, with_inherited};
 
 /// The roles for which one item is tried. Changed roles and roles with limits come first.
 const ROLES_PER_ITEM_MAX: usize = 8;
@@ -99,7 +99,7 @@ impl Review {
         let mut found = Vec::new();
         for now in starts.into_iter().take_while(|_| self.has_time()) {
             let previews = [&self.before, self.changed_view()]
-                .map(|view| preview_of_records(&self.core, &View { now, ..view.clone() }));
+                .map(|view| self.node.preview_of_records(&View { now, ..view.clone() }));
             for mut outage in self.outages(tenant, edits, Some(&previews)) {
                 outage.items.retain(|item| seen.insert(item.clone()));
                 if !outage.items.is_empty() {
@@ -121,7 +121,7 @@ impl Review {
         if reach.is_empty() || self.after.is_active(tenant) != Some(true) {
             return Vec::new();
         }
-        let items = reach.items(&self.after, tenant, &KnownTargets::new(&self.core, &self.after, tenant));
+        let items = reach.items(&self.after, tenant, &KnownTargets::new(&*self.node, &self.after, tenant));
         if items.is_empty() {
             return Vec::new();
         }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, Glob};
 use only1mcp_domain::price::{FREE_CALLS, PriceEntry, PriceSubject};
 use only1mcp_domain::state::State;
 
 use super::review::Review;
 use crate::policy::lint::{KnownTargets, RecordEdit, item_list};
-use crate::policy::tenant_records::of_tenant;
 
 fn tools_of(price: &PriceEntry) -> Option<&Glob> {
     let is_initial = price.tenant.is_system() && price.id.as_str() == FREE_CALLS && price.lines.is_empty();
@@ -40,7 +40,7 @@ impl Review {
             let id = split_item(item).and_then(|(id, _)| UpstreamId::new(id).ok());
             id.is_some_and(|id| upstream_in(after, tenant, &id).is_some_and(|one| !one.is_model_provider()))
         };
-        let known = KnownTargets::new(&self.core, after, tenant);
+        let known = KnownTargets::new(&*self.node, after, tenant);
         // An upstream may not have listed the tools that the prices name.
         let named = rivals.iter().copied().chain([tools]).filter(|glob| glob.is_exact());
         let items: BTreeSet<String> = known

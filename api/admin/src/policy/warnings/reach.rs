@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{PrincipalId, ProjectId, RoleId, TenantId, UpstreamId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
     AnyRecord, AttributionTarget, BudgetScope, Constraints, DenyRule, DenySubject, Glob,
 };
@@ -13,7 +14,6 @@ use only1mcp_domain::price::PriceSubject;
 use only1mcp_domain::state::State;
 
 use crate::policy::lint::{KnownTargets, RecordEdit, model_base_name};
-use crate::policy::tenant_records::of_tenant;
 
 #[derive(Default)]
 pub(super) struct Reach<'r> {

@@ -4,31 +4,22 @@ use std::cell::{Cell, OnceCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-use only1mcp_apply::{Apply as _, dry_run};
-use only1mcp_domain::command::{Command, Entry};
+use only1mcp_cluster::View;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, RecordName};
 use only1mcp_domain::state::State;
 use only1mcp_enforcer::Preview;
 use only1mcp_proto::admin as pb;
-use tokio::task::spawn_blocking;
-use tokio::time::{Duration, Instant, timeout_at};
+use tokio::time::Instant;
 
-use super::budgets::{EarlierSpend, earlier_spend};
-use crate::call::AdminCall;
-use crate::core::Core;
-use crate::outlook::preview_of_records;
+use super::budgets::EarlierSpend;
 use crate::policy::lint::{Lint, RecordEdit};
-use crate::policy::shared::view_of;
-use crate::ports::View;
-use crate::records::needed_to_read;
+use crate::policy::node::{NodePort, view_of};
 
 /// The most warnings of one answer.
 pub(crate) const WARNINGS_MAX: usize = 100;
-/// How long calls are tried for one write.
-const TRIAL_TIME_MAX: Duration = Duration::from_secs(3);
-const NOT_CHECKED: &str = "the effects of this change could not be checked in full, so there may be more: lint the policy, \
+/// Stands for the warnings that a review did not get to.
+pub(crate) const NOT_CHECKED: &str = "the effects of this change could not be checked in full, so there may be more: lint the policy, \
                            and check that important tools can still be called";
 
 #[derive(Default)]
@@ -37,61 +28,20 @@ pub(crate) struct ChangeWarnings {
     pub(crate) outages: Vec<pb::Outage>,
 }
 
-/// Returns the warnings about a typed write that was built from `before`. `sealed` is `None` if its entry could not be
-/// encrypted.
-pub(crate) async fn of_entry(
-    core: &Core,
-    call: &AdminCall,
-    before: View,
-    sealed: Option<Entry>,
-) -> Vec<String> {
-    let state = before.state.clone();
-    let dry_run = spawn_blocking(move || sealed.and_then(|entry| applied_to(&state, &entry))).await;
-    match (core.shared.upgrade(), dry_run) {
-        (Some(core), Ok(Some(after))) => of_change(core, call.clone(), before, Arc::new(after)).await.texts,
-        _ => vec![NOT_CHECKED.to_owned()],
-    }
+/// Says whether somebody may read a tenant's records of a kind.
+type MayRead = Box<dyn Fn(&TenantId, &str) -> bool>;
+
+/// Who makes a change.
+pub(crate) struct Author {
+    pub(crate) tenant: TenantId,
+    /// As of the state before the change.
+    pub(crate) may_read: MayRead,
 }
 
-fn applied_to(state: &State, entry: &Entry) -> Option<State> {
-    if matches!(entry.command, Command::Record(_) | Command::Change(_)) {
-        let (after, outcome) = dry_run(state, entry, false);
-        return outcome.is_ok().then_some(after);
-    }
-    let mut after = state.clone();
-    after.apply(state.last_applied.saturating_add(1), entry).outcome.is_ok().then_some(after)
-}
-
-/// Returns well before the call's deadline, so that a write is never reported as unknown because of its warnings.
-pub(crate) fn of_change(
-    core: Arc<Core>,
-    call: AdminCall,
-    before: View,
-    after: Arc<State>,
-) -> BoxFuture<'static, ChangeWarnings> {
-    Box::pin(async move {
-        let start = Instant::now();
-        let quarter = call.deadline.saturating_duration_since(start) / 4;
-        let earlier =
-            earlier_spend(&core.ports, &before.state, &after, start + quarter.min(TRIAL_TIME_MAX)).await;
-        let work = spawn_blocking(move || {
-            let (changed_view, previews, is_incomplete) = Default::default();
-            let deadline = Instant::now() + quarter.min(TRIAL_TIME_MAX);
-            Review { core, call, before, after, earlier, deadline, changed_view, previews, is_incomplete }
-                .run(start + quarter * 3)
-        });
-        match timeout_at(start + quarter * 3, work).await {
-            Ok(Ok(found)) => found,
-            Ok(Err(_)) | Err(_) => {
-                ChangeWarnings { texts: vec![NOT_CHECKED.to_owned()], outages: Vec::new() }
-            }
-        }
-    })
-}
-
-pub(super) struct Review {
-    pub(super) core: Arc<Core>,
-    call: AdminCall,
+/// Compares the states before and after a change.
+pub(crate) struct Review {
+    pub(super) node: Arc<dyn NodePort>,
+    author: Author,
     pub(super) before: View,
     pub(super) after: Arc<State>,
     pub(super) earlier: EarlierSpend,
@@ -102,7 +52,21 @@ pub(super) struct Review {
 }
 
 impl Review {
-    fn run(&self, abandoned_at: Instant) -> ChangeWarnings {
+    /// No call is tried after `deadline`.
+    pub(crate) fn new(
+        node: Arc<dyn NodePort>,
+        author: Author,
+        before: View,
+        after: Arc<State>,
+        earlier: EarlierSpend,
+        deadline: Instant,
+    ) -> Self {
+        let (changed_view, previews, is_incomplete) = Default::default();
+        Self { node, author, before, after, earlier, deadline, changed_view, previews, is_incomplete }
+    }
+
+    /// No further tenant is begun after `abandoned_at`.
+    pub(crate) fn run(&self, abandoned_at: Instant) -> ChangeWarnings {
         let mut edits: BTreeMap<TenantId, Vec<RecordEdit>> = BTreeMap::new();
         for (name, new) in self.after.records_changed_since(&self.before.state) {
             let (old, new) = (self.before.state.record(&name).map(|old| old.value), new.map(|new| new.value));
@@ -130,7 +94,7 @@ impl Review {
             }
             let all: Vec<&RecordEdit> =
                 own.iter().chain(shared.iter().copied().filter(|_| !tenant.is_system())).collect();
-            let is_obvious = !own.is_empty() && (edits.len() == 1 || *tenant == self.call.identity.tenant);
+            let is_obvious = !own.is_empty() && (edits.len() == 1 || *tenant == self.author.tenant);
             let placed = |text: String| {
                 let text = self.with_readable_subject(tenant, &text).unwrap_or(text);
                 if is_obvious { text } else { format!("in tenant {tenant}, {text}") }
@@ -194,7 +158,7 @@ impl Review {
     fn lint(&self, tenant: &TenantId, edits: &[&RecordEdit]) -> Vec<String> {
         let may_read = |kind: &str| self.may_read(tenant, kind);
         let [old, new] = [&self.before.state, &self.after]
-            .map(|state| Lint::new(&self.core, &self.before, state, tenant).for_writer(&may_read));
+            .map(|state| Lint::new(&*self.node, &self.before, state, tenant).for_writer(&may_read));
         let found = new.of_change(&old, edits, WARNINGS_MAX + 1);
         self.is_incomplete.set(self.is_incomplete.get() || new.is_exhausted());
         let mut seen = BTreeSet::new();
@@ -207,7 +171,7 @@ impl Review {
         // Only operators can read a tenant that the change creates.
         let within =
             if self.before.state.tenants.contains_key(tenant) { tenant.clone() } else { TenantId::system() };
-        self.core.may(&self.call, &self.before, &within, &needed_to_read(kind))
+        (self.author.may_read)(&within, kind)
     }
 
     /// Whether the caller may read the record, or has just written it.
@@ -231,7 +195,7 @@ impl Review {
     /// Before and after the change.
     pub(super) fn previews(&self) -> &[Preview; 2] {
         self.previews.get_or_init(|| {
-            [&self.before, self.changed_view()].map(|view| preview_of_records(&self.core, view))
+            [&self.before, self.changed_view()].map(|view| self.node.preview_of_records(view))
         })
     }
 }

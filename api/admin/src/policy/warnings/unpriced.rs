@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::PriceSubject;
 
 use super::overridden_prices::priced_tools;
 use super::review::Review;
 use crate::policy::lint::KnownTargets;
-use crate::policy::tenant_records::of_tenant;
 
 /// Returns one pattern for a tenant's own upstream of which nothing has a price, and otherwise exact names, because a pattern could
 /// override a broader or shared price. Models and metered tools are never free by omission.
@@ -30,7 +30,7 @@ pub(super) fn unpriced_tools(review: &Review, tenant: &TenantId, items: &BTreeSe
         })
         .collect();
     let mut by_upstream: BTreeMap<UpstreamId, Vec<String>> = BTreeMap::new();
-    for item in KnownTargets::new(&review.core, state, tenant).items() {
+    for item in KnownTargets::new(&*review.node, state, tenant).items() {
         if let Some(id) = split_item(&item).and_then(|(id, _)| UpstreamId::new(id).ok()) {
             by_upstream.entry(id).or_default().push(item);
         }

@@ -4,21 +4,24 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{Measure, RecordName};
+use only1mcp_domain::money::PicoUsd;
 use only1mcp_enforcer::{LimitUse, Obstacle};
 use only1mcp_proto::admin as pb;
 
 use super::outages::Outage;
 use super::review::Review;
 use super::unpriced::unpriced_tools;
-use crate::budgets::amount;
 use crate::policy::lint::item_list;
 
 /// The items that one outage lists.
 const ITEMS_MAX: usize = 1_000;
 
 pub(super) fn quantity(measure: Measure, units: i128) -> String {
-    let unit = if measure == Measure::Cost { "USD" } else { measure.text() };
-    format!("{} {}", amount::text(measure, units), if units == 1 { unit.trim_end_matches('s') } else { unit })
+    match measure {
+        Measure::Cost => format!("{} USD", PicoUsd(units)),
+        _ if units == 1 => format!("1 {}", measure.text().trim_end_matches('s')),
+        _ => format!("{units} {}", measure.text()),
+    }
 }
 
 /// Returns the record that sets a limit, and what the limit is called there.

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_proto::admin as pb;
 
-use super::check::{Code, Lint};
-use super::checkers::{CheckerUse, checker_warnings};
+use super::checkers::checker_warnings;
+use super::lint::{CheckerUse, Code, Lint};
+use super::shared::{authorize, changed_view, off_thread};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::policy::shared::{authorize, changed_view, off_thread};
-use crate::policy::tenant_records::of_tenant;
 use crate::records::name_message;
 
 /// The warnings of one answer.
@@ -52,7 +52,7 @@ pub(crate) async fn lint(
     let gaps = checker_warnings(&core, &call, stored).await;
     off_thread(move || {
         let _read = read;
-        let lint = Lint::new(&core, &changed, &changed.state, &tenant);
+        let lint = Lint::new(&*core, &changed, &changed.state, &tenant);
         let gaps = gaps.into_iter().map(|(record, text)| (Code::NotChecked, record, text));
         let found = gaps.chain(lint.of_kinds(&KINDS).map(|one| (one.code, one.record, one.text)));
         let mut all = found.map(|(code, record, text)| pb::lint_policy_response::Warning {
