@@ -16,6 +16,9 @@ pub(crate) trait NodePort: Send + Sync {
 
     fn personal(&self) -> &dyn PersonalPort;
 
+    /// Previews calls as this node would answer them now.
+    fn preview(&self, view: &View) -> Preview;
+
     /// Previews calls as if all checkers worked.
     fn preview_of_records(&self, view: &View) -> Preview;
 

@@ -23,6 +23,10 @@ impl NodePort for Core {
         &*self.ports.personal
     }
 
+    fn preview(&self, view: &View) -> Preview {
+        outlook::preview(self, view)
+    }
+
     fn preview_of_records(&self, view: &View) -> Preview {
         outlook::preview_of_records(self, view)
     }

@@ -3,21 +3,20 @@
 use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::{Ability, Decision, Reason};
-use only1mcp_domain::ids::{PrincipalId, RoleId};
+use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
 use only1mcp_domain::limits::ROLE_PERMISSIONS_MAX;
 use only1mcp_domain::model::{BUILT_IN_ROLES, Permission, Role};
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 
-use super::catalog::Tool;
 use super::draft::Draft;
+use super::error::{SettingsError, in_field};
 use super::evaluator::{Evaluator, Simulation, grant};
 use super::groups::{Group, is_shared};
 use super::plan::pattern;
 use super::safeguards::PresentAccess;
+use super::scope::Tool;
 use super::status::{ENABLED, StatusFinder};
-use crate::error::AdminError;
-use crate::wire;
 
 pub(super) const PERSONAL_ROLE_PREFIX: &str = "tools-of-";
 const AT_ONCE: &str = "It applies at once.";
@@ -29,22 +28,22 @@ pub(super) enum Grantee {
 }
 
 impl Grantee {
-    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::Grantee) -> Result<Self, AdminError> {
+    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::Grantee) -> Result<Self, SettingsError> {
         match &wanted.kind {
-            None => Err(AdminError::invalid("group", "choose a group, a role or a person")),
+            None => Err(SettingsError::invalid("group", "choose a group, a role or a person")),
             Some(Kind::Group(group)) => Group::find(draft, group).map(Self::Group),
-            Some(Kind::Role(id)) => Ok(Self::Role(draft.role(&wire::id("role", id)?)?.id)),
+            Some(Kind::Role(id)) => Ok(Self::Role(draft.role(&in_field("role", RoleId::new(id))?)?.id)),
             Some(Kind::Principal(id)) => {
                 let key = PrincipalId::new(id).ok().map(|id| (draft.scope.tenant.clone(), id));
                 let found = key.filter(|key| draft.state.principals.contains_key(key));
                 found
                     .map(|(_, id)| Self::Principal(id))
-                    .ok_or_else(|| AdminError::invalid("principal", "nobody has this email address or ID"))
+                    .ok_or_else(|| SettingsError::invalid("principal", "nobody has this email address or ID"))
             }
         }
     }
 
-    fn evaluator<'s>(&self, draft: &Draft<'s>) -> Result<(Evaluator<'s>, PrincipalId), AdminError> {
+    fn evaluator<'s>(&self, draft: &Draft<'s>) -> Result<(Evaluator<'s>, PrincipalId), SettingsError> {
         let mut simulation = Simulation::of(draft.scope, &draft.state);
         let principal = match self {
             Self::Group(group) => simulation.add_holder(&group.roles(draft)?)?,
@@ -58,7 +57,7 @@ impl Grantee {
     }
 
     /// Returns the role whose permissions reach these callers and nobody else.
-    fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+    fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
         let (state, tenant) = (&draft.state, &draft.scope.tenant);
         match self {
             Self::Group(group) => group.own_role(draft),
@@ -80,10 +79,10 @@ impl Grantee {
         }
     }
 
-    fn new_role(&self, draft: &mut Draft<'_>) -> Result<Role, AdminError> {
+    fn new_role(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
         match self {
             Self::Group(group) => group.map_to_new_role(draft),
-            Self::Role(_) => Err(AdminError::invalid(
+            Self::Role(_) => Err(SettingsError::invalid(
                 "role",
                 "a built-in role cannot be changed: choose another role, or a group",
             )),
@@ -94,7 +93,7 @@ impl Grantee {
                     &format!("Tools of {principal}"),
                     "The tools that were given to one account.",
                 )?;
-                let id = wire::id("grant", &draft.free_id("grant", "", &id))?;
+                let id = in_field("grant", GrantId::new(draft.free_id("grant", "", &id)))?;
                 draft.put(grant(&draft.scope.tenant, id, principal, &role.id));
                 draft.note(AT_ONCE);
                 Ok(role)
@@ -103,7 +102,7 @@ impl Grantee {
     }
 
     /// Changes the permissions of their own role, which is created if it is needed.
-    fn write(&self, draft: &mut Draft<'_>, add: &[Tool], remove: &[Tool]) -> Result<(), AdminError> {
+    fn write(&self, draft: &mut Draft<'_>, add: &[Tool], remove: &[Tool]) -> Result<(), SettingsError> {
         let present = match self {
             Self::Group(group) => PresentAccess::of_roles(group.roles(draft)?),
             Self::Role(id) => PresentAccess::of_roles(vec![id.clone()]),
@@ -125,7 +124,7 @@ impl Grantee {
             let problem = format!(
                 "a role can name at most {ROLE_PERMISSIONS_MAX} tools: allow all tools of an upstream instead, or use a second role"
             );
-            return Err(AdminError::invalid("tools", problem));
+            return Err(SettingsError::invalid("tools", problem));
         }
         if permissions.iter().eq(&role.permissions) {
             return Ok(());
@@ -149,7 +148,7 @@ impl Grantee {
     }
 
     /// Like [`Grantee::change`], but leaves out the tools that they can call for an unlimited time already.
-    pub(super) fn give(&self, draft: &mut Draft<'_>, mut tools: Vec<Tool>) -> Result<(), AdminError> {
+    pub(super) fn give(&self, draft: &mut Draft<'_>, mut tools: Vec<Tool>) -> Result<(), SettingsError> {
         let (evaluator, principal) = self.evaluator(draft)?;
         let lasts = |ability: &Ability| {
             let grant = draft.state.grants.get(&(draft.scope.tenant.clone(), ability.path.grant.clone()));
@@ -172,9 +171,9 @@ impl Grantee {
         self.change(draft, tools, Vec::new())
     }
 
-    pub(super) fn remove(&self, draft: &mut Draft<'_>, tools: Vec<Tool>) -> Result<(), AdminError> {
+    pub(super) fn remove(&self, draft: &mut Draft<'_>, tools: Vec<Tool>) -> Result<(), SettingsError> {
         if matches!(self, Self::Group(group) if !group.is_known) {
-            return Err(AdminError::invalid(
+            return Err(SettingsError::invalid(
                 "group",
                 "no group with this name has a role: check the spelling",
             ));
@@ -187,7 +186,7 @@ impl Grantee {
         draft: &mut Draft<'_>,
         mut add: Vec<Tool>,
         mut remove: Vec<Tool>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<(), SettingsError> {
         let mut trial = draft.clone();
         self.write(&mut trial, &add, &remove)?;
         let (evaluator, principal) = self.evaluator(&trial)?;

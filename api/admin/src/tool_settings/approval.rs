@@ -2,20 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::ids::RoleId;
+use only1mcp_domain::ids::{RoleId, RuleId};
 use only1mcp_domain::model::{Approvers, Permission, Role, ToolRestriction};
 
 use super::callers::{all_roles, grants_to};
-use super::catalog::Tool;
 use super::draft::Draft;
+use super::error::{SettingsError, in_field};
 use super::evaluator::lineage;
 use super::plan::pattern;
 use super::rules::RuleFinder;
-use crate::error::AdminError;
-use crate::wire;
+use super::scope::Tool;
 
 /// `role` is that of the approvers; `None`: those who may assign roles.
-pub(super) fn require(draft: &mut Draft<'_>, tools: &[Tool], role: Option<RoleId>) -> Result<(), AdminError> {
+pub(super) fn require(
+    draft: &mut Draft<'_>,
+    tools: &[Tool],
+    role: Option<RoleId>,
+) -> Result<(), SettingsError> {
     let finder = RuleFinder::new(draft.scope)?;
     check_approvers(draft, role.as_ref())?;
     let approvers = Approvers { roles: role.into_iter().collect(), ..Approvers::default() };
@@ -35,7 +38,7 @@ pub(super) fn require(draft: &mut Draft<'_>, tools: &[Tool], role: Option<RoleId
         } else if present.is_empty() {
             draft.put(ToolRestriction {
                 tenant: draft.scope.tenant.clone(),
-                id: wire::id("rule", &draft.free_id("restriction", "approve-", tool.name()))?,
+                id: in_field("rule", RuleId::new(draft.free_id("restriction", "approve-", tool.name())))?,
                 tools: pattern(tool)?,
                 when: None,
                 allowed_roles: Vec::new(),
@@ -53,7 +56,7 @@ pub(super) fn require(draft: &mut Draft<'_>, tools: &[Tool], role: Option<RoleId
 }
 
 /// Errors: `Invalid` if nobody has the chosen role, or can get it by logging in.
-fn check_approvers(draft: &mut Draft<'_>, chosen: Option<&RoleId>) -> Result<(), AdminError> {
+fn check_approvers(draft: &mut Draft<'_>, chosen: Option<&RoleId>) -> Result<(), SettingsError> {
     let scope = draft.scope;
     let (state, tenant) = (&*scope.view.state, &scope.tenant);
     let decides = |role: &Role| match chosen {
@@ -86,7 +89,7 @@ fn check_approvers(draft: &mut Draft<'_>, chosen: Option<&RoleId>) -> Result<(),
             draft.warn("This tenant has no administrator, so only operators can approve.")
         }
         0 => {
-            return Err(AdminError::invalid(
+            return Err(SettingsError::invalid(
                 "require_approval",
                 "nobody has this role, so no call could be approved: choose another",
             ));
@@ -98,7 +101,7 @@ fn check_approvers(draft: &mut Draft<'_>, chosen: Option<&RoleId>) -> Result<(),
 }
 
 /// Keeps whatever else a restriction does, such as its roles and its rate limit.
-pub(super) fn stop_requiring(draft: &mut Draft<'_>, tools: &[Tool]) -> Result<(), AdminError> {
+pub(super) fn stop_requiring(draft: &mut Draft<'_>, tools: &[Tool]) -> Result<(), SettingsError> {
     let finder = RuleFinder::new(draft.scope)?;
     for tool in tools {
         let rules = finder.of(tool);

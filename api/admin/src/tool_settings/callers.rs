@@ -10,11 +10,11 @@ use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 
 use super::access::PERSONAL_ROLE_PREFIX;
-use super::catalog::{Scope, Tool};
+use super::error::SettingsError;
 use super::evaluator::{Evaluator, Simulation, lineage};
 use super::groups::GROUP_ROLE_PREFIX;
 use super::rules::ToolRules;
-use crate::error::AdminError;
+use super::scope::{Scope, Tool};
 
 /// Returns the tenant's roles, and then the built-in ones.
 pub(super) fn all_roles<'s>(state: &'s State, tenant: &'s TenantId) -> impl Iterator<Item = &'s Role> {
@@ -50,7 +50,7 @@ pub(super) struct CallerFinder<'s> {
 }
 
 impl<'s> CallerFinder<'s> {
-    pub(super) fn new(scope: &'s Scope) -> Result<Self, AdminError> {
+    pub(super) fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
         let mut simulation = Simulation::of(scope, &scope.view.state);
         let candidates = candidates(scope, &mut simulation)?;
         let (mut by_tool, mut by_role) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
@@ -117,7 +117,7 @@ impl<'s> CallerFinder<'s> {
 fn candidates<'s>(
     scope: &'s Scope,
     simulation: &mut Simulation<'_>,
-) -> Result<Vec<Candidate<'s>>, AdminError> {
+) -> Result<Vec<Candidate<'s>>, SettingsError> {
     let (state, tenant) = (&scope.view.state, &scope.tenant);
     let mut mapped: BTreeMap<&str, Vec<Kind>> = BTreeMap::new();
     for provider in state.login_providers(tenant) {

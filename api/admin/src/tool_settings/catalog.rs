@@ -4,51 +4,28 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use only1mcp_domain::activity::Caller;
-use only1mcp_domain::decide::{Hints, split_item};
-use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::decide::Hints;
+use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
+use super::scope::{Scope, Tool};
 use crate::authority::RequiredAuthority::InTenant;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::ports::View;
 use crate::tools::{self, Inventory};
 use crate::upstream_record::RecordBuilder;
 
 /// One request, in a form that can move to a blocking thread.
-pub(super) struct Scope {
+pub(super) struct Catalog {
     pub(super) core: Arc<Core>,
     pub(super) call: AdminCall,
-    pub(super) view: View,
-    pub(super) tenant: TenantId,
+    pub(super) scope: Scope,
     caller: Caller,
 }
 
-#[derive(Clone)]
-pub(super) struct Tool {
-    pub(super) listed: pb::ListedTool,
-    /// `None` if its upstream does not list it now.
-    pub(super) hints: Option<Hints>,
-}
-
-impl Tool {
-    pub(super) fn unlisted(name: &str) -> Self {
-        let (upstream, own_name) = split_item(name).unwrap_or_default();
-        let (name, upstream, own_name) = (name.to_owned(), upstream.to_owned(), own_name.to_owned());
-        Self {
-            listed: pb::ListedTool { name, upstream, own_name, hidden: true, ..Default::default() },
-            hints: None,
-        }
-    }
-
-    pub(super) fn name(&self) -> &str {
-        &self.listed.name
-    }
-}
-
-impl Scope {
+impl Catalog {
     pub(super) async fn open(
         core: &Arc<Core>,
         call: &AdminCall,
@@ -56,29 +33,32 @@ impl Scope {
     ) -> Result<Box<Self>, AdminError> {
         let tenant = call.tenant(tenant)?;
         let (caller, view) = tools::caller(core, call, &tenant, "").await?;
-        Ok(Box::new(Self { core: core.clone(), call: call.clone(), view, tenant, caller }))
+        let sees_decoys = core.may(call, &view, &tenant, &InTenant(Permission::GlobalRead));
+        let scope = Scope { node: core.clone(), view, tenant, sees_decoys };
+        Ok(Box::new(Self { core: core.clone(), call: call.clone(), scope, caller }))
     }
 
     pub(super) fn may(&self, permission: Permission) -> bool {
-        self.core.may(&self.call, &self.view, &self.tenant, &InTenant(permission))
+        self.core.may(&self.call, &self.scope.view, &self.scope.tenant, &InTenant(permission))
     }
 
     pub(super) fn require(&self, permission: Permission) -> Result<(), AdminError> {
-        self.core.authorize_need(&self.call, &self.view, &self.tenant, &InTenant(permission))
+        self.core.authorize_need(&self.call, &self.scope.view, &self.scope.tenant, &InTenant(permission))
     }
 
     pub(super) async fn inventory(&self, only: Option<UpstreamId>) -> Result<Inventory, AdminError> {
         let include_hidden = self.may(Permission::GlobalRead) || self.may(Permission::ServerModify);
-        Inventory::fetch(&self.core, self.caller.clone(), self.tenant.clone(), only, include_hidden).await
+        Inventory::fetch(&self.core, self.caller.clone(), self.scope.tenant.clone(), only, include_hidden)
+            .await
     }
 
     /// Returns the tools by name. Of those that the gateway hides from the caller, GlobalRead shows the names, and the
     /// permission to change the upstream shows the definitions.
     pub(super) fn tools(&self, inventory: Inventory, only: Option<&UpstreamId>) -> BTreeMap<String, Tool> {
-        let builder = RecordBuilder { core: &self.core, call: &self.call, view: &self.view };
+        let builder = RecordBuilder { core: &self.core, call: &self.call, view: &self.scope.view };
         let (reads_all, unavailable) = (self.may(Permission::GlobalRead), inventory.unavailable());
         let (mut found, mut changeable) = (BTreeMap::new(), BTreeMap::new());
-        for upstream in self.view.policy.mcp_upstreams(&self.tenant) {
+        for upstream in self.scope.view.policy.mcp_upstreams(&self.scope.tenant) {
             if only.is_some_and(|id| *id != upstream.id) {
                 continue;
             }
@@ -89,7 +69,7 @@ impl Scope {
             let has_no_list = !upstream.enabled || unavailable.iter().any(|one| one.upstream == id);
             if has_no_list && (reads_all || may_change) {
                 names.extend(
-                    crate::outlook::known_items(&self.core, &self.view, upstream).unwrap_or_default(),
+                    crate::outlook::known_items(&self.core, &self.scope.view, upstream).unwrap_or_default(),
                 );
             }
             found.extend(names.iter().map(|name| (name.clone(), Tool::unlisted(name))));

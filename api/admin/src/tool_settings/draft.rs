@@ -8,13 +8,20 @@ use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
-use super::catalog::{Scope, Tool};
+use super::error::{SettingsError, in_field};
 use super::evaluator::unversioned;
-use crate::error::AdminError;
-use crate::{records, wire};
+use super::scope::{Scope, Tool};
 
 /// How much of a name goes into a derived id.
 const ID_CHARS: usize = 80;
+
+/// The records that make a change, and what to tell its author.
+pub(super) struct Plan {
+    /// `None` deletes a record. Some may already be stored as they are.
+    pub(super) writes: BTreeMap<RecordName, Option<AnyRecord>>,
+    /// Without its `writes`.
+    pub(super) response: pb::PlanToolChangeResponse,
+}
 
 #[derive(Clone)]
 pub(super) struct Draft<'s> {
@@ -76,10 +83,10 @@ impl<'s> Draft<'s> {
     }
 
     /// Returns a role without permissions, which is not part of the draft yet.
-    pub(super) fn new_role(&self, id: &str, name: &str, description: &str) -> Result<Role, AdminError> {
+    pub(super) fn new_role(&self, id: &str, name: &str, description: &str) -> Result<Role, SettingsError> {
         Ok(Role {
             tenant: self.scope.tenant.clone(),
-            id: wire::id("role", id)?,
+            id: in_field("role", RoleId::new(id))?,
             name: name.to_owned(),
             description: description.to_owned(),
             permissions: Vec::new(),
@@ -91,9 +98,9 @@ impl<'s> Draft<'s> {
     }
 
     /// Errors: `Invalid` if there is no such role.
-    pub(super) fn role(&self, id: &RoleId) -> Result<Role, AdminError> {
+    pub(super) fn role(&self, id: &RoleId) -> Result<Role, SettingsError> {
         let found = only1mcp_domain::lookup::role(&self.state, &self.scope.tenant, id).cloned();
-        found.ok_or_else(|| AdminError::invalid("role", format!("there is no role {id}")))
+        found.ok_or_else(|| SettingsError::invalid("role", format!("there is no role {id}")))
     }
 
     pub(super) fn obstruct(&mut self, tool: &Tool, why: impl Into<String>) {
@@ -111,22 +118,7 @@ impl<'s> Draft<'s> {
         }
     }
 
-    pub(super) fn finish(self) -> pb::PlanToolChangeResponse {
-        let (Scope { core, call, view, .. }, mut response) = (self.scope, self.response);
-        for (name, record) in self.writes {
-            let stored = view.state.record(&name);
-            if stored.as_ref().map(|stored| &stored.value) == record.as_ref() {
-                continue;
-            }
-            let mut record = record.map(|record| records::redacted(core, call, view, &record));
-            // A price begins when it is written, not when it was planned.
-            if let Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) }) = &mut record {
-                price.valid_from_ms = None;
-            }
-            let (name, if_revision) =
-                (Some(records::name_message(&name)), stored.map_or(0, |stored| stored.revision));
-            response.writes.push(pb::plan_tool_change_response::Write { name, record, if_revision });
-        }
-        response
+    pub(super) fn finish(self) -> Plan {
+        Plan { writes: self.writes, response: self.response }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::{
     self, Ability, Action, CallContext, CompiledPolicy, Context, Decision, Reason, Request,
     UnspecifiedContext,
@@ -15,10 +16,8 @@ use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Preview;
 
-use super::catalog::{Scope, Tool};
-use crate::error::AdminError;
-use crate::ports::View;
-use crate::{outlook, wire};
+use super::error::{SettingsError, in_field};
+use super::scope::{Scope, Tool};
 
 pub(super) fn unversioned<T>(value: T) -> Versioned<T> {
     Versioned { revision: 0, value }
@@ -83,12 +82,13 @@ impl<'s> Simulation<'s> {
     }
 
     /// Adds a person who has exactly these roles, and is in every project that they ask for.
-    pub(super) fn add_holder(&mut self, roles: &[RoleId]) -> Result<PrincipalId, AdminError> {
+    pub(super) fn add_holder(&mut self, roles: &[RoleId]) -> Result<PrincipalId, SettingsError> {
         let (tenant, state) = (&self.scope.tenant, &mut self.state);
-        let id: PrincipalId =
-            wire::id("principal", &format!("only1mcp:stand-in:{}", state.principals.len()))?;
+        let id =
+            in_field("principal", PrincipalId::new(format!("only1mcp:stand-in:{}", state.principals.len())))?;
         for (position, role) in roles.iter().enumerate() {
-            let grant = grant(tenant, wire::id("grant", &format!("{id}:{position}"))?, &id, role);
+            let grant =
+                grant(tenant, in_field("grant", GrantId::new(format!("{id}:{position}")))?, &id, role);
             state.grants.insert((tenant.clone(), grant.id.clone()), unversioned(grant));
         }
         let stored: &State = state;
@@ -132,7 +132,7 @@ impl<'s> Simulation<'s> {
     pub(super) fn compile(self) -> Evaluator<'s> {
         let policy = Arc::new(CompiledPolicy::build(&self.state));
         let view = View { state: Arc::new(self.state), policy, now: self.scope.view.now };
-        let preview = outlook::preview(&self.scope.core, &view);
+        let preview = self.scope.node.preview(&view);
         Evaluator { scope: self.scope, state: view.state, policy: view.policy, preview }
     }
 }
@@ -175,7 +175,7 @@ impl Evaluator<'_> {
     }
 
     fn request<'r>(&'r self, principal: &'r PrincipalId, tool: &'r Tool, lenient: bool) -> Request<'r> {
-        let Scope { core, view, tenant, .. } = self.scope;
+        let Scope { node, view, tenant, .. } = self.scope;
         let call = CallContext {
             hints: tool.hints,
             unknown: UnspecifiedContext::ALL,
@@ -188,7 +188,7 @@ impl Evaluator<'_> {
             mfa: false,
             project: None,
             server: None,
-            zones: &*core.ports.zones,
+            zones: node.zones(),
             call,
         };
         let action = Action::Execute(tool.name());

@@ -9,8 +9,8 @@ use only1mcp_proto::admin as pb;
 
 use super::callers::grants_to;
 use super::draft::Draft;
+use super::error::SettingsError;
 use super::evaluator::lineage;
-use crate::error::AdminError;
 
 pub(super) const GROUP_ROLE_PREFIX: &str = "group-";
 const EVERYONE: &str = "*";
@@ -40,11 +40,11 @@ pub(super) fn is_shared(draft: &Draft<'_>, role: &RoleId, mappings: usize) -> bo
 }
 
 impl Group {
-    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Self, AdminError> {
+    pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Self, SettingsError> {
         let (scope, name) = (draft.scope, &wanted.name);
         let state = &*scope.view.state;
         if name.is_empty() {
-            return Err(AdminError::invalid("group", "enter the name of a group"));
+            return Err(SettingsError::invalid("group", "enter the name of a group"));
         }
         let knows = |provider: &&Provider| known_names(state, provider).any(|known| known == name);
         let mut providers: Vec<_> = of_tenant(&state.plain.providers, &scope.tenant).collect();
@@ -56,13 +56,13 @@ impl Group {
         let provider = match providers.as_slice() {
             [provider] => *provider,
             [] => {
-                return Err(AdminError::invalid(
+                return Err(SettingsError::invalid(
                     "group",
                     "groups come from an identity provider: set up single sign-on first",
                 ));
             }
             _ => {
-                return Err(AdminError::invalid(
+                return Err(SettingsError::invalid(
                     "provider",
                     "choose the identity provider that this group belongs to",
                 ));
@@ -107,12 +107,14 @@ impl Group {
         })
     }
 
-    fn provider<'d>(&self, draft: &'d Draft<'_>) -> Result<&'d Provider, AdminError> {
+    fn provider<'d>(&self, draft: &'d Draft<'_>) -> Result<&'d Provider, SettingsError> {
         let found = draft.state.plain.providers.get(&(draft.scope.tenant.clone(), self.provider.clone()));
-        found.map(|record| &record.value).ok_or_else(|| AdminError::not_found("provider", &self.provider))
+        found
+            .map(|record| &record.value)
+            .ok_or_else(|| SettingsError::NotFound { kind: "provider", id: self.provider.to_string() })
     }
 
-    fn mappings(&self, draft: &Draft<'_>) -> Result<Vec<(String, Role)>, AdminError> {
+    fn mappings(&self, draft: &Draft<'_>) -> Result<Vec<(String, Role)>, SettingsError> {
         let roles = &self.provider(draft)?.roles;
         let mapping =
             |key: &String| Some((key.clone(), draft.role(&RoleId::new(roles.get(key)?).ok()?).ok()?));
@@ -120,12 +122,12 @@ impl Group {
     }
 
     /// Returns the roles that every member gets.
-    pub(super) fn roles(&self, draft: &Draft<'_>) -> Result<Vec<RoleId>, AdminError> {
+    pub(super) fn roles(&self, draft: &Draft<'_>) -> Result<Vec<RoleId>, SettingsError> {
         Ok(self.provider(draft)?.roles_of(&draft.state, &self.keys).into_iter().collect())
     }
 
     /// Returns the mapped role that only this group's members have.
-    pub(super) fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+    pub(super) fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
         let is_own = |role: &Role| {
             !is_shared(draft, &role.id, 1)
                 && grants_to(draft.scope, &role.id).all(|grant| grant.is_from_group())
@@ -134,7 +136,7 @@ impl Group {
     }
 
     /// Maps the group to a new role, which inherits from its present one. The caller puts the role into the draft.
-    pub(super) fn map_to_new_role(&self, draft: &mut Draft<'_>) -> Result<Role, AdminError> {
+    pub(super) fn map_to_new_role(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
         let name = if self.name == EVERYONE { "Everyone" } else { &self.name };
         let mut role = draft.new_role(
             &draft.free_id("role", GROUP_ROLE_PREFIX, name),
@@ -158,18 +160,18 @@ impl Group {
         Ok(role)
     }
 
-    fn has(&self, draft: &Draft<'_>, role: &RoleId) -> Result<bool, AdminError> {
+    fn has(&self, draft: &Draft<'_>, role: &RoleId) -> Result<bool, SettingsError> {
         let mappings = self.mappings(draft)?;
         let mut reached =
             mappings.iter().flat_map(|(_, mapped)| lineage(&draft.state, &draft.scope.tenant, &mapped.id));
         Ok(reached.any(|reached| reached.id == *role))
     }
 
-    fn group_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, AdminError> {
+    fn group_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
         Ok(self.own_role(draft)?.filter(|role| role.id.as_str().starts_with(GROUP_ROLE_PREFIX)))
     }
 
-    pub(super) fn add_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), AdminError> {
+    pub(super) fn add_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), SettingsError> {
         if self.has(draft, role)? {
             draft.note(format!("{} already has the role.", self.name));
             return Ok(());
@@ -183,7 +185,7 @@ impl Group {
         Ok(())
     }
 
-    pub(super) fn remove_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), AdminError> {
+    pub(super) fn remove_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), SettingsError> {
         if let Some(mut own) = self.group_role(draft)? {
             own.inherits_from.retain(|parent| parent != role);
             draft.put(own);
@@ -194,7 +196,7 @@ impl Group {
         if self.has(draft, role)? {
             let problem =
                 format!("{} would still have this role through another one that inherits from it", self.name);
-            return Err(AdminError::invalid("group", problem));
+            return Err(SettingsError::invalid("group", problem));
         }
         Ok(())
     }

@@ -6,14 +6,17 @@ mod approval;
 mod callers;
 mod catalog;
 mod draft;
+mod error;
 mod evaluator;
 mod groups;
 mod plan;
+mod plan_request;
 mod price;
 mod rules;
 mod safeguards;
+mod scope;
 mod status;
 mod survey;
 
-pub(crate) use plan::plan;
+pub(crate) use plan_request::plan;
 pub(crate) use survey::survey;

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::ids::TenantId;
+use only1mcp_cluster::View;
+use only1mcp_domain::ids::{PriceId, TenantId};
 use only1mcp_domain::limits::PRICE_MAX;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::money::{Exact, PicoUsd};
@@ -11,13 +12,11 @@ use only1mcp_domain::price::{
 };
 use only1mcp_domain::state::Versioned;
 
-use super::catalog::{Scope, Tool};
 use super::draft::Draft;
+use super::error::{SettingsError, in_field};
 use super::plan::pattern;
+use super::scope::{Scope, Tool};
 use super::status::{NO_PRICE, StatusFinder};
-use crate::error::AdminError;
-use crate::ports::View;
-use crate::wire;
 
 pub(super) struct ToolPrice<'s> {
     /// The tool's own entry, or else that of its model.
@@ -51,10 +50,10 @@ pub(super) fn in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Op
     Some(ToolPrice { record, per_call: quote.cost(&nothing.with(Meter::Call, 1)).unwrap_or_default().total })
 }
 
-pub(super) fn set(draft: &mut Draft<'_>, tools: &[Tool], amount: &str) -> Result<(), AdminError> {
+pub(super) fn set(draft: &mut Draft<'_>, tools: &[Tool], amount: &str) -> Result<(), SettingsError> {
     let amount = Exact::parse(amount).ok().filter(|amount| *amount <= Exact::from(PRICE_MAX));
     let amount = amount.ok_or_else(|| {
-        AdminError::invalid("set_price", format!("enter a decimal amount from 0 to {PRICE_MAX}"))
+        SettingsError::invalid("set_price", format!("enter a decimal amount from 0 to {PRICE_MAX}"))
     })?;
     let scope = draft.scope;
     let (view, book) = (&scope.view, PriceBook::of(&scope.view.state));
@@ -109,7 +108,7 @@ fn successor(
     tool: &Tool,
     present: Option<&PriceEntry>,
     price: Exact,
-) -> Result<PriceEntry, AdminError> {
+) -> Result<PriceEntry, SettingsError> {
     let (mut lines, mut free) =
         present.map(|entry| (entry.lines.clone(), entry.free.clone())).unwrap_or_default();
     lines.retain(|line| line.meter != Meter::Call);
@@ -119,7 +118,7 @@ fn successor(
         false => lines.push(PriceLine { meter: Meter::Call, tier_from: 0, unit: 1, price }),
     }
     Ok(PriceEntry {
-        id: wire::id("price", &draft.free_id("price", "", tool.name()))?,
+        id: in_field("price", PriceId::new(draft.free_id("price", "", tool.name())))?,
         tenant: draft.scope.tenant.clone(),
         subject: PriceSubject::Tool(pattern(tool)?),
         currency: Currency::USD,

@@ -2,15 +2,14 @@
 //! lists those that observe. So each rule is evaluated as one that observes and would refuse everybody.
 
 use only1mcp_domain::decide::Decision;
-use only1mcp_domain::ids::{PrincipalId, RuleId};
+use only1mcp_domain::ids::{PrincipalId, RoleId, RuleId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{DenyRule, DenySubject, ToolRestriction};
 use only1mcp_proto::admin as pb;
 
-use super::catalog::{Scope, Tool};
+use super::error::{SettingsError, in_field};
 use super::evaluator::{Evaluator, Simulation, unversioned};
-use crate::error::AdminError;
-use crate::wire;
+use super::scope::{Scope, Tool};
 
 #[derive(Clone, Copy)]
 pub(super) enum Rule<'s> {
@@ -70,7 +69,7 @@ pub(super) struct RuleFinder<'s> {
 }
 
 impl<'s> RuleFinder<'s> {
-    pub(super) fn new(scope: &'s Scope) -> Result<Self, AdminError> {
+    pub(super) fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
         let (stored, tenant) = (&scope.view.state, &scope.tenant);
         let denies = of_tenant(&stored.denies, tenant).filter(|rule| !rule.observe).map(Rule::Deny);
         let restrictions = of_tenant(&stored.restrictions, tenant).filter(|rule| !rule.observe);
@@ -85,7 +84,7 @@ impl<'s> RuleFinder<'s> {
             (record.value.constraints, record.value.network_config) = Default::default();
         }
         for (position, rule) in rules.iter().enumerate() {
-            let id: RuleId = wire::id("rule", &format!("{position:010}"))?;
+            let id = in_field("rule", RuleId::new(format!("{position:010}")))?;
             let key = (tenant.clone(), id.clone());
             match *rule {
                 Rule::Deny(rule) => {
@@ -106,7 +105,7 @@ impl<'s> RuleFinder<'s> {
         }
         // A login policy could require a second factor of the stand-in.
         state.plain.login_policies.clear();
-        let administrator = simulation.add_holder(&[wire::id("role", "admin")?])?;
+        let administrator = simulation.add_holder(&[in_field("role", RoleId::new("admin"))?])?;
         Ok(Self { rules, evaluator: simulation.compile(), administrator })
     }
 

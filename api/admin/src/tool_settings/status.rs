@@ -1,12 +1,10 @@
 //! Whether a tool can be called at all.
 
+use only1mcp_cluster::View;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::model::Permission;
 use only1mcp_enforcer::Preview;
 
-use super::catalog::{Scope, Tool};
-use crate::outlook::{self, Reader};
-use crate::ports::View;
+use super::scope::{Scope, Tool};
 
 pub(super) const ENABLED: &str = "enabled";
 pub(super) const NO_PRICE: &str = "no_price";
@@ -17,25 +15,24 @@ pub(super) const STATUSES: [&str; 7] =
 pub(super) struct StatusFinder<'s> {
     scope: &'s Scope,
     preview: Preview,
-    reader: Reader,
 }
 
 impl<'s> StatusFinder<'s> {
     pub(super) fn new(scope: &'s Scope, view: &View) -> Self {
-        let reader = Reader::of(&scope.core, &scope.call, &scope.view, &scope.tenant);
-        Self { scope, preview: outlook::preview(&scope.core, view), reader }
+        Self { scope, preview: scope.node.preview(view) }
     }
 
     /// Returns one of [`STATUSES`], and its cause. `is_blocked`: a rule refuses every call.
     pub(super) fn of(&self, tool: &Tool, is_blocked: bool) -> (&'static str, String) {
         // To others a decoy must look like any tool.
         if self.scope.view.state.decoy_tool(&self.scope.tenant, tool.name()).is_some()
-            && self.scope.may(Permission::GlobalRead)
+            && self.scope.sees_decoys
         {
             return ("blocked", "it is a decoy".to_owned());
         }
         let outlook = self.preview.of_item(&self.scope.tenant, tool.name());
-        let detail = || self.reader.to_wire(tool.name(), &outlook).detail;
+        let obstacle = outlook.refusal.as_ref().or(outlook.refusal_for_some.as_ref());
+        let detail = || obstacle.map(|one| one.detail.clone()).unwrap_or_default();
         match outlook.refusal.as_ref().map(|refusal| refusal.reason) {
             Some(Reason::ToolDisabled) => ("disabled", String::new()),
             Some(Reason::UpstreamDisabled) => ("disabled", "its upstream is disabled".to_owned()),

@@ -11,10 +11,11 @@ use only1mcp_proto::admin as pb;
 use prost::Message as _;
 
 use super::callers::CallerFinder;
-use super::catalog::{Scope, Tool};
+use super::catalog::Catalog;
 use super::evaluator::Simulation;
 use super::price::{self, ToolPrice};
 use super::rules::{Rule, RuleFinder, ToolRules};
+use super::scope::Tool;
 use super::status::{STATUSES, StatusFinder};
 use crate::background::in_background;
 use crate::call::AdminCall;
@@ -32,7 +33,7 @@ const PAGE_BYTES: usize = 2 << 20;
 
 /// Evaluates a tool only as far as the filters, the order and the page need.
 struct Survey<'s> {
-    scope: &'s Scope,
+    catalog: &'s Catalog,
     request: &'s pb::SurveyToolsRequest,
     rules: RuleFinder<'s>,
     statuses: StatusFinder<'s>,
@@ -48,7 +49,7 @@ pub(crate) async fn survey(
     call: &AdminCall,
     request: pb::SurveyToolsRequest,
 ) -> Result<pb::SurveyToolsResponse, AdminError> {
-    let scope = Scope::open(core, call, &request.tenant).await?;
+    let catalog = Catalog::open(core, call, &request.tenant).await?;
     let (order, _) = order(&request);
     if !["", "name", "status", "callers", "approval", "price"].contains(&order) {
         return Err(AdminError::invalid("order_by", "must be name, status, callers, approval or price"));
@@ -58,20 +59,22 @@ pub(crate) async fn survey(
     }
     if request.needs_approval.is_some() || !request.role.is_empty() || matches!(order, "callers" | "approval")
     {
-        scope.require(Permission::GlobalRead)?;
+        catalog.require(Permission::GlobalRead)?;
     }
     if request.has_price.is_some() || order == "price" {
-        scope.require(Permission::CostView)?;
+        catalog.require(Permission::CostView)?;
     }
     let only: Option<UpstreamId> = wire::optional_id("upstream", &request.upstream)?;
-    let inventory = scope.inventory(only.clone()).await?;
+    let inventory = catalog.inventory(only.clone()).await?;
     let work = move |is_wanted: &dyn Fn() -> bool| {
-        let callers = scope.may(Permission::GlobalRead).then(|| CallerFinder::new(&scope)).transpose()?;
-        let prices = scope.may(Permission::CostView).then(|| PriceBook::of(&scope.view.state));
-        let (rules, statuses) = (RuleFinder::new(&scope)?, StatusFinder::new(&scope, &scope.view));
-        let survey = Survey { scope: &scope, request: &request, rules, statuses, callers, prices, is_wanted };
+        let scope = &catalog.scope;
+        let callers = catalog.may(Permission::GlobalRead).then(|| CallerFinder::new(scope)).transpose()?;
+        let prices = catalog.may(Permission::CostView).then(|| PriceBook::of(&scope.view.state));
+        let (rules, statuses) = (RuleFinder::new(scope)?, StatusFinder::new(scope, &scope.view));
+        let survey =
+            Survey { catalog: &catalog, request: &request, rules, statuses, callers, prices, is_wanted };
         let unavailable = inventory.unavailable();
-        let mut rows = survey.matching(scope.tools(inventory, only.as_ref()).into_values().collect())?;
+        let mut rows = survey.matching(catalog.tools(inventory, only.as_ref()).into_values().collect())?;
         survey.sort(&mut rows);
         Ok(pb::SurveyToolsResponse { unavailable, ..survey.page(rows)? })
     };
@@ -94,15 +97,15 @@ impl<'s> Survey<'s> {
 
     /// By id. A description holds the name of a server whose id cannot express it.
     fn upstream_descriptions(&self) -> BTreeMap<&str, &str> {
-        let may_view = self.scope.may(Permission::ServerView);
-        let all = self.scope.view.policy.mcp_upstreams(&self.scope.tenant).into_iter();
+        let may_view = self.catalog.may(Permission::ServerView);
+        let all = self.catalog.scope.view.policy.mcp_upstreams(&self.catalog.scope.tenant).into_iter();
         all.filter(|upstream| may_view && !upstream.description.is_empty())
             .map(|upstream| (upstream.id.as_str(), upstream.description.as_str()))
             .collect()
     }
 
     fn matching(&self, mut tools: Vec<Tool>) -> Result<Vec<Tool>, AdminError> {
-        let (scope, request) = (self.scope, self.request);
+        let (scope, request) = (&self.catalog.scope, self.request);
         let (search, names) = (Search::parse(&request.query)?, BTreeSet::from_iter(&request.names));
         let descriptions = self.upstream_descriptions();
         tools.retain(|Tool { listed, .. }| {
@@ -132,7 +135,7 @@ impl<'s> Survey<'s> {
     }
 
     fn price(&self, tool: &Tool) -> Option<ToolPrice<'s>> {
-        price::in_force(self.scope, self.prices.as_ref()?, tool.name())
+        price::in_force(&self.catalog.scope, self.prices.as_ref()?, tool.name())
     }
 
     /// The rows come by name, which breaks ties. Those without a price come last in both directions.
@@ -164,7 +167,8 @@ impl<'s> Survey<'s> {
     }
 
     fn page(&self, rows: Vec<Tool>) -> Result<pb::SurveyToolsResponse, AdminError> {
-        let (Scope { call, view, tenant, .. }, request) = (self.scope, self.request);
+        let (Catalog { call, scope, .. }, request) = (self.catalog, self.request);
+        let (view, tenant) = (&scope.view, &scope.tenant);
         let unpaged = pb::SurveyToolsRequest { page_size: 0, page_token: String::new(), ..request.clone() };
         let filter = filter_digest(call, &[tenant.as_str(), &hex::encode(&unpaged.encode_to_vec())]);
         let start: usize = match request.page_token.as_str() {
@@ -174,7 +178,7 @@ impl<'s> Survey<'s> {
             }
         };
         let upstreams = view.policy.mcp_upstreams(tenant);
-        let may_modify = self.scope.may(Permission::ServerModify);
+        let may_modify = self.catalog.may(Permission::ServerModify);
         let own = upstreams.iter().filter(|upstream| may_modify && upstream.tenant == *tenant);
         let switchable: BTreeSet<&str> = own.map(|upstream| upstream.id.as_str()).collect();
         let mut response = pb::SurveyToolsResponse {
