@@ -23,7 +23,7 @@ use only1mcp_index::{Probe, Selector, Span};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::ports::AuditReadError;
+use crate::ports::{AuditReadError, ClusterPort};
 use crate::progress::{Progress, Stage, when_fetched};
 
 /// Events read from the trail at one time.
@@ -76,7 +76,17 @@ pub(crate) async fn scan(
     to: u64,
     reverse: bool,
 ) -> Result<Vec<ChainedEvent>, AdminError> {
-    let (cluster, progress) = (&*core.ports.cluster, Progress::current());
+    scan_cluster(&*core.ports.cluster, from, to, reverse).await
+}
+
+/// The same as [`scan`], for callers that have only the ports.
+pub(crate) async fn scan_cluster(
+    cluster: &dyn ClusterPort,
+    from: u64,
+    to: u64,
+    reverse: bool,
+) -> Result<Vec<ChainedEvent>, AdminError> {
+    let progress = Progress::current();
     let read = || async move {
         let scanned = cluster.audit_scan(AuditIndex(from), AuditIndex(to), SCAN_ROWS, reverse).await;
         scanned.map_err(|failure| read_error(failure, from, to))
@@ -90,7 +100,7 @@ pub(crate) async fn scan(
         // The console asks for the progress on this task.
         tokio::task::yield_now().await;
     }
-    retention::hide_dropped(&core.ports.cluster.view().state, &mut events);
+    retention::hide_dropped(&cluster.view().state, &mut events);
     Ok(events)
 }
 

@@ -5,11 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, Entry};
-use only1mcp_domain::cost::{CostBasis, CostKind, CostRecord};
+use only1mcp_domain::cost::{CostBasis, CostRecord};
 use only1mcp_domain::ids::{BudgetId, TenantId};
-use only1mcp_domain::ledger::{
-    EarlierUsage, LimitId, OpeningBalances, OpeningShare, Period, budgets_of_cost,
-};
+use only1mcp_domain::ledger::{EarlierUsage, LimitId, OpeningBalances, OpeningShare, budgets_of_cost};
 use only1mcp_domain::model::{Budget, Measure, NodeRole};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
@@ -17,6 +15,7 @@ use only1mcp_totals::{CostHistory, Posting};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Duration, sleep};
 
+use crate::costs::repair::counted::{charged_tokens, opening_period};
 use crate::costs::source::{PortSource, TOO_LARGE};
 use crate::error::AdminError;
 use crate::ports::Ports;
@@ -122,30 +121,6 @@ async fn count(ports: &Ports, tenant: &TenantId) -> Result<(), String> {
         }
     }
     Ok(())
-}
-
-/// Returns the period whose opening balance includes a call, provided that the call is in the budget's scope.
-pub(crate) fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Period> {
-    let EarlierUsage { period, through, .. } = budget.earlier?;
-    let limit = LimitId::Budget(budget.id.clone());
-    let is_charged_elsewhere = call
-        .charges
-        .iter()
-        .any(|charge| charge.account.limit == limit && charge.account.start != period.start);
-    (call.kind == CostKind::Call
-        && call.audit_index <= through
-        && period.contains(call.log_time)
-        && !is_charged_elsewhere)
-        .then_some(period)
-}
-
-/// Returns the record's tokens, including estimates without a price, which only a call's charges state.
-pub(crate) fn charged_tokens(record: &CostRecord) -> i128 {
-    let charges = record
-        .charges
-        .iter()
-        .filter(|charge| record.cost.is_some() && charge.measure == Some(Measure::Tokens));
-    charges.map(|charge| charge.amount).fold(record.counted_tokens(), i128::max)
 }
 
 /// Reads the tenant's records in `recorded` once for all its budgets that are counting in `state`, which may be a dry run.

@@ -162,7 +162,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    pub(crate) fn record(kind: CostKind, charges: &[(&str, Option<Measure>, i128)]) -> CostRecord {
+    fn record(kind: CostKind, charges: &[(&str, Option<Measure>, i128)]) -> CostRecord {
         let tenant = TenantId::new("acme").unwrap();
         let charge = |(limit, measure, amount): &(&str, Option<Measure>, i128)| CostCharge {
             account: AccountKey {

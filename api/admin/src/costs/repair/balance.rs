@@ -8,12 +8,11 @@ use only1mcp_domain::cost::{
 use only1mcp_domain::ids::{AuditIndex, DiscountId};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Condition, CostHistory, Dimension, Selection, first_position};
+use only1mcp_totals::{Condition, CostHistory, Dimension, Selection, TotalsError, first_position};
 
+use super::counted::charged_tokens;
 use super::pace::Pace;
-use crate::budgets::earlier::charged_tokens;
-use crate::costs::source::{PortSource, TOO_LARGE};
-use crate::error::AdminError;
+use super::source::{PeriodTooLong, RepairSource};
 
 /// The corrected records of a period that one request keeps in memory.
 const CORRECTED_MAX: usize = 500_000;
@@ -46,8 +45,8 @@ pub(crate) struct Balance {
 }
 
 impl Balance {
-    pub(super) fn as_posted(record: &CostRecord) -> Result<Self, AdminError> {
-        let (amount, tokens) = (record.amount().map_err(|_| TOO_LARGE)?, charged_tokens(record));
+    pub(super) fn as_posted(record: &CostRecord) -> Result<Self, TotalsError> {
+        let (amount, tokens) = (record.amount().map_err(|_| TotalsError::Overflow)?, charged_tokens(record));
         Ok(Self { amount, tokens, basis: Some(record.basis()), ..Self::default() })
     }
 
@@ -74,10 +73,10 @@ pub(crate) struct Corrections {
 
 impl Corrections {
     /// Reads the corrections of the records in `from..to`. Days without any are skipped by their totals.
-    pub(crate) async fn read(
-        history: &CostHistory<'_, PortSource<'_>>,
+    pub(crate) async fn read<S: RepairSource>(
+        history: &CostHistory<'_, S>,
         (from, to): (TimestampMs, TimestampMs),
-    ) -> Result<Self, AdminError> {
+    ) -> Result<Self, S::Error> {
         let filter = [Condition { dimension: Dimension::Kind, value: CostKind::Correction.text() }];
         let (mut all, mut next, end) = (Self::default(), first_position(from), history.now().plus_ms(1));
         loop {
@@ -96,7 +95,8 @@ impl Corrections {
                     if let Some(original) =
                         record.corrects.filter(|of| (from..to).contains(&of.at.min(record.log_time)))
                     {
-                        all.add(key_of(original), record, CORRECTED_MAX)?;
+                        all.add(key_of(original), record)?;
+                        all.check_size(CORRECTED_MAX)?;
                     }
                 }
                 if page.iter().all(|record| record.corrects.is_none()) {
@@ -106,10 +106,12 @@ impl Corrections {
         }
     }
 
-    fn add(&mut self, original: RecordKey, correction: &CostRecord, max: usize) -> Result<(), AdminError> {
+    fn add(&mut self, original: RecordKey, correction: &CostRecord) -> Result<(), TotalsError> {
         let Changes { net, has_adjustment, charges } = self.by_record.entry(original).or_default();
-        net.amount =
-            correction.amount().and_then(|amount| net.amount.checked_add(amount)).map_err(|_| TOO_LARGE)?;
+        net.amount = correction
+            .amount()
+            .and_then(|amount| net.amount.checked_add(amount))
+            .map_err(|_| TotalsError::Overflow)?;
         net.tokens = net.tokens.saturating_add(correction.counted_tokens());
         correction.charges.iter().for_each(|charge| add_charge(charges, charge));
         charges.shrink_to_fit();
@@ -121,21 +123,21 @@ impl Corrections {
             net.prices = (!of.lines.is_empty())
                 .then(|| Prices { lines: of.lines.clone(), discounts: of.discounts.clone() });
         }
-        if self.by_record.len() > max {
-            let problem = format!("has more than {max} corrected records: choose a shorter one");
-            return Err(AdminError::invalid("period", problem));
-        }
         Ok(())
     }
 
+    fn check_size(&self, max: usize) -> Result<(), PeriodTooLong> {
+        if self.by_record.len() > max { Err(PeriodTooLong { max }) } else { Ok(()) }
+    }
+
     /// Returns the record's balance, and what it has posted on each account.
-    pub(crate) fn applied_to(&self, record: &CostRecord) -> Result<(Balance, Vec<CostCharge>), AdminError> {
+    pub(crate) fn applied_to(&self, record: &CostRecord) -> Result<(Balance, Vec<CostCharge>), TotalsError> {
         let (posted, mut charges) = (Balance::as_posted(record)?, record.charges.clone());
         let Some(changes) = self.by_record.get(&key_of(CostPosition::of(record))) else {
             return Ok((posted, charges));
         };
         changes.charges.iter().for_each(|charge| add_charge(&mut charges, charge));
-        let amount = posted.amount.checked_add(changes.net.amount).map_err(|_| TOO_LARGE)?;
+        let amount = posted.amount.checked_add(changes.net.amount).map_err(|_| TotalsError::Overflow)?;
         let basis =
             if changes.has_adjustment { changes.net.basis } else { posted.basis.filter(|_| amount.0 != 0) };
         let tokens = posted.tokens.saturating_add(changes.net.tokens);
@@ -152,16 +154,33 @@ fn add_charge(charges: &mut Vec<CostCharge>, charge: &CostCharge) {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_domain::ids::{NodeId, TenantId};
+
     use super::*;
 
     #[test]
     fn only_distinct_records_count_toward_the_bound() {
-        let (mut all, correction) =
-            (Corrections::default(), crate::costs::correct::tests::record(CostKind::Correction, &[]));
+        let correction = CostRecord {
+            tenant: TenantId::system(),
+            log_time: TimestampMs(5),
+            audit_index: AuditIndex(6),
+            part: 0,
+            kind: CostKind::Correction,
+            node: NodeId(1),
+            call: None,
+            observed_at: TimestampMs(5),
+            cost: None,
+            charges: Vec::new(),
+            corrects: None,
+            adjustment: None,
+        };
+        let mut all = Corrections::default();
         for index in [1, 2, 2] {
-            all.add((AuditIndex(index), 0), &correction, 2).unwrap();
+            all.add((AuditIndex(index), 0), &correction).unwrap();
         }
-        let error = all.add((AuditIndex(3), 0), &correction, 2).unwrap_err();
+        all.check_size(2).unwrap();
+        all.add((AuditIndex(3), 0), &correction).unwrap();
+        let error = all.check_size(2).unwrap_err();
         assert!(error.to_string().contains("choose a shorter one"), "{error}");
     }
 }

@@ -13,7 +13,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use super::balance::Balance;
-use crate::budgets::earlier::opening_period;
+use super::counted::opening_period;
 
 pub(crate) struct Difference<'a> {
     pub(crate) state: &'a State,

@@ -5,25 +5,22 @@ use only1mcp_domain::cost::{AdjustmentKind, Correction, CostKind, CostPosition, 
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::log;
-use only1mcp_totals::{Condition, CostHistory, Scan};
+use only1mcp_totals::{Condition, CostHistory, Scan, TotalsError};
 use prost::Message as _;
 
 use super::balance::{Balance, Corrections};
 use super::difference::Difference;
 use super::reprice::Repricer;
+use super::source::RepairSource;
 use super::summary::{Skip, Summary};
-use crate::core::Core;
-use crate::costs::period;
-use crate::costs::source::PortSource;
-use crate::error::AdminError;
 
-pub(super) struct Repair<'a> {
-    pub(super) core: &'a Core,
+pub(super) struct Repair<'a, S> {
+    pub(super) zones: &'a dyn Zones,
     pub(super) state: &'a State,
     pub(super) tenant: &'a TenantId,
-    pub(super) history: &'a CostHistory<'a, PortSource<'a>>,
+    pub(super) history: &'a CostHistory<'a, S>,
     pub(super) earlier: &'a Corrections,
     pub(super) action: AdjustmentKind,
     pub(super) period: (TimestampMs, TimestampMs),
@@ -48,27 +45,28 @@ impl Planned {
     }
 }
 
-pub(super) struct Planner<'a> {
-    repair: &'a Repair<'a>,
-    scan: Scan<'a, PortSource<'a>>,
-    repricer: Option<Repricer<'a>>,
+pub(super) struct Planner<'a, S> {
+    repair: &'a Repair<'a, S>,
+    scan: Scan<'a, S>,
+    repricer: Option<Repricer<'a, S>>,
     pub(super) records_read: u64,
 }
 
-impl<'a> Planner<'a> {
-    pub(super) fn new(repair: &'a Repair<'a>) -> Result<Self, AdminError> {
-        let Repair { core, state, tenant, period: (mut from, to), .. } = *repair;
+impl<'a, S: RepairSource> Planner<'a, S> {
+    pub(super) fn new(repair: &'a Repair<'a, S>) -> Result<Self, S::Error> {
+        let Repair { zones, state, tenant, period: (mut from, to), .. } = *repair;
         let is_reprice = repair.action == AdjustmentKind::Reprice;
         if is_reprice && from <= state.log_time {
-            from = period::containing(&*core.ports.zones, "UTC", PeriodKind::Month, from)?.start;
+            from = zones.period("UTC", PeriodKind::Month, from).ok_or(TotalsError::OutsideCalendar)?.start;
         }
         let counted_from = repair.history.expired_since(from).unwrap_or(from);
-        let repricer = is_reprice.then(|| Repricer::new(core, state, tenant, counted_from));
+        let repricer =
+            is_reprice.then(|| Repricer::new(repair.history.source(), state, tenant, counted_from));
         Ok(Self { repair, scan: repair.history.scan(from, to), repricer, records_read: 0 })
     }
 
     /// Returns the corrections for the next page, and `None` at the end. Skipped records are added to `summary`.
-    pub(super) async fn next(&mut self, summary: &mut Summary) -> Result<Option<Vec<Planned>>, AdminError> {
+    pub(super) async fn next(&mut self, summary: &mut Summary) -> Result<Option<Vec<Planned>>, S::Error> {
         let Some(page) = self.scan.page().await? else { return Ok(None) };
         let mut planned = Vec::new();
         for record in &page {
@@ -90,8 +88,8 @@ impl<'a> Planner<'a> {
         &mut self,
         record: &CostRecord,
         summary: &mut Summary,
-    ) -> Result<Option<Planned>, AdminError> {
-        let Repair { core, state, action, earlier, .. } = *self.repair;
+    ) -> Result<Option<Planned>, S::Error> {
+        let Repair { zones, state, action, earlier, .. } = *self.repair;
         let (before, posted) = earlier.applied_to(record)?;
         if !self.is_selected(record, &before).await? {
             return Ok(None);
@@ -101,7 +99,7 @@ impl<'a> Planner<'a> {
             None if action == AdjustmentKind::Refund => Ok(Balance::refunded()),
             None => Ok(Balance::as_posted(record)?),
         };
-        let (zones, position) = (&*core.ports.zones, CostPosition::of(record));
+        let position = CostPosition::of(record);
         let corrections = after.map(|after| {
             Difference { state, zones, record, posted: &posted, before: &before, after: &after }
                 .corrections(action)
@@ -120,7 +118,7 @@ impl<'a> Planner<'a> {
 
     /// A repriced call is selected by its present basis and model. Except for a refund its first ones count too, so that the
     /// filter of a mistaken repair finds the same calls again.
-    async fn is_selected(&self, record: &CostRecord, balance: &Balance) -> Result<bool, AdminError> {
+    async fn is_selected(&self, record: &CostRecord, balance: &Balance) -> Result<bool, S::Error> {
         let Repair { history, filter, action, .. } = *self.repair;
         let as_posted = history.matches(record, filter).await?;
         let Some(prices) = &balance.prices else { return Ok(as_posted) };

@@ -18,6 +18,8 @@ use super::pace::Pace;
 use super::plan::{Planned, Repair};
 use super::summary::{Skip, Summary};
 use crate::call::AdminCall;
+use crate::core::Core;
+use crate::costs::source::PortSource;
 use crate::error::{self, AdminError};
 use crate::ports::View;
 use crate::statements::{newest, step_deadline};
@@ -25,7 +27,8 @@ use crate::statements::{newest, step_deadline};
 const BATCH_BYTES_MAX: usize = limits::ENTRY_BYTES_MAX / 4;
 
 pub(super) struct Poster<'a> {
-    repair: &'a Repair<'a>,
+    core: &'a Core,
+    repair: &'a Repair<'a, PortSource<'a>>,
     call: &'a AdminCall,
     reason: &'a str,
     /// The state up to which `corrected` is complete.
@@ -40,12 +43,14 @@ pub(super) struct Poster<'a> {
 
 impl<'a> Poster<'a> {
     pub(super) fn new(
-        repair: &'a Repair<'a>,
+        core: &'a Core,
+        repair: &'a Repair<'a, PortSource<'a>>,
         call: &'a AdminCall,
         reason: &'a str,
         seen: Arc<State>,
     ) -> Self {
         Self {
+            core,
             repair,
             call,
             reason,
@@ -72,7 +77,7 @@ impl<'a> Poster<'a> {
     }
 
     pub(super) async fn flush(&mut self, posted: &mut Summary) -> Result<(), AdminError> {
-        let (core, mut batch) = (self.repair.core, std::mem::take(&mut self.batch));
+        let (core, mut batch) = (self.core, std::mem::take(&mut self.batch));
         (self.batch_corrections, self.batch_bytes) = (0, 0);
         // Each round posts the batch, or finds that another request has posted one.
         while let Some(first) = batch.first().map(|first| key_of(first.record)) {
@@ -114,7 +119,7 @@ impl<'a> Poster<'a> {
 
     /// Returns false if another correction came first.
     async fn propose(&self, view: &View, batch: &[Planned]) -> Result<bool, AdminError> {
-        let Repair { core, tenant, .. } = *self.repair;
+        let (core, tenant) = (self.core, self.repair.tenant);
         let command = Command::CorrectCosts(Box::new(CorrectCosts {
             tenant: tenant.clone(),
             if_revision: view.state.corrections_revision(tenant),

@@ -11,19 +11,16 @@ use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, 
 use only1mcp_domain::time::TimestampMs;
 
 use super::balance::{Balance, Prices};
+use super::source::RepairSource;
 use super::summary::Skip;
-use crate::audit::scan;
-use crate::audit_event::decode_event;
-use crate::core::Core;
-use crate::error::AdminError;
 
 /// A record has only the end of its call. The start is looked up if prices changed within this time before it.
 const CALL_MS_MAX: u64 = 3_600_000;
 /// The audit events that one lookup reads, because the next records need them too.
 const EVENTS_AHEAD: u64 = 255;
 
-pub(super) struct Repricer<'a> {
-    core: &'a Core,
+pub(super) struct Repricer<'a, S> {
+    source: &'a S,
     state: &'a State,
     tenant: &'a TenantId,
     book: PriceBook,
@@ -35,15 +32,15 @@ pub(super) struct Repricer<'a> {
     durations_ms: BTreeMap<u64, u64>,
 }
 
-impl<'a> Repricer<'a> {
+impl<'a, S: RepairSource> Repricer<'a, S> {
     pub(super) fn new(
-        core: &'a Core,
+        source: &'a S,
         state: &'a State,
         tenant: &'a TenantId,
         counted_from: TimestampMs,
     ) -> Self {
         Self {
-            core,
+            source,
             state,
             tenant,
             book: PriceBook::of(state),
@@ -65,7 +62,7 @@ impl<'a> Repricer<'a> {
         &mut self,
         record: &CostRecord,
         now: &Balance,
-    ) -> Result<Result<Balance, Skip>, AdminError> {
+    ) -> Result<Result<Balance, Skip>, S::Error> {
         let Some(cost) = record.cost.as_deref() else { return Ok(Err(Skip::NoCall)) };
         if now.is_refunded {
             return Ok(Err(Skip::Refunded));
@@ -93,16 +90,10 @@ impl<'a> Repricer<'a> {
         )
     }
 
-    async fn duration_ms(&mut self, index: u64) -> Result<u64, AdminError> {
+    async fn duration_ms(&mut self, index: u64) -> Result<u64, S::Error> {
         if !self.durations_ms.contains_key(&index) {
             let last = index.saturating_add(EVENTS_AHEAD).min(self.state.chain.index.0);
-            self.durations_ms.clear();
-            for event in scan(self.core, index, last, false).await? {
-                let details = decode_event(&event).map(|decoded| decoded.details).unwrap_or_default();
-                let found = details.iter().find(|(name, _)| name == "duration_ms");
-                self.durations_ms
-                    .insert(event.index.0, found.and_then(|(_, ms)| ms.parse().ok()).unwrap_or(0));
-            }
+            self.durations_ms = self.source.durations_ms(index, last).await?;
         }
         Ok(self.durations_ms.get(&index).copied().unwrap_or(0))
     }

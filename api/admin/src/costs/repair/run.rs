@@ -84,9 +84,9 @@ pub(crate) async fn repair(
             0 => Corrections::default(),
             _ => Corrections::read(history, period).await?,
         };
-        let filter = &scope.conditions()?;
+        let (zones, filter) = (&*core.ports.zones, &scope.conditions()?);
         let repair =
-            Repair { core, state, tenant, history, earlier: &earlier, action, period, filter, through };
+            Repair { zones, state, tenant, history, earlier: &earlier, action, period, filter, through };
         let mut response = Box::pin(preview(&repair, &outlet)).await?;
         if !message.preview_token.is_empty() && message.preview_token != response.preview_token {
             return Err(AdminError::PreviewOutdated);
@@ -94,13 +94,16 @@ pub(crate) async fn repair(
         if message.post {
             outlet.send(response.clone()).await?;
             response.posted =
-                Some(Box::pin(post(&repair, &call, &view, &message.reason, &response, &outlet)).await?);
+                Some(Box::pin(post(core, &repair, &call, &view, &message.reason, &response, &outlet)).await?);
         }
         outlet.send(pb::RepairCostsResponse { done: true, ..response }).await
     }))
 }
 
-async fn preview(repair: &Repair<'_>, outlet: &Outlet) -> Result<pb::RepairCostsResponse, AdminError> {
+async fn preview(
+    repair: &Repair<'_, PortSource<'_>>,
+    outlet: &Outlet,
+) -> Result<pb::RepairCostsResponse, AdminError> {
     let (mut planner, mut summary, mut digest) = (Planner::new(repair)?, Summary::default(), Sha3::default());
     while let Some(page) = planner.next(&mut summary).await? {
         for planned in &page {
@@ -119,7 +122,8 @@ async fn preview(repair: &Repair<'_>, outlet: &Outlet) -> Result<pb::RepairCosts
 }
 
 async fn post(
-    repair: &Repair<'_>,
+    core: &Core,
+    repair: &Repair<'_, PortSource<'_>>,
     call: &AdminCall,
     view: &View,
     reason: &str,
@@ -127,7 +131,7 @@ async fn post(
     outlet: &Outlet,
 ) -> Result<pb::CostRepairSummary, AdminError> {
     let (mut planner, mut posted) = (Planner::new(repair)?, Summary::default());
-    let mut poster = Poster::new(repair, call, reason, view.state.clone());
+    let mut poster = Poster::new(core, repair, call, reason, view.state.clone());
     while let Some(page) = planner.next(&mut posted).await? {
         for planned in page {
             poster.push(planned, &mut posted).await?;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_tables::costs::record_id;
 
 use super::plan::Planned;
-use crate::costs::id;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Skip {
@@ -80,7 +80,7 @@ impl Summary {
                 reason: reason.to_owned(),
                 explanation: explanation.to_owned(),
                 records: *records,
-                example: id::format(*first),
+                example: record_id(*first),
             }
         });
         pb::CostRepairSummary {
