@@ -88,5 +88,5 @@ pub use rpc::SERVICES;
 pub use schedules::ScheduledReports;
 pub use statements::NodeStatements;
 pub use subjects::key_table::key_table_pages;
-pub use traffic::follow::maintain_call_summaries;
+pub use traffic::port::maintain_call_summaries;
 pub use trail_columns::maintain_audit_columns;

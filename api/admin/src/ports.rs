@@ -11,7 +11,7 @@ pub use only1mcp_cluster::{
     AuditReadError, Committed, MembershipError, NodeRecall, NotEncrypted, Opened, PersonalPort, ProposeError,
     ReadError, Recalled, RetentionDue, Scrub, View,
 };
-pub use only1mcp_cluster::{ChunkedFile, SegmentPayloads};
+pub use only1mcp_cluster::{ChunkedFile, SegmentPayloads, TotalsPort};
 use only1mcp_domain::activity::{AuditRead, Caller};
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
@@ -500,23 +500,6 @@ pub trait ProofPort: Send + Sync + 'static {
     fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, AuditReadError>>;
 
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
-}
-
-/// This node's store of derived files: cost totals, call summaries and columns. Any of them may be lost. Errors are texts
-/// for this node's log.
-pub trait TotalsPort: only1mcp_cluster::derived::Files + 'static {
-    /// Errors: the file is damaged, or the disk failed.
-    fn read(&self, key: TotalsKey) -> BoxFuture<'_, Result<Option<Vec<u8>>, String>>;
-
-    /// Replaces what is stored under `key`. It may be called concurrently for one key.
-    fn write(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, Result<(), String>>;
-
-    /// Opens a file that [`Self::write_chunks`] wrote; `None` if it does not exist. It blocks.
-    /// Errors: the file is damaged or has no chunks, or the disk failed.
-    fn open(&self, key: TotalsKey) -> Result<Option<Box<dyn ChunkedFile>>, String>;
-
-    /// Works as [`Self::write`]. Each chunk is compressed, encrypted and checked by itself.
-    fn write_chunks(&self, key: TotalsKey, chunks: Vec<Vec<u8>>) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// All ports that the services need.

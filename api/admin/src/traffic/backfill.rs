@@ -8,20 +8,29 @@ use only1mcp_cluster::derived::{Built, FileKey, Files, Kind, KindInfo, Plan, Val
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::time::HOUR_MS;
 
-use super::scan::TrailScan;
 use super::store::{Slice, Store, slice_of};
 use super::summary::ByTenant;
-use crate::core::Core;
-use crate::error::AdminError;
-use crate::ports::Ports;
-use crate::progress::is_catching_up;
+use super::trail::{Traffic, Trail, TrailError};
 
-pub(super) struct CallSummaries(pub(super) Arc<Core>);
+/// Requests do not read the trail instead.
+pub(super) const INFO: KindInfo = KindInfo {
+    name: "call_summaries",
+    code: "CALL_SUMMARIES_BEHIND",
+    value: Value::Essential,
+    position: |key| slice_of(key).map(position),
+};
 
-/// Has missing summaries built, also those that need downloads from the archive.
-pub(super) fn request(ports: &Ports) {
-    ports.traffic.is_missed.store(true, Ordering::Relaxed);
-    ports.derived.replan(CallSummaries::INFO.name);
+pub(super) struct CallSummaries<T> {
+    pub(super) traffic: Arc<Traffic>,
+    pub(super) trail: Arc<T>,
+}
+
+impl Traffic {
+    /// Has missing summaries built, also those that need downloads from the archive.
+    pub(super) fn request_backfill(&self) {
+        self.live.is_missed.store(true, Ordering::Relaxed);
+        self.scheduler.replan(INFO.name);
+    }
 }
 
 /// All hours come before all days, because the last day is added up from its hours.
@@ -30,32 +39,26 @@ fn position(slice: Slice) -> u64 {
     number
 }
 
-impl Kind for CallSummaries {
+impl<T: Trail> Kind for CallSummaries<T> {
     type Unit = Slice;
     type Version = (u64, u64, usize, Option<Secret32>);
-    /// Requests do not read the trail instead.
-    const INFO: KindInfo = KindInfo {
-        name: "call_summaries",
-        code: "CALL_SUMMARIES_BEHIND",
-        value: Value::Essential,
-        position: |key| slice_of(key).map(position),
-    };
+    const INFO: KindInfo = INFO;
 
     fn files(&self) -> &dyn Files {
-        &*self.0.ports.totals
+        &*self.traffic.files
     }
 
     fn version(&self) -> Self::Version {
-        let state = self.0.ports.cluster.view().state;
-        let first_day = Store::new(&*self.0.ports.totals, &state).first_day;
+        let state = self.trail.state();
+        let first_day = Store::new(&*self.traffic.files, &state).first_day;
         (self.current_hour(), first_day, state.purged_tenants().count(), state.derived_files_key())
     }
 
     async fn plan(&self, stored: &BTreeSet<FileKey>) -> Result<Plan<Slice>, String> {
-        let Ports { cluster, totals, traffic, .. } = &self.0.ports;
-        let (store, mut plan) = (Store::new(&**totals, &cluster.view().state), Plan::default());
+        let Traffic { files, live, .. } = &*self.traffic;
+        let (store, mut plan) = (Store::new(&**files, &self.trail.state()), Plan::default());
         let (is_missed, archived_until) =
-            (traffic.is_missed.load(Ordering::Relaxed), cluster.costs_archived_until());
+            (live.is_missed.load(Ordering::Relaxed), self.trail.archived_until());
         for slice in store.slices_before(self.current_hour()) {
             store.remove_purged(slice, stored).await?;
             if store.is_among(slice, stored) {
@@ -65,14 +68,14 @@ impl Kind for CallSummaries {
             }
         }
         if is_missed && plan.missing.is_empty() {
-            traffic.is_missed.store(false, Ordering::Relaxed);
+            live.is_missed.store(false, Ordering::Relaxed);
         }
         plan.obsolete = stored.iter().copied().filter(|key| store.is_obsolete(key)).collect();
         Ok(plan)
     }
 
     async fn build(&self, slice: &Slice) -> Result<Built, String> {
-        let store = Store::new(&*self.0.ports.totals, &self.0.ports.cluster.view().state);
+        let store = Store::new(&*self.traffic.files, &self.trail.state());
         // Log time was rewound since the plan.
         if slice.hours().end > self.current_hour() {
             return Ok(Built::Done);
@@ -83,8 +86,8 @@ impl Kind for CallSummaries {
         };
         let summaries = match sum {
             Some(sum) => sum,
-            None => match summarize(&self.0, *slice).await {
-                Err(error) if is_catching_up(&error) => return Ok(Built::Waiting),
+            None => match summarize(&*self.trail, *slice).await {
+                Err(error) if error.is_catching_up => return Ok(Built::Waiting),
                 read => read.map_err(|error| error.to_string())?,
             },
         };
@@ -92,19 +95,19 @@ impl Kind for CallSummaries {
     }
 }
 
-impl CallSummaries {
+impl<T: Trail> CallSummaries<T> {
     /// Returns the hour that is counted in memory.
     fn current_hour(&self) -> u64 {
-        let counted = self.0.ports.traffic.progress.borrow().hour;
-        counted.min(self.0.ports.cluster.view().state.log_time.0 / HOUR_MS)
+        let counted = self.traffic.live.progress.borrow().hour;
+        counted.min(self.trail.state().log_time.0 / HOUR_MS)
     }
 }
 
 /// Reads a slice that has ended from the trail.
-async fn summarize(core: &Core, slice: Slice) -> Result<ByTenant, AdminError> {
-    let head = core.ports.cluster.view().state.chain.index.0;
-    let (mut scan, mut summaries) = (TrailScan::start(core, slice.period_ms()).await?, ByTenant::new());
-    while let Some(batch) = scan.next(core, head).await? {
+async fn summarize(trail: &impl Trail, slice: Slice) -> Result<ByTenant, TrailError> {
+    let head = trail.state().chain.index.0;
+    let (mut scan, mut summaries) = (trail.start(slice.period_ms()).await?, ByTenant::new());
+    while let Some(batch) = trail.next(&mut scan, head).await? {
         batch.add_to(&mut summaries);
         tokio::task::yield_now().await;
     }

@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, timeout};
 
-use super::scan::Batch;
 use super::summary::{ByTenant, Summary, Timeline};
+use super::trail::Batch;
 
 /// How long a request waits for the newest events to be counted.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,7 +45,7 @@ pub(super) struct Progress {
     pub(super) audit_index: u64,
 }
 
-/// What a node's requests share with [`crate::maintain_call_summaries`].
+/// What a node's requests share with the background task.
 #[derive(Default)]
 pub struct LiveTraffic {
     current: Mutex<(u64, ByTenant)>,

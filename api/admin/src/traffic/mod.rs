@@ -4,12 +4,15 @@
 //! Log time never decreases, so those never change. `report.rs` adds them up.
 
 mod backfill;
-pub(crate) mod follow;
+mod follow;
 mod latency;
 mod live;
+mod period;
+pub(crate) mod port;
 pub(crate) mod report;
 mod scan;
 mod store;
 mod summary;
+mod trail;
 
 pub use live::LiveTraffic;

@@ -2,20 +2,17 @@
 
 use std::cmp::Reverse;
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::PAGE_ROWS_MAX;
-use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+use only1mcp_domain::time::{HOUR_MS, MINUTE_MS};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::ReportingCalendar;
-use prost::Message;
 
-use super::live::{Progress, StoredSum, SumKey};
-use super::store::{Slice, Store};
-use super::summary::{Counts, Summary, SummaryHead, Table, Timeline};
+use super::period::PeriodSum;
+use super::port::traffic;
+use super::summary::{Counts, Table, Timeline};
 use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -80,88 +77,21 @@ async fn add_up(
         return Ok(pb::SummarizeCallsResponse { read: core.read_info(&view), ..Default::default() });
     }
 
-    let (traffic, now_ms) = (&core.ports.traffic, view.state.log_time.0);
-    let hour = now_ms / HOUR_MS;
-    let is_counted = traffic.reach(Progress { hour, audit_index: view.state.chain.index.0 }).await;
-    let store = Store::new(&*core.ports.totals, &view.state);
-    let mut reader = Reader { store, tenant: &tenant, missing_hours: u64::from(!is_counted) };
-    let first_hour =
-        if days == 1 { hour.saturating_sub(23) } else { (hour / 24).saturating_sub(days - 1) * 24 };
-    let period_ms = first_hour * HOUR_MS..(now_ms + 1).next_multiple_of(MINUTE_MS);
-
-    let [from_ms, to_ms] = [period_ms.start, period_ms.end].map(|ms| ms.saturating_sub(days * DAY_MS));
-    let has_previous = from_ms / DAY_MS >= reader.store.first_day;
-
-    let live = traffic.summary(hour, &tenant);
-    // The hour may have ended since the state was read. Then it is stored.
-    let end_hour = hour + u64::from(is_counted && live.is_none());
-    let key = SumKey { tenant: tenant.clone(), days, hours: first_hour..end_hour, has_previous };
-    let stored = if let Some(stored) = traffic.kept_sum(&key) {
-        stored
-    } else {
-        let previous_hours = has_previous.then(|| from_ms / DAY_MS * 24..to_ms.div_ceil(DAY_MS) * 24);
-        let stored = Arc::new(Box::pin(reader.sum(first_hour..end_hour, previous_hours)).await);
-        if reader.missing_hours == 0 {
-            traffic.keep_sum(key, stored.clone());
-        }
-        stored
-    };
-    let mut sum = stored.period.clone();
-    sum.add(live.unwrap_or_default());
-    if reader.missing_hours > 0 {
-        super::backfill::request(&core.ports);
-    }
+    let PeriodSum { period_ms, sum, previous_ms, stored, missing_hours } =
+        traffic(&core.ports).add_up(&view.state, &tenant, days).await;
     Ok(pb::SummarizeCallsResponse {
         read: core.read_info(&view),
         steps: steps(&sum.timeline, &period_ms, days, &calendar),
         period: Some(figures(&sum.timeline, period_ms)),
-        previous: has_previous.then(|| figures(&stored.previous, from_ms..to_ms)),
+        previous: previous_ms.map(|period_ms| figures(&stored.previous, period_ms)),
         active_principals: sum.principals.rows.len() as u64,
         lists_truncated: [&sum.tools, &sum.principals, &sum.upstreams].iter().any(|table| table.is_truncated),
         tools: ranked(sum.tools, top_max),
         principals: ranked(sum.principals, top_max),
         upstreams: ranked(sum.upstreams, usize::MAX),
         reasons: ranked(sum.reasons, usize::MAX),
-        missing_hours: u32::try_from(reader.missing_hours).unwrap_or(u32::MAX),
+        missing_hours: u32::try_from(missing_hours).unwrap_or(u32::MAX),
     })
-}
-
-struct Reader<'a> {
-    store: Store<'a>,
-    tenant: &'a TenantId,
-    missing_hours: u64,
-}
-
-impl Reader<'_> {
-    async fn sum(&mut self, hours: Range<u64>, previous_hours: Option<Range<u64>>) -> StoredSum {
-        let mut sum = StoredSum::default();
-        self.read(hours, |summary: Summary| sum.period.add(summary)).await;
-        self.read(previous_hours.unwrap_or_default(), |head: SummaryHead| sum.previous.add(head.timeline))
-            .await;
-        sum
-    }
-
-    /// Passes the summaries that cover `hours` to `add`: those of whole days where they exist.
-    async fn read<M: Message + Default>(&mut self, hours: Range<u64>, mut add: impl FnMut(M)) {
-        for day in hours.start / 24..hours.end.div_ceil(24) {
-            let of_day = Slice::Day(day).hours();
-            let wanted = of_day.start.max(hours.start)..of_day.end.min(hours.end);
-            if wanted == of_day
-                && let Some(summary) = self.store.load(Slice::Day(day), self.tenant).await
-            {
-                add(summary);
-            } else if day < self.store.yesterday() {
-                self.missing_hours += wanted.end - wanted.start;
-            } else {
-                for hour in wanted {
-                    match self.store.load(Slice::Hour(hour), self.tenant).await {
-                        Some(summary) => add(summary),
-                        None => self.missing_hours += 1,
-                    }
-                }
-            }
-        }
-    }
 }
 
 fn counts(Counts { calls, refusals, errors }: Counts) -> Option<pb::CallCounts> {

@@ -8,7 +8,8 @@ use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_tables::Completion;
 
-use super::summary::{ByTenant, Counts, Observation};
+use super::summary::{Counts, Observation};
+use super::trail::Batch;
 use crate::audit::admission_search::{AdmissionSearch, CallOrigin, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
 use crate::audit_event::{decode_event_borrowed, decode_in_order};
@@ -18,19 +19,7 @@ use crate::error::AdminError;
 /// The kinds of items that summaries list by name.
 const NAMED_KINDS: [&str; 2] = ["tool", "model"];
 
-/// The observations of consecutive events.
-#[derive(Default)]
-pub(super) struct Batch(Vec<(TenantId, Observation)>);
-
-impl Batch {
-    pub(super) fn add_to(self, summaries: &mut ByTenant) {
-        for (tenant, observation) in self.0 {
-            summaries.entry(tenant).or_default().record(observation);
-        }
-    }
-}
-
-pub(super) struct TrailScan {
+pub struct TrailScan {
     period_ms: Range<u64>,
     probe: Probe,
     /// The first event that was neither read nor skipped.
@@ -60,8 +49,6 @@ impl TrailScan {
         Ok(Self { period_ms, probe, next, admissions: AdmissionSearch::new(None) })
     }
 
-    /// Reads the next events up to `head`. Returns `None` if there are none in the period. After an error the scan must
-    /// not be continued.
     pub(super) async fn next(&mut self, core: &Core, head: u64) -> Result<Option<Batch>, AdminError> {
         let mut left = Span { from: self.next, to: head };
         if left.is_empty() {

@@ -6,16 +6,16 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use only1mcp_cluster::TotalsPort;
+use only1mcp_cluster::derived::FileKey;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{DAY_MS, HOUR_MS};
-use only1mcp_totals::TotalsKey;
 use prost::Message;
 
 use super::summary::{ByTenant, Summary};
-use crate::ports::TotalsPort;
 
 /// The longest period of a report, and the one before it.
 const DAYS_KEPT_MAX: u64 = 60;
@@ -90,7 +90,7 @@ impl<'a> Store<'a> {
         slice.period_ms().end > self.formed_at_ms
     }
 
-    fn key(&self, slice: Slice, name: &str) -> TotalsKey {
+    fn key(&self, slice: Slice, name: &str) -> FileKey {
         let (day, slot) = match slice {
             Slice::Hour(hour) => (hour / 24, FIRST_HOUR_SLOT + u8::try_from(hour % 24).unwrap_or_default()),
             Slice::Day(day) => (day, DAY_SLOT),
@@ -162,16 +162,12 @@ impl<'a> Store<'a> {
             .collect()
     }
 
-    pub(super) fn is_among(&self, slice: Slice, stored: &BTreeSet<TotalsKey>) -> bool {
+    pub(super) fn is_among(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> bool {
         stored.contains(&self.key(slice, MANIFEST))
     }
 
-    pub(super) async fn remove_purged(
-        &self,
-        slice: Slice,
-        stored: &BTreeSet<TotalsKey>,
-    ) -> Result<(), String> {
-        let mut keys: Vec<TotalsKey> = self.purged.iter().map(|tenant| self.key(slice, tenant)).collect();
+    pub(super) async fn remove_purged(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> Result<(), String> {
+        let mut keys: Vec<FileKey> = self.purged.iter().map(|tenant| self.key(slice, tenant)).collect();
         keys.retain(|key| stored.contains(key));
         if keys.is_empty() {
             return Ok(());
@@ -186,7 +182,7 @@ impl<'a> Store<'a> {
     }
 
     /// Summaries of the future are from before a rewind.
-    pub(super) fn is_obsolete(&self, key: &TotalsKey) -> bool {
+    pub(super) fn is_obsolete(&self, key: &FileKey) -> bool {
         match slice_of(key) {
             Some(Slice::Hour(hour)) => !(self.yesterday()..=self.today + 1).contains(&(hour / 24)),
             Some(Slice::Day(day)) => !(self.first_day..=self.today + 1).contains(&day),
@@ -196,7 +192,7 @@ impl<'a> Store<'a> {
 }
 
 /// Returns `None` for a file that is no call summary.
-pub(super) fn slice_of(key: &TotalsKey) -> Option<Slice> {
+pub(super) fn slice_of(key: &FileKey) -> Option<Slice> {
     let [a, b, c, d, slot, ..] = *key;
     let day = u64::from(u32::from_be_bytes([a, b, c, d]));
     match slot {
