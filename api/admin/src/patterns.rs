@@ -1,6 +1,7 @@
 //! Checks that the regular expressions of a record compile, which `apply` leaves to the proposer. Compiling takes
 //! thousands of times the memory of the text, so sizes are checked first and nothing compiled is kept.
 
+use only1mcp_analysis::lint::RULE_COST_BYTES_MAX;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{ARGUMENT_CONDITIONS_MAX, CONDITION_TEXT_BYTES_MAX};
 use only1mcp_domain::lookup::of_tenant;
@@ -9,7 +10,6 @@ use only1mcp_domain::state::State;
 use only1mcp_inspection::{Scanner, compile_cost};
 
 use crate::error::AdminError;
-use crate::policy::lint::RULE_COST_BYTES_MAX;
 
 /// What all inspection rules of a tenant may cost to compile.
 const TENANT_COST_BYTES_MAX: usize = 256 << 20;

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::ops::Bound;
 
+use only1mcp_analysis::conditions_of;
 use only1mcp_apply::since_level;
 use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, IdError, MeteringId, PriceId, PrincipalId, ProjectId, RecordId,
@@ -14,7 +15,6 @@ use only1mcp_proto::model as m;
 
 use crate::error::AdminError;
 use crate::patterns;
-use crate::policy::tenant_records::conditions_of;
 use crate::ports::View;
 
 /// Keeps from the log what older versions do not know, while the feature level admits them.

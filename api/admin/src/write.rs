@@ -14,7 +14,7 @@ use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
-use crate::policy::write_warnings;
+use crate::policy::warnings;
 use crate::ports::{Committed, Consistency, View, WriteFailure};
 
 /// A request that changes something.
@@ -185,8 +185,7 @@ impl Core {
             return finished.await;
         }
         // After the commit, so that no revocation waits for its warnings.
-        let (result, warnings) =
-            join(finished, Box::pin(write_warnings::of_entry(self, call, view, copy))).await;
+        let (result, warnings) = join(finished, Box::pin(warnings::of_entry(self, call, view, copy))).await;
         Ok(result?.map(|result| pb::WriteResult { warnings, ..result }))
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use only1mcp_analysis::{Outcome, PartialDecision};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Decision, Hints, Reason, Request};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
@@ -13,7 +14,6 @@ use only1mcp_proto::admin as pb;
 use pb::policy_case::{Action as WireAction, Annotations};
 use pb::test_policy_response::Result as CaseResult;
 
-use super::decided::{Outcome, PartialDecision};
 use super::shared::{authorize, changed_view};
 use crate::background::in_background;
 use crate::call::AdminCall;

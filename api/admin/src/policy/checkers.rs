@@ -1,12 +1,12 @@
 //! Asks external checkers whether they can find what their records ask for.
 
 use futures_util::future::join_all;
+use only1mcp_analysis::lint::CheckerUse;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, Checker, CheckerType, RecordName};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use tokio::time::{Duration, Instant};
 
-use super::lint::CheckerUse;
 use crate::call::AdminCall;
 use crate::core::Core;
 

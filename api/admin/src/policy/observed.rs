@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_analysis::replay::{details, is_admission};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::ids::RuleId;
 use only1mcp_domain::lookup::of_tenant;
@@ -11,7 +12,6 @@ use only1mcp_proto::admin as pb;
 use pb::observed_summary::Rule;
 use pb::sum_observed_response::Part;
 
-use super::recorded::{details, is_admission};
 use super::scan::{AuditScan, EventConsumer};
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use only1mcp_analysis::NodePort;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{Principal, Upstream};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::Zones;
 use only1mcp_enforcer::Preview;
 
-use super::node::NodePort;
 use crate::core::Core;
 use crate::outlook;
 use crate::ports::{PersonalPort, SchemaGap, View};

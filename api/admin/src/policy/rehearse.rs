@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_analysis::replay::Replay;
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_proto::admin as pb;
 use pb::rehearse_policy_response::Part;
 
-use super::replay::Replay;
 use super::scan::{AuditScan, EventConsumer};
 use super::shared::{changed_view, off_thread};
 use crate::authority::OTHERS_RIGHTS;

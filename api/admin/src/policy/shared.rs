@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use only1mcp_analysis::view_of;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
 
-use super::node::view_of;
 use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::join;
+use only1mcp_analysis::lint::checkers_of_change;
+use only1mcp_analysis::warnings::WARNINGS_MAX;
 use only1mcp_apply::{Required, dry_run, required_for_change, would_sweep};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{SourceId, TenantId};
@@ -31,9 +33,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
 use crate::policy::checkers::checker_warnings;
-use crate::policy::lint::checkers_of_change;
-use crate::policy::warnings::WARNINGS_MAX;
-use crate::policy::write_warnings;
+use crate::policy::warnings;
 use crate::ports::{Consistency, DryRun, View, WriteFailure};
 use crate::write::Draft;
 use crate::{patterns, wire};
@@ -111,7 +111,7 @@ pub(crate) async fn apply(
     let mut answer =
         pb::ApplyResponse { differences, unchanged, left, shortens_retention, ..Default::default() };
     let review =
-        write_warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
+        warnings::of_change(request.core.clone(), request.call.clone(), dry_run.before, dry_run.state);
     let found = if request.message.dry_run {
         review.await
     } else {

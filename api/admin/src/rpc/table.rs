@@ -156,7 +156,7 @@ services! {
 
     Policy in policy_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
         unary TEST_POLICY: InTenant(GlobalRead) => policy::cases::test;
-        unary LINT_POLICY: InTenant(GlobalRead) => policy::lint_request::lint;
+        unary LINT_POLICY: InTenant(GlobalRead) => policy::lint::lint;
         // It reveals every principal's rights, so it also needs GlobalRead (`policy/rehearse.rs`).
         stream REHEARSE_POLICY: InTenant(AuditView) => policy::rehearse::rehearse;
         stream SUM_OBSERVED: InTenant(AuditView) => policy::observed::sum;

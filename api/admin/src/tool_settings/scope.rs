@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
+use only1mcp_analysis::NodePort;
 use only1mcp_cluster::View;
 use only1mcp_domain::decide::{Hints, split_item};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
-
-use crate::policy::node::NodePort;
 
 pub(super) struct Scope {
     pub(super) node: Arc<dyn NodePort>,
