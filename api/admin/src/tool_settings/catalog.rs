@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_analysis::tool_settings::{Scope, Tool};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
-use super::scope::{Scope, Tool};
 use crate::authority::RequiredAuthority::InTenant;
 use crate::call::AdminCall;
 use crate::core::Core;

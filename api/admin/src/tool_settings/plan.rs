@@ -1,103 +1,81 @@
-//! Turns a change of the settings of tools into ordinary records.
+//! `PlanToolChange`. It authorizes only what its response reveals. `Records.Apply` authorizes the writes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use only1mcp_domain::ids::{RoleId, UpstreamId};
-use only1mcp_domain::model::{Approval, Glob};
+use only1mcp_analysis::tool_settings::{Plan, SettingsError, plan_change};
+use only1mcp_domain::decide::split_item;
+use only1mcp_domain::ids::UpstreamId;
+use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use pb::plan_tool_change_request::Change;
 
-use super::access::{Grantee, PERSONAL_ROLE_PREFIX};
-use super::draft::{Draft, Plan};
-use super::error::{SettingsError, in_field};
-use super::groups::{GROUP_ROLE_PREFIX, Group};
-use super::scope::{Scope, Tool};
-use super::{approval, price};
+use super::catalog::Catalog;
+use crate::background::in_background;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::records;
 
-/// Plans `change` for the tools `names`. `known` has the tools that the caller may know of.
-pub(super) fn plan_change(
-    scope: &Scope,
-    known: &BTreeMap<String, Tool>,
-    names: &[String],
-    change: Option<Change>,
-) -> Result<Plan, SettingsError> {
-    let mut draft = Draft::new(scope);
-    let tools = if matches!(change, Some(Change::EditRole(_))) {
-        Vec::new()
-    } else {
-        resolve(&mut draft, known, names)
-    };
-    match change {
-        None | Some(Change::DropApproval(false)) => {
-            return Err(SettingsError::invalid("change", "is missing"));
-        }
-        Some(Change::GiveAccess(grantee)) => Grantee::find(&mut draft, &grantee)?.give(&mut draft, tools),
-        Some(Change::RemoveAccess(grantee)) => Grantee::find(&mut draft, &grantee)?.remove(&mut draft, tools),
-        Some(Change::RequireApproval(role)) => approval::require(
-            &mut draft,
-            &tools,
-            in_field("require_approval", (!role.is_empty()).then(|| RoleId::new(&role)).transpose())?,
+/// The tools, and the groups, of one change.
+const PLANNED_NAMES_MAX: usize = 1_000;
+
+pub(crate) async fn plan(
+    core: &Arc<Core>,
+    call: &AdminCall,
+    request: pb::PlanToolChangeRequest,
+) -> Result<pb::PlanToolChangeResponse, AdminError> {
+    let catalog = Catalog::open(core, call, &request.tenant).await?;
+    let is_price = matches!(request.change, Some(Change::SetPrice(_)));
+    catalog.require(if is_price { Permission::CostView } else { Permission::GlobalRead })?;
+    let (names, groups) = match &request.change {
+        Some(Change::EditRole(edit)) => (
+            [edit.add_tools.as_slice(), edit.remove_tools.as_slice()].concat(),
+            edit.add_groups.len() + edit.remove_groups.len(),
         ),
-        Some(Change::DropApproval(true)) => approval::stop_requiring(&mut draft, &tools),
-        Some(Change::SetPrice(amount)) => price::set(&mut draft, &tools, &amount),
-        Some(Change::EditRole(edit)) => edit_role(&mut draft, known, &edit),
-    }?;
-    Ok(draft.finish())
+        _ => (request.tools, 0),
+    };
+    if names.len().max(groups) > PLANNED_NAMES_MAX {
+        return Err(AdminError::invalid(
+            "tools",
+            format!("one change can name at most {PLANNED_NAMES_MAX} tools or groups"),
+        ));
+    }
+    let upstreams: BTreeSet<_> =
+        names.iter().filter_map(|name| UpstreamId::new(split_item(name)?.0).ok()).collect();
+    let only = upstreams.first().filter(|_| upstreams.len() == 1).cloned();
+    let (inventory, change) = (catalog.inventory(only.clone()).await?, request.change);
+    let work = move |_: &dyn Fn() -> bool| {
+        let known = catalog.tools(inventory, only.as_ref());
+        Ok(to_wire(&catalog, plan_change(&catalog.scope, &known, &names, change)?))
+    };
+    in_background(call, work).await
 }
 
-pub(super) fn pattern(tool: &Tool) -> Result<Glob, SettingsError> {
-    Glob::new(tool.name()).map_err(|error| SettingsError::invalid("tools", error))
+fn to_wire(catalog: &Catalog, Plan { writes, mut response }: Plan) -> pb::PlanToolChangeResponse {
+    let (Catalog { core, call, .. }, view) = (catalog, &catalog.scope.view);
+    for (name, record) in writes {
+        let stored = view.state.record(&name);
+        if stored.as_ref().map(|stored| &stored.value) == record.as_ref() {
+            continue;
+        }
+        let mut record = record.map(|record| records::redacted(core, call, view, &record));
+        // A price begins when it is written, not when it was planned.
+        if let Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) }) = &mut record {
+            price.valid_from_ms = None;
+        }
+        let (name, if_revision) =
+            (Some(records::name_message(&name)), stored.map_or(0, |stored| stored.revision));
+        response.writes.push(pb::plan_tool_change_response::Write { name, record, if_revision });
+    }
+    response
 }
 
-/// Returns the tools that exist and that a record can name exactly. The others get an obstacle.
-fn resolve(draft: &mut Draft<'_>, known: &BTreeMap<String, Tool>, names: &[String]) -> Vec<Tool> {
-    let mut tools = Vec::new();
-    for name in BTreeSet::from_iter(names) {
-        match known.get(name) {
-            Some(tool) if pattern(tool).is_ok_and(|pattern| pattern.is_exact()) => tools.push(tool.clone()),
-            Some(tool) => draft.obstruct(
-                tool,
-                "A rule with this name would also match other tools. Rename the tool at its upstream.",
-            ),
-            None => draft.obstruct(&Tool::unlisted(name), "No upstream lists this tool."),
+impl From<SettingsError> for AdminError {
+    fn from(error: SettingsError) -> Self {
+        match error {
+            SettingsError::Invalid { field, problem } => Self::invalid(field, problem),
+            SettingsError::NotFound { kind, id } => Self::not_found(kind, id),
         }
     }
-    tools
-}
-
-fn edit_role(
-    draft: &mut Draft<'_>,
-    known: &BTreeMap<String, Tool>,
-    edit: &pb::RoleEdit,
-) -> Result<(), SettingsError> {
-    let role = if !edit.role.is_empty() {
-        draft.role(&in_field("role", RoleId::new(&edit.role))?)?
-    } else if edit.name.is_empty() {
-        return Err(SettingsError::invalid("name", "enter a name for the role"));
-    } else {
-        let id = draft.free_id("role", "", &edit.name);
-        let is_reserved = [GROUP_ROLE_PREFIX, PERSONAL_ROLE_PREFIX, Approval::MADE_ID_PREFIX]
-            .iter()
-            .any(|prefix| id.starts_with(prefix));
-        let id = if is_reserved { draft.free_id("role", "role-", &edit.name) } else { id };
-        let role = draft.new_role(&id, &edit.name, &edit.description)?;
-        draft.put(role.clone());
-        role
-    };
-    let is_whole_upstream =
-        |name: &String| name.strip_suffix("__*").is_some_and(|id| UpstreamId::new(id).is_ok());
-    let (whole, single): (Vec<_>, Vec<_>) = edit.add_tools.iter().cloned().partition(is_whole_upstream);
-    let mut add = resolve(draft, known, &single);
-    add.extend(whole.iter().map(|name| Tool::unlisted(name)));
-    let remove =
-        edit.remove_tools.iter().map(|name| known.get(name).cloned().unwrap_or_else(|| Tool::unlisted(name)));
-    Grantee::Role(role.id.clone()).change(draft, add, remove.collect())?;
-    for group in &edit.remove_groups {
-        Group::find(draft, group)?.remove_role(draft, &role.id)?;
-    }
-    for group in &edit.add_groups {
-        Group::find(draft, group)?.add_role(draft, &role.id)?;
-    }
-    draft.response.role = role.id.to_string();
-    Ok(())
 }

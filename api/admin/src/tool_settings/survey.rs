@@ -3,6 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use only1mcp_analysis::tool_settings::{
+    CallerFinder, Rule, RuleFinder, STATUSES, Simulation, StatusFinder, Tool, ToolPrice, ToolRules,
+    price_in_force,
+};
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{RoleId, UpstreamId};
 use only1mcp_domain::model::Permission;
@@ -10,13 +14,7 @@ use only1mcp_domain::price::PriceBook;
 use only1mcp_proto::admin as pb;
 use prost::Message as _;
 
-use super::callers::CallerFinder;
 use super::catalog::Catalog;
-use super::evaluator::Simulation;
-use super::price::{self, ToolPrice};
-use super::rules::{Rule, RuleFinder, ToolRules};
-use super::scope::Tool;
-use super::status::{STATUSES, StatusFinder};
 use crate::background::in_background;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -135,7 +133,7 @@ impl<'s> Survey<'s> {
     }
 
     fn price(&self, tool: &Tool) -> Option<ToolPrice<'s>> {
-        price::in_force(&self.catalog.scope, self.prices.as_ref()?, tool.name())
+        price_in_force(&self.catalog.scope, self.prices.as_ref()?, tool.name())
     }
 
     /// The rows come by name, which breaks ties. Those without a price come last in both directions.

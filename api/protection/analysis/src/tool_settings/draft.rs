@@ -16,11 +16,11 @@ use super::scope::{Scope, Tool};
 const ID_CHARS: usize = 80;
 
 /// The records that make a change, and what to tell its author.
-pub(super) struct Plan {
+pub struct Plan {
     /// `None` deletes a record. Some may already be stored as they are.
-    pub(super) writes: BTreeMap<RecordName, Option<AnyRecord>>,
+    pub writes: BTreeMap<RecordName, Option<AnyRecord>>,
     /// Without its `writes`.
-    pub(super) response: pb::PlanToolChangeResponse,
+    pub response: pb::PlanToolChangeResponse,
 }
 
 #[derive(Clone)]

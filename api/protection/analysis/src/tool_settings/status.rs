@@ -9,21 +9,21 @@ use super::scope::{Scope, Tool};
 pub(super) const ENABLED: &str = "enabled";
 pub(super) const NO_PRICE: &str = "no_price";
 /// In ascending order.
-pub(super) const STATUSES: [&str; 7] =
+pub const STATUSES: [&str; 7] =
     ["blocked", "disabled", ENABLED, "held_back", "limit_reached", NO_PRICE, "unavailable"];
 
-pub(super) struct StatusFinder<'s> {
+pub struct StatusFinder<'s> {
     scope: &'s Scope,
     preview: Preview,
 }
 
 impl<'s> StatusFinder<'s> {
-    pub(super) fn new(scope: &'s Scope, view: &View) -> Self {
+    pub fn new(scope: &'s Scope, view: &View) -> Self {
         Self { scope, preview: scope.node.preview(view) }
     }
 
     /// Returns one of [`STATUSES`], and its cause. `is_blocked`: a rule refuses every call.
-    pub(super) fn of(&self, tool: &Tool, is_blocked: bool) -> (&'static str, String) {
+    pub fn of(&self, tool: &Tool, is_blocked: bool) -> (&'static str, String) {
         // To others a decoy must look like any tool.
         if self.scope.view.state.decoy_tool(&self.scope.tenant, tool.name()).is_some()
             && self.scope.sees_decoys

@@ -18,14 +18,14 @@ use super::plan::pattern;
 use super::scope::{Scope, Tool};
 use super::status::{NO_PRICE, StatusFinder};
 
-pub(super) struct ToolPrice<'s> {
+pub struct ToolPrice<'s> {
     /// The tool's own entry, or else that of its model.
-    pub(super) record: &'s Versioned<Arc<PriceEntry>>,
-    pub(super) per_call: PicoUsd,
+    pub record: &'s Versioned<Arc<PriceEntry>>,
+    pub per_call: PicoUsd,
 }
 
 /// Returns the price that a call would get now; `None` if nobody has set one.
-pub(super) fn in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Option<ToolPrice<'s>> {
+pub fn price_in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Option<ToolPrice<'s>> {
     let (Scope { view, tenant, .. }, none) = (scope, &Amounts::default());
     let request = QuoteRequest {
         tenant,
@@ -60,7 +60,7 @@ pub(super) fn set(draft: &mut Draft<'_>, tools: &[Tool], amount: &str) -> Result
     let scheduled: Vec<_> =
         of_tenant(&view.state.prices, &scope.tenant).filter(|entry| entry.valid_from > view.now).collect();
     for tool in tools {
-        let present = in_force(scope, &book, tool.name()).map(|price| &*price.record.value);
+        let present = price_in_force(scope, &book, tool.name()).map(|price| &*price.record.value);
         let present = present.filter(|entry| matches!(entry.subject, PriceSubject::Tool(_)));
         let entry = successor(draft, tool, present, amount)?;
         if let Some(present) = present {

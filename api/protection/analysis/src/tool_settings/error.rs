@@ -3,7 +3,7 @@
 use only1mcp_domain::ids::IdError;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SettingsError {
+pub enum SettingsError {
     #[error("{field}: {problem}")]
     Invalid { field: &'static str, problem: String },
     #[error("there is no {kind} {id}")]

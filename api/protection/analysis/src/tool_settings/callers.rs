@@ -39,7 +39,7 @@ struct Candidate<'s> {
     principal: PrincipalId,
 }
 
-pub(super) struct CallerFinder<'s> {
+pub struct CallerFinder<'s> {
     evaluator: Evaluator<'s>,
     candidates: Vec<Candidate<'s>>,
     /// The positions of the candidates whose permissions name a tool.
@@ -50,7 +50,7 @@ pub(super) struct CallerFinder<'s> {
 }
 
 impl<'s> CallerFinder<'s> {
-    pub(super) fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
+    pub fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
         let mut simulation = Simulation::of(scope, &scope.view.state);
         let candidates = candidates(scope, &mut simulation)?;
         let (mut by_tool, mut by_role) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
@@ -72,7 +72,7 @@ impl<'s> CallerFinder<'s> {
     }
 
     /// The limits of the first `previewed` callers are checked too.
-    pub(super) fn of(&self, tool: &Tool, rules: &ToolRules<'_>, mut previewed: usize) -> Vec<pb::ToolCaller> {
+    pub fn of(&self, tool: &Tool, rules: &ToolRules<'_>, mut previewed: usize) -> Vec<pb::ToolCaller> {
         if rules.blocker().is_some() {
             return Vec::new();
         }

@@ -12,7 +12,7 @@ use super::evaluator::{Evaluator, Simulation, unversioned};
 use super::scope::{Scope, Tool};
 
 #[derive(Clone, Copy)]
-pub(super) enum Rule<'s> {
+pub enum Rule<'s> {
     Deny(&'s DenyRule),
     Restriction(&'s ToolRestriction),
 }
@@ -25,7 +25,7 @@ impl<'s> Rule<'s> {
         }
     }
 
-    pub(super) fn refuses_someone(self) -> bool {
+    pub fn refuses_someone(self) -> bool {
         self.restriction().is_none_or(|rule| !rule.everyone)
     }
 
@@ -33,11 +33,11 @@ impl<'s> Rule<'s> {
         if let Self::Restriction(rule) = self { Some(rule) } else { None }
     }
 
-    pub(super) fn approval(self) -> Option<&'s ToolRestriction> {
+    pub fn approval(self) -> Option<&'s ToolRestriction> {
         self.restriction().filter(|rule| rule.require_approval)
     }
 
-    pub(super) fn name(self) -> pb::RecordName {
+    pub fn name(self) -> pb::RecordName {
         let (kind, tenant, id) = match self {
             Self::Deny(rule) => ("deny", &rule.tenant, &rule.id),
             Self::Restriction(rule) => ("restriction", &rule.tenant, &rule.id),
@@ -47,29 +47,29 @@ impl<'s> Rule<'s> {
 }
 
 /// The rules that apply to one tool.
-pub(super) struct ToolRules<'s> {
-    pub(super) on_every_call: Vec<Rule<'s>>,
-    pub(super) on_some_calls: Vec<Rule<'s>>,
+pub struct ToolRules<'s> {
+    pub on_every_call: Vec<Rule<'s>>,
+    pub on_some_calls: Vec<Rule<'s>>,
 }
 
 impl<'s> ToolRules<'s> {
-    pub(super) fn all(&self) -> impl Iterator<Item = Rule<'s>> {
+    pub fn all(&self) -> impl Iterator<Item = Rule<'s>> {
         self.on_every_call.iter().chain(&self.on_some_calls).copied()
     }
 
-    pub(super) fn blocker(&self) -> Option<Rule<'s>> {
+    pub fn blocker(&self) -> Option<Rule<'s>> {
         self.on_every_call.iter().copied().find(|rule| rule.refuses_everyone())
     }
 }
 
-pub(super) struct RuleFinder<'s> {
+pub struct RuleFinder<'s> {
     rules: Vec<Rule<'s>>,
     evaluator: Evaluator<'s>,
     administrator: PrincipalId,
 }
 
 impl<'s> RuleFinder<'s> {
-    pub(super) fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
+    pub fn new(scope: &'s Scope) -> Result<Self, SettingsError> {
         let (stored, tenant) = (&scope.view.state, &scope.tenant);
         let denies = of_tenant(&stored.denies, tenant).filter(|rule| !rule.observe).map(Rule::Deny);
         let restrictions = of_tenant(&stored.restrictions, tenant).filter(|rule| !rule.observe);
@@ -109,7 +109,7 @@ impl<'s> RuleFinder<'s> {
         Ok(Self { rules, evaluator: simulation.compile(), administrator })
     }
 
-    pub(super) fn of(&self, tool: &Tool) -> ToolRules<'s> {
+    pub fn of(&self, tool: &Tool) -> ToolRules<'s> {
         let [always, mut sometimes] = [true, false].map(|is_best_case| {
             match self.evaluator.decide(&self.administrator, tool, is_best_case) {
                 Decision::Allow(evidence) => evidence.observed,

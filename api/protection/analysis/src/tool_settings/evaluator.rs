@@ -53,13 +53,13 @@ pub(super) fn grant(tenant: &TenantId, id: GrantId, principal: &PrincipalId, rol
 }
 
 /// A tenant's policy without its principals. The tenant and all tools are enabled, so that only roles and rules decide.
-pub(super) struct Simulation<'s> {
+pub struct Simulation<'s> {
     scope: &'s Scope,
     pub(super) state: State,
 }
 
 impl<'s> Simulation<'s> {
-    pub(super) fn of(scope: &'s Scope, whole: &State) -> Self {
+    pub fn of(scope: &'s Scope, whole: &State) -> Self {
         let mut state = whole.clone();
         state.tenants.clear();
         state.principals.clear();
@@ -82,7 +82,7 @@ impl<'s> Simulation<'s> {
     }
 
     /// Adds a person who has exactly these roles, and is in every project that they ask for.
-    pub(super) fn add_holder(&mut self, roles: &[RoleId]) -> Result<PrincipalId, SettingsError> {
+    pub fn add_holder(&mut self, roles: &[RoleId]) -> Result<PrincipalId, SettingsError> {
         let (tenant, state) = (&self.scope.tenant, &mut self.state);
         let id =
             in_field("principal", PrincipalId::new(format!("only1mcp:stand-in:{}", state.principals.len())))?;
@@ -129,7 +129,7 @@ impl<'s> Simulation<'s> {
         }
     }
 
-    pub(super) fn compile(self) -> Evaluator<'s> {
+    pub fn compile(self) -> Evaluator<'s> {
         let policy = Arc::new(CompiledPolicy::build(&self.state));
         let view = View { state: Arc::new(self.state), policy, now: self.scope.view.now };
         let preview = self.scope.node.preview(&view);
@@ -137,7 +137,7 @@ impl<'s> Simulation<'s> {
     }
 }
 
-pub(super) struct Evaluator<'s> {
+pub struct Evaluator<'s> {
     scope: &'s Scope,
     state: Arc<State>,
     policy: Arc<CompiledPolicy>,
@@ -146,7 +146,7 @@ pub(super) struct Evaluator<'s> {
 
 impl Evaluator<'_> {
     /// Returns how the principal can call the tool; `None` if under no circumstances.
-    pub(super) fn ability(&self, principal: &PrincipalId, tool: &Tool) -> Option<Ability> {
+    pub fn ability(&self, principal: &PrincipalId, tool: &Tool) -> Option<Ability> {
         decide::ability(&self.policy, &self.state, &self.request(principal, tool, false))
     }
 
