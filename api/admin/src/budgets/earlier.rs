@@ -11,11 +11,11 @@ use only1mcp_domain::ledger::{EarlierUsage, LimitId, OpeningBalances, OpeningSha
 use only1mcp_domain::model::{Budget, Measure, NodeRole};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
+use only1mcp_repair::{charged_tokens, opening_period};
 use only1mcp_totals::{CostHistory, Posting};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Duration, sleep};
 
-use crate::costs::repair::counted::{charged_tokens, opening_period};
 use crate::costs::source::{PortSource, TOO_LARGE};
 use crate::error::AdminError;
 use crate::ports::Ports;

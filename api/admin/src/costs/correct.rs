@@ -11,12 +11,11 @@ use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_proto::admin as pb;
+use only1mcp_repair::{Balance, Corrections, Difference};
 use only1mcp_totals::CostHistory;
 use pb::correct_cost_request::Refund;
 
 use super::id;
-use super::repair::balance::{Balance, Corrections};
-use super::repair::difference::Difference;
 use super::source::PortSource;
 use crate::call::AdminCall;
 use crate::core::Core;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::source::{PeriodTooLong, RepairSource};
+use only1mcp_repair::{PeriodTooLong, RepairSource};
+
 use crate::audit::scan_cluster;
 use crate::audit_event::decode_event;
 use crate::costs::source::PortSource;

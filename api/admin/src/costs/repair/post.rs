@@ -10,13 +10,10 @@ use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
+use only1mcp_repair::{Pace, Planned, RecordKey, Repair, Skip, Summary, key_of};
 use only1mcp_totals::CostHistory;
 use tokio::time::sleep;
 
-use super::balance::{RecordKey, key_of};
-use super::pace::Pace;
-use super::plan::{Planned, Repair};
-use super::summary::{Skip, Summary};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::costs::source::PortSource;

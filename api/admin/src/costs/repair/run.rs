@@ -11,12 +11,10 @@ use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_repair::{Corrections, Planner, Repair, Summary};
 use only1mcp_totals::CostHistory;
 
-use super::balance::Corrections;
-use super::plan::{Planner, Repair};
 use super::post::Poster;
-use super::summary::Summary;
 use crate::audit::read_record::record_cost_read;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;

@@ -7,12 +7,12 @@ use only1mcp_totals::Source;
 /// A period has more corrected records than one request keeps in memory.
 #[derive(Debug, thiserror::Error)]
 #[error("has more than {max} corrected records: choose a shorter one")]
-pub(crate) struct PeriodTooLong {
-    pub(super) max: usize,
+pub struct PeriodTooLong {
+    pub(crate) max: usize,
 }
 
 /// Cost records, and the audit events behind them.
-pub(crate) trait RepairSource: Source<Error: From<PeriodTooLong>> {
+pub trait RepairSource: Source<Error: From<PeriodTooLong>> {
     /// Returns the durations of the calls that the events `first..=last` complete, by audit index. It is 0 for other
     /// events, and for those that have expired.
     fn durations_ms(

@@ -7,10 +7,10 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use only1mcp_tables::costs::record_id;
 
-use super::plan::Planned;
+use crate::plan::Planned;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Skip {
+pub enum Skip {
     Unchanged,
     Refunded,
     NoCall,
@@ -49,7 +49,7 @@ impl Skip {
 }
 
 #[derive(Default)]
-pub(super) struct Summary {
+pub struct Summary {
     records: u64,
     before: i128,
     after: i128,
@@ -59,7 +59,7 @@ pub(super) struct Summary {
 }
 
 impl Summary {
-    pub(super) fn add(&mut self, planned: &Planned) {
+    pub fn add(&mut self, planned: &Planned) {
         self.records += 1;
         self.before = self.before.saturating_add(planned.before.0);
         self.after = self.after.saturating_add(planned.before.0);
@@ -69,11 +69,11 @@ impl Summary {
         }
     }
 
-    pub(super) fn skip(&mut self, reason: Skip, record: CostPosition) {
+    pub fn skip(&mut self, reason: Skip, record: CostPosition) {
         self.skipped.entry(reason).or_insert((0, record)).0 += 1;
     }
 
-    pub(super) fn to_wire(&self) -> pb::CostRepairSummary {
+    pub fn to_wire(&self) -> pb::CostRepairSummary {
         let skipped = self.skipped.iter().map(|(skip, (records, first))| {
             let (reason, explanation) = skip.code_and_explanation();
             pb::SkippedCosts {

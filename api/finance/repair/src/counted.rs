@@ -5,7 +5,7 @@ use only1mcp_domain::ledger::{EarlierUsage, LimitId, Period};
 use only1mcp_domain::model::{Budget, Measure};
 
 /// Returns the period whose opening balance includes a call, provided that the call is in the budget's scope.
-pub(crate) fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Period> {
+pub fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Period> {
     let EarlierUsage { period, through, .. } = budget.earlier?;
     let limit = LimitId::Budget(budget.id.clone());
     let is_charged_elsewhere = call
@@ -20,7 +20,7 @@ pub(crate) fn opening_period(budget: &Budget, call: &CostRecord) -> Option<Perio
 }
 
 /// Returns the record's tokens, including estimates without a price, which only a call's charges state.
-pub(crate) fn charged_tokens(record: &CostRecord) -> i128 {
+pub fn charged_tokens(record: &CostRecord) -> i128 {
     let charges = record
         .charges
         .iter()

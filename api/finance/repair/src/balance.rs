@@ -10,47 +10,47 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{Condition, CostHistory, Dimension, Selection, TotalsError, first_position};
 
-use super::counted::charged_tokens;
-use super::pace::Pace;
-use super::source::{PeriodTooLong, RepairSource};
+use crate::counted::charged_tokens;
+use crate::pace::Pace;
+use crate::source::{PeriodTooLong, RepairSource};
 
 /// The corrected records of a period that one request keeps in memory.
 const CORRECTED_MAX: usize = 500_000;
 
 /// Identifies a record. Unlike its time, this stays when log time is set back.
-pub(super) type RecordKey = (AuditIndex, u32);
+pub type RecordKey = (AuditIndex, u32);
 
-pub(super) fn key_of(position: CostPosition) -> RecordKey {
+pub fn key_of(position: CostPosition) -> RecordKey {
     (position.index, position.part)
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Prices {
-    pub(super) lines: Vec<PricedLine>,
-    pub(super) discounts: Vec<(DiscountId, u64)>,
+pub struct Prices {
+    pub(crate) lines: Vec<PricedLine>,
+    pub(crate) discounts: Vec<(DiscountId, u64)>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Balance {
-    pub(crate) amount: PicoUsd,
-    pub(crate) tokens: i128,
+pub struct Balance {
+    pub amount: PicoUsd,
+    pub tokens: i128,
     /// `None` once all of it is refunded.
-    pub(crate) basis: Option<CostBasis>,
+    pub basis: Option<CostBasis>,
     /// `None` unless it was repriced.
-    pub(crate) prices: Option<Prices>,
+    pub prices: Option<Prices>,
     /// The provider and model, if repricing has moved it to others.
-    pub(crate) model: Option<(String, String)>,
+    pub model: Option<(String, String)>,
     /// In full or in part.
-    pub(crate) is_refunded: bool,
+    pub is_refunded: bool,
 }
 
 impl Balance {
-    pub(super) fn as_posted(record: &CostRecord) -> Result<Self, TotalsError> {
+    pub(crate) fn as_posted(record: &CostRecord) -> Result<Self, TotalsError> {
         let (amount, tokens) = (record.amount().map_err(|_| TotalsError::Overflow)?, charged_tokens(record));
         Ok(Self { amount, tokens, basis: Some(record.basis()), ..Self::default() })
     }
 
-    pub(crate) fn refunded() -> Self {
+    pub fn refunded() -> Self {
         Self { is_refunded: true, ..Self::default() }
     }
 }
@@ -66,14 +66,14 @@ struct Changes {
 
 /// The corrections of the records of a period, whenever they were made.
 #[derive(Default)]
-pub(crate) struct Corrections {
+pub struct Corrections {
     by_record: BTreeMap<RecordKey, Changes>,
-    pub(super) pace: Pace,
+    pub pace: Pace,
 }
 
 impl Corrections {
     /// Reads the corrections of the records in `from..to`. Days without any are skipped by their totals.
-    pub(crate) async fn read<S: RepairSource>(
+    pub async fn read<S: RepairSource>(
         history: &CostHistory<'_, S>,
         (from, to): (TimestampMs, TimestampMs),
     ) -> Result<Self, S::Error> {
@@ -131,7 +131,7 @@ impl Corrections {
     }
 
     /// Returns the record's balance, and what it has posted on each account.
-    pub(crate) fn applied_to(&self, record: &CostRecord) -> Result<(Balance, Vec<CostCharge>), TotalsError> {
+    pub fn applied_to(&self, record: &CostRecord) -> Result<(Balance, Vec<CostCharge>), TotalsError> {
         let (posted, mut charges) = (Balance::as_posted(record)?, record.charges.clone());
         let Some(changes) = self.by_record.get(&key_of(CostPosition::of(record))) else {
             return Ok((posted, charges));

@@ -10,34 +10,34 @@ use only1mcp_proto::log;
 use only1mcp_totals::{Condition, CostHistory, Scan, TotalsError};
 use prost::Message as _;
 
-use super::balance::{Balance, Corrections};
-use super::difference::Difference;
-use super::reprice::Repricer;
-use super::source::RepairSource;
-use super::summary::{Skip, Summary};
+use crate::balance::{Balance, Corrections};
+use crate::difference::Difference;
+use crate::reprice::Repricer;
+use crate::source::RepairSource;
+use crate::summary::{Skip, Summary};
 
-pub(super) struct Repair<'a, S> {
-    pub(super) zones: &'a dyn Zones,
-    pub(super) state: &'a State,
-    pub(super) tenant: &'a TenantId,
-    pub(super) history: &'a CostHistory<'a, S>,
-    pub(super) earlier: &'a Corrections,
-    pub(super) action: AdjustmentKind,
-    pub(super) period: (TimestampMs, TimestampMs),
-    pub(super) filter: &'a [Condition<'a>],
+pub struct Repair<'a, S> {
+    pub zones: &'a dyn Zones,
+    pub state: &'a State,
+    pub tenant: &'a TenantId,
+    pub history: &'a CostHistory<'a, S>,
+    pub earlier: &'a Corrections,
+    pub action: AdjustmentKind,
+    pub period: (TimestampMs, TimestampMs),
+    pub filter: &'a [Condition<'a>],
     /// Records of later events are left out.
-    pub(super) through: AuditIndex,
+    pub through: AuditIndex,
 }
 
 /// The corrections of one record, which are posted together.
-pub(super) struct Planned {
-    pub(super) record: CostPosition,
-    pub(super) before: PicoUsd,
-    pub(super) corrections: Vec<Correction>,
+pub struct Planned {
+    pub record: CostPosition,
+    pub before: PicoUsd,
+    pub corrections: Vec<Correction>,
 }
 
 impl Planned {
-    pub(super) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         self.corrections
             .iter()
             .flat_map(|one| log::Correction::from(one).encode_length_delimited_to_vec())
@@ -45,15 +45,15 @@ impl Planned {
     }
 }
 
-pub(super) struct Planner<'a, S> {
+pub struct Planner<'a, S> {
     repair: &'a Repair<'a, S>,
     scan: Scan<'a, S>,
     repricer: Option<Repricer<'a, S>>,
-    pub(super) records_read: u64,
+    pub records_read: u64,
 }
 
 impl<'a, S: RepairSource> Planner<'a, S> {
-    pub(super) fn new(repair: &'a Repair<'a, S>) -> Result<Self, S::Error> {
+    pub fn new(repair: &'a Repair<'a, S>) -> Result<Self, S::Error> {
         let Repair { zones, state, tenant, period: (mut from, to), .. } = *repair;
         let is_reprice = repair.action == AdjustmentKind::Reprice;
         if is_reprice && from <= state.log_time {
@@ -66,7 +66,7 @@ impl<'a, S: RepairSource> Planner<'a, S> {
     }
 
     /// Returns the corrections for the next page, and `None` at the end. Skipped records are added to `summary`.
-    pub(super) async fn next(&mut self, summary: &mut Summary) -> Result<Option<Vec<Planned>>, S::Error> {
+    pub async fn next(&mut self, summary: &mut Summary) -> Result<Option<Vec<Planned>>, S::Error> {
         let Some(page) = self.scan.page().await? else { return Ok(None) };
         let mut planned = Vec::new();
         for record in &page {

@@ -10,16 +10,16 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine};
 use only1mcp_domain::time::TimestampMs;
 
-use super::balance::{Balance, Prices};
-use super::source::RepairSource;
-use super::summary::Skip;
+use crate::balance::{Balance, Prices};
+use crate::source::RepairSource;
+use crate::summary::Skip;
 
 /// A record has only the end of its call. The start is looked up if prices changed within this time before it.
 const CALL_MS_MAX: u64 = 3_600_000;
 /// The audit events that one lookup reads, because the next records need them too.
 const EVENTS_AHEAD: u64 = 255;
 
-pub(super) struct Repricer<'a, S> {
+pub(crate) struct Repricer<'a, S> {
     source: &'a S,
     state: &'a State,
     tenant: &'a TenantId,
@@ -33,7 +33,7 @@ pub(super) struct Repricer<'a, S> {
 }
 
 impl<'a, S: RepairSource> Repricer<'a, S> {
-    pub(super) fn new(
+    pub(crate) fn new(
         source: &'a S,
         state: &'a State,
         tenant: &'a TenantId,
@@ -51,14 +51,14 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
     }
 
     /// Must see every call from the start of the month, each after it was repriced.
-    pub(super) fn count(&mut self, cost: &Cost) {
+    pub(crate) fn count(&mut self, cost: &Cost) {
         let used = self.used.entry(cost.month).or_default();
         for line in &cost.lines {
             used.set(line.meter, used.get(line.meter).unwrap_or(0).saturating_add(line.units));
         }
     }
 
-    pub(super) async fn reprice(
+    pub(crate) async fn reprice(
         &mut self,
         record: &CostRecord,
         now: &Balance,

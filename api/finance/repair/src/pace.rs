@@ -10,14 +10,14 @@ const RECENT_MAX: usize = 200_000;
 const SMALL_BATCH: usize = 8;
 
 #[derive(Clone, Default)]
-pub(super) struct Pace {
+pub struct Pace {
     by_event: BTreeMap<u64, usize>,
     recent: usize,
 }
 
 impl Pace {
     /// Counts a correction. Events must ascend.
-    pub(super) fn count(&mut self, AuditIndex(event): AuditIndex) {
+    pub fn count(&mut self, AuditIndex(event): AuditIndex) {
         *self.by_event.entry(event).or_default() += 1;
         self.recent += 1;
         while let Some(old) = self
@@ -29,7 +29,7 @@ impl Pace {
         }
     }
 
-    pub(super) fn batch_max(&self) -> usize {
+    pub fn batch_max(&self) -> usize {
         if self.recent < RECENT_MAX { CORRECTIONS_PER_ENTRY_MAX } else { SMALL_BATCH }
     }
 }

@@ -12,22 +12,22 @@ use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
-use super::balance::Balance;
-use super::counted::opening_period;
+use crate::balance::Balance;
+use crate::counted::opening_period;
 
-pub(crate) struct Difference<'a> {
-    pub(crate) state: &'a State,
-    pub(crate) zones: &'a dyn Zones,
-    pub(crate) record: &'a CostRecord,
+pub struct Difference<'a> {
+    pub state: &'a State,
+    pub zones: &'a dyn Zones,
+    pub record: &'a CostRecord,
     /// What the record and its corrections have posted.
-    pub(crate) posted: &'a [CostCharge],
-    pub(crate) before: &'a Balance,
-    pub(crate) after: &'a Balance,
+    pub posted: &'a [CostCharge],
+    pub before: &'a Balance,
+    pub after: &'a Balance,
 }
 
 impl Difference<'_> {
     /// Returns one correction, two if the basis or the model changes, and none if nothing does.
-    pub(crate) fn corrections(&self, action: AdjustmentKind) -> Vec<Correction> {
+    pub fn corrections(&self, action: AdjustmentKind) -> Vec<Correction> {
         let Self { before, after, .. } = *self;
         let (record, charges) = (CostPosition::of(self.record), self.charges());
         let amount = PicoUsd(after.amount.0.saturating_sub(before.amount.0));
