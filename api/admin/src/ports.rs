@@ -32,13 +32,13 @@ pub use only1mcp_inspection::SchemaGap;
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 pub use only1mcp_totals::TotalsKey;
+pub use only1mcp_traffic::LiveTraffic;
 use serde_json::value::RawValue;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::backup::BackupPort;
 pub use crate::sql::{EngineExit, EngineProcess, SqlPort, SqlSlots};
-pub use crate::traffic::LiveTraffic;
 pub use crate::trail_columns::{AuditSegment, ColumnsState};
 
 /// The principal that the caller's client certificate names. The listener puts it into the request's extensions.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_traffic::{Batch, Traffic, Trail, TrailError};
 
 use super::scan::TrailScan;
-use super::trail::{Batch, Traffic, Trail, TrailError};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::Ports;

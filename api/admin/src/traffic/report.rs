@@ -9,10 +9,9 @@ use only1mcp_domain::limits::PAGE_ROWS_MAX;
 use only1mcp_domain::time::{HOUR_MS, MINUTE_MS};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::ReportingCalendar;
+use only1mcp_traffic::{Counts, PeriodSum, Table, Timeline};
 
-use super::period::PeriodSum;
 use super::port::traffic;
-use super::summary::{Counts, Table, Timeline};
 use crate::audit::read_record::record_read;
 use crate::call::AdminCall;
 use crate::core::Core;

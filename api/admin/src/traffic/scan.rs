@@ -7,9 +7,8 @@ use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_tables::Completion;
+use only1mcp_traffic::{Batch, Counts, Observation};
 
-use super::summary::{Counts, Observation};
-use super::trail::Batch;
 use crate::audit::admission_search::{AdmissionSearch, CallOrigin, PausedSearch, SearchResult};
 use crate::audit::scan_matching;
 use crate::audit_event::{decode_event_borrowed, decode_in_order};

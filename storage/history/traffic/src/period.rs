@@ -8,24 +8,24 @@ use only1mcp_domain::state::State;
 use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use prost::Message;
 
-use super::live::{Progress, StoredSum, SumKey};
-use super::store::{Slice, Store};
-use super::summary::{Summary, SummaryHead};
-use super::trail::Traffic;
+use crate::live::{Progress, StoredSum, SumKey};
+use crate::store::{Slice, Store};
+use crate::summary::{Summary, SummaryHead};
+use crate::trail::Traffic;
 
 /// A tenant's calls in a period that ends now.
-pub(super) struct PeriodSum {
-    pub(super) period_ms: Range<u64>,
-    pub(super) sum: Summary,
+pub struct PeriodSum {
+    pub period_ms: Range<u64>,
+    pub sum: Summary,
     /// The period before it; `None` if its summaries are no longer kept.
-    pub(super) previous_ms: Option<Range<u64>>,
-    pub(super) stored: Arc<StoredSum>,
-    pub(super) missing_hours: u64,
+    pub previous_ms: Option<Range<u64>>,
+    pub stored: Arc<StoredSum>,
+    pub missing_hours: u64,
 }
 
 impl Traffic {
     /// Adds up the last 24 hours, or `days` UTC days including today. Missing summaries are built in the background.
-    pub(super) async fn add_up(&self, state: &State, tenant: &TenantId, days: u64) -> PeriodSum {
+    pub async fn add_up(&self, state: &State, tenant: &TenantId, days: u64) -> PeriodSum {
         let now_ms = state.log_time.0;
         let hour = now_ms / HOUR_MS;
         let is_counted = self.live.reach(Progress { hour, audit_index: state.chain.index.0 }).await;

@@ -15,7 +15,7 @@ use only1mcp_domain::state::State;
 use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use prost::Message;
 
-use super::summary::{ByTenant, Summary};
+use crate::summary::{ByTenant, Summary};
 
 /// The longest period of a report, and the one before it.
 const DAYS_KEPT_MAX: u64 = 60;
@@ -26,13 +26,13 @@ const MANIFEST: &str = "*";
 
 /// The time that one summary covers. Units: hours or days since the Unix epoch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Slice {
+pub(crate) enum Slice {
     Hour(u64),
     Day(u64),
 }
 
 impl Slice {
-    pub(super) fn period_ms(self) -> Range<u64> {
+    pub(crate) fn period_ms(self) -> Range<u64> {
         let (number, length_ms) = match self {
             Self::Hour(hour) => (hour, HOUR_MS),
             Self::Day(day) => (day, DAY_MS),
@@ -40,7 +40,7 @@ impl Slice {
         number * length_ms..(number + 1) * length_ms
     }
 
-    pub(super) fn hours(self) -> Range<u64> {
+    pub(crate) fn hours(self) -> Range<u64> {
         let period_ms = self.period_ms();
         period_ms.start / HOUR_MS..period_ms.end / HOUR_MS
     }
@@ -53,20 +53,20 @@ struct Manifest {
 }
 
 /// The stored summaries, as of one state.
-pub(super) struct Store<'a> {
+pub(crate) struct Store<'a> {
     files: &'a dyn TotalsPort,
     /// It changes with a restore or a rewind, as history may.
     secret: Secret32,
     formed_at_ms: u64,
     /// The ids of the purged tenants, which get no summaries.
     purged: BTreeSet<String>,
-    pub(super) today: u64,
+    pub(crate) today: u64,
     /// Older summaries are deleted, so that none outlives its audit events.
-    pub(super) first_day: u64,
+    pub(crate) first_day: u64,
 }
 
 impl<'a> Store<'a> {
-    pub(super) fn new(files: &'a dyn TotalsPort, state: &State) -> Self {
+    pub(crate) fn new(files: &'a dyn TotalsPort, state: &State) -> Self {
         let (today, retention) = (state.log_time.0 / DAY_MS, state.retention.days);
         let days_kept = DAYS_KEPT_MAX.min(retention.default.min(retention.data_access).into());
         let system = state.tenants.get(&TenantId::system());
@@ -81,12 +81,12 @@ impl<'a> Store<'a> {
     }
 
     /// The hours of this day and the next are kept.
-    pub(super) fn yesterday(&self) -> u64 {
+    pub(crate) fn yesterday(&self) -> u64 {
         self.today.saturating_sub(1)
     }
 
     /// Whether the slice has files at all. It has none if it ended before the cluster was formed.
-    pub(super) fn has_files(&self, slice: Slice) -> bool {
+    pub(crate) fn has_files(&self, slice: Slice) -> bool {
         slice.period_ms().end > self.formed_at_ms
     }
 
@@ -101,7 +101,7 @@ impl<'a> Store<'a> {
         std::array::from_fn(|_| bytes.next().unwrap_or_default())
     }
 
-    pub(super) async fn save(&self, slice: Slice, summaries: &ByTenant) -> Result<(), String> {
+    pub(crate) async fn save(&self, slice: Slice, summaries: &ByTenant) -> Result<(), String> {
         if !self.has_files(slice) {
             return Ok(());
         }
@@ -125,7 +125,7 @@ impl<'a> Store<'a> {
     }
 
     /// Returns a tenant's summary, or its head. `None` if the slice has to be built.
-    pub(super) async fn load<M: Message + Default>(&self, slice: Slice, tenant: &TenantId) -> Option<M> {
+    pub(crate) async fn load<M: Message + Default>(&self, slice: Slice, tenant: &TenantId) -> Option<M> {
         if let Some(summary) = self.read(slice, tenant.as_str()).await {
             return Some(summary);
         }
@@ -142,7 +142,7 @@ impl<'a> Store<'a> {
     }
 
     /// Adds up the hours of a day. `None` if one of them is missing.
-    pub(super) async fn sum_hours(&self, day: u64) -> Option<ByTenant> {
+    pub(crate) async fn sum_hours(&self, day: u64) -> Option<ByTenant> {
         let mut sum = ByTenant::new();
         for hour in Slice::Day(day).hours().map(Slice::Hour) {
             for tenant in self.read::<Manifest>(hour, MANIFEST).await?.tenants {
@@ -154,7 +154,7 @@ impl<'a> Store<'a> {
     }
 
     /// Returns the slices that should be stored when `hour` has begun.
-    pub(super) fn slices_before(&self, hour: u64) -> Vec<Slice> {
+    pub(crate) fn slices_before(&self, hour: u64) -> Vec<Slice> {
         let hours = (self.yesterday() * 24..hour).map(Slice::Hour);
         hours
             .chain((self.first_day..hour / 24).map(Slice::Day))
@@ -162,11 +162,11 @@ impl<'a> Store<'a> {
             .collect()
     }
 
-    pub(super) fn is_among(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> bool {
+    pub(crate) fn is_among(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> bool {
         stored.contains(&self.key(slice, MANIFEST))
     }
 
-    pub(super) async fn remove_purged(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> Result<(), String> {
+    pub(crate) async fn remove_purged(&self, slice: Slice, stored: &BTreeSet<FileKey>) -> Result<(), String> {
         let mut keys: Vec<FileKey> = self.purged.iter().map(|tenant| self.key(slice, tenant)).collect();
         keys.retain(|key| stored.contains(key));
         if keys.is_empty() {
@@ -182,7 +182,7 @@ impl<'a> Store<'a> {
     }
 
     /// Summaries of the future are from before a rewind.
-    pub(super) fn is_obsolete(&self, key: &FileKey) -> bool {
+    pub(crate) fn is_obsolete(&self, key: &FileKey) -> bool {
         match slice_of(key) {
             Some(Slice::Hour(hour)) => !(self.yesterday()..=self.today + 1).contains(&(hour / 24)),
             Some(Slice::Day(day)) => !(self.first_day..=self.today + 1).contains(&day),
@@ -192,7 +192,7 @@ impl<'a> Store<'a> {
 }
 
 /// Returns `None` for a file that is no call summary.
-pub(super) fn slice_of(key: &FileKey) -> Option<Slice> {
+pub(crate) fn slice_of(key: &FileKey) -> Option<Slice> {
     let [a, b, c, d, slot, ..] = *key;
     let day = u64::from(u32::from_be_bytes([a, b, c, d]));
     match slot {

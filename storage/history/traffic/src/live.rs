@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, timeout};
 
-use super::summary::{ByTenant, Summary, Timeline};
-use super::trail::Batch;
+use crate::summary::{ByTenant, Summary, Timeline};
+use crate::trail::Batch;
 
 /// How long a request waits for the newest events to be counted.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,27 +22,27 @@ const SUMS_KEPT_MAX: usize = 8;
 
 /// What decides the stored part of a report.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct SumKey {
-    pub(super) tenant: TenantId,
-    pub(super) days: u64,
+pub(crate) struct SumKey {
+    pub(crate) tenant: TenantId,
+    pub(crate) days: u64,
     /// A request that an hour's end overtakes has the same last hour as the next ones, but an earlier first hour.
-    pub(super) hours: Range<u64>,
-    pub(super) has_previous: bool,
+    pub(crate) hours: Range<u64>,
+    pub(crate) has_previous: bool,
 }
 
 /// The stored part of a report's period, and the days of the period before it.
 #[derive(Default)]
-pub(super) struct StoredSum {
-    pub(super) period: Summary,
-    pub(super) previous: Timeline,
+pub struct StoredSum {
+    pub(crate) period: Summary,
+    pub previous: Timeline,
 }
 
 /// How far the trail is counted. Earlier hours are stored, unless that failed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(super) struct Progress {
+pub(crate) struct Progress {
     /// Since the Unix epoch.
-    pub(super) hour: u64,
-    pub(super) audit_index: u64,
+    pub(crate) hour: u64,
+    pub(crate) audit_index: u64,
 }
 
 /// What a node's requests share with the background task.
@@ -51,25 +51,25 @@ pub struct LiveTraffic {
     current: Mutex<(u64, ByTenant)>,
     /// The newest last. They are dropped at the end of each hour.
     sums: Mutex<VecDeque<(SumKey, Arc<StoredSum>)>>,
-    pub(super) progress: watch::Sender<Progress>,
+    pub(crate) progress: watch::Sender<Progress>,
     /// A request waits for the newest events.
-    pub(super) catch_up: Notify,
+    pub(crate) catch_up: Notify,
     /// A request lacked a summary.
-    pub(super) is_missed: AtomicBool,
+    pub(crate) is_missed: AtomicBool,
 }
 
 impl LiveTraffic {
-    pub(super) fn begin(&self, hour: u64) {
+    pub(crate) fn begin(&self, hour: u64) {
         self.progress.send_replace(Progress { hour, audit_index: 0 });
         *self.current.lock() = (hour, ByTenant::new());
         self.sums.lock().clear();
     }
 
-    pub(super) fn kept_sum(&self, key: &SumKey) -> Option<Arc<StoredSum>> {
+    pub(crate) fn kept_sum(&self, key: &SumKey) -> Option<Arc<StoredSum>> {
         self.sums.lock().iter().find(|(kept, _)| kept == key).map(|(_, sum)| sum.clone())
     }
 
-    pub(super) fn keep_sum(&self, key: SumKey, sum: Arc<StoredSum>) {
+    pub(crate) fn keep_sum(&self, key: SumKey, sum: Arc<StoredSum>) {
         let mut sums = self.sums.lock();
         sums.push_back((key, sum));
         if sums.len() > SUMS_KEPT_MAX {
@@ -77,22 +77,22 @@ impl LiveTraffic {
         }
     }
 
-    pub(super) fn add(&self, batch: Batch) {
+    pub(crate) fn add(&self, batch: Batch) {
         batch.add_to(&mut self.current.lock().1);
     }
 
-    pub(super) fn summaries(&self) -> ByTenant {
+    pub(crate) fn summaries(&self) -> ByTenant {
         self.current.lock().1.clone()
     }
 
     /// Returns `None` if another hour is being counted.
-    pub(super) fn summary(&self, hour: u64, tenant: &TenantId) -> Option<Summary> {
+    pub(crate) fn summary(&self, hour: u64, tenant: &TenantId) -> Option<Summary> {
         let current = self.current.lock();
         (current.0 == hour).then(|| current.1.get(tenant).cloned().unwrap_or_default())
     }
 
     /// Returns whether the trail was counted up to `target` in time.
-    pub(super) async fn reach(&self, target: Progress) -> bool {
+    pub(crate) async fn reach(&self, target: Progress) -> bool {
         let mut progress = self.progress.subscribe();
         self.catch_up.notify_one();
         matches!(timeout(CATCH_UP_TIMEOUT, progress.wait_for(|reached| *reached >= target)).await, Ok(Ok(_)))

@@ -7,19 +7,19 @@ use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::{HOUR_MS, MINUTE_MS};
 
-use super::latency::Histogram;
+use crate::latency::Histogram;
 
 /// The most names in one table. Callers choose the names of tools.
 const NAMES_MAX: usize = 20_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-pub(super) struct Counts {
+pub struct Counts {
     #[prost(uint64, tag = "1")]
-    pub(super) calls: u64,
+    pub calls: u64,
     #[prost(uint64, tag = "2")]
-    pub(super) refusals: u64,
+    pub refusals: u64,
     #[prost(uint64, tag = "3")]
-    pub(super) errors: u64,
+    pub errors: u64,
 }
 
 impl Counts {
@@ -32,19 +32,19 @@ impl Counts {
 
 /// What one audit event adds to a summary. Texts are empty where they do not apply.
 #[derive(Default)]
-pub(super) struct Observation {
-    pub(super) at_ms: u64,
-    pub(super) counts: Counts,
-    pub(super) duration_ms: Option<u64>,
-    pub(super) principal: String,
+pub struct Observation {
+    pub at_ms: u64,
+    pub counts: Counts,
+    pub duration_ms: Option<u64>,
+    pub principal: String,
     /// As `upstream__name`.
-    pub(super) item: String,
-    pub(super) is_tool: bool,
-    pub(super) reason: String,
+    pub item: String,
+    pub is_tool: bool,
+    pub reason: String,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct Timeline {
+pub struct Timeline {
     /// By the minute since the Unix epoch, so that a period can be compared with one of the same length.
     #[prost(btree_map = "uint64, message", tag = "1")]
     counts: BTreeMap<u64, Counts>,
@@ -54,7 +54,7 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    pub(super) fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) {
         for (minute, counts) in other.counts {
             self.counts.entry(minute).or_default().add(counts);
         }
@@ -64,7 +64,7 @@ impl Timeline {
     }
 
     /// Returns the sums of the minutes, and the durations of the hours, that `period_ms` touches.
-    pub(super) fn during(&self, period_ms: &Range<u64>) -> (Counts, Histogram) {
+    pub fn during(&self, period_ms: &Range<u64>) -> (Counts, Histogram) {
         let touched = |unit_ms: u64| period_ms.start / unit_ms..period_ms.end.div_ceil(unit_ms);
         let (mut counts, mut latency) = (Counts::default(), Histogram::default());
         self.counts.range(touched(MINUTE_MS)).for_each(|(_, minute)| counts.add(*minute));
@@ -74,11 +74,11 @@ impl Timeline {
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct Table {
+pub struct Table {
     #[prost(map = "string, message", tag = "1")]
-    pub(super) rows: HashMap<String, Counts>,
+    pub rows: HashMap<String, Counts>,
     #[prost(bool, tag = "2")]
-    pub(super) is_truncated: bool,
+    pub is_truncated: bool,
 }
 
 impl Table {
@@ -99,30 +99,30 @@ impl Table {
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct Summary {
+pub struct Summary {
     #[prost(message, required, tag = "1")]
-    pub(super) timeline: Timeline,
+    pub timeline: Timeline,
     #[prost(message, required, tag = "2")]
-    pub(super) tools: Table,
+    pub tools: Table,
     #[prost(message, required, tag = "3")]
-    pub(super) principals: Table,
+    pub principals: Table,
     #[prost(message, required, tag = "4")]
-    pub(super) upstreams: Table,
+    pub upstreams: Table,
     #[prost(message, required, tag = "5")]
-    pub(super) reasons: Table,
+    pub reasons: Table,
 }
 
 /// Decodes a [`Summary`] without its tables, which are most of it.
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct SummaryHead {
+pub(crate) struct SummaryHead {
     #[prost(message, required, tag = "1")]
-    pub(super) timeline: Timeline,
+    pub timeline: Timeline,
 }
 
-pub(super) type ByTenant = BTreeMap<TenantId, Summary>;
+pub(crate) type ByTenant = BTreeMap<TenantId, Summary>;
 
 impl Summary {
-    pub(super) fn record(&mut self, observation: Observation) {
+    pub(crate) fn record(&mut self, observation: Observation) {
         let Observation { at_ms, counts, duration_ms, principal, item, is_tool, reason } = observation;
         if let Some(duration_ms) = duration_ms {
             self.timeline.latencies.entry(at_ms / HOUR_MS).or_default().record(duration_ms);
@@ -144,7 +144,7 @@ impl Summary {
         }
     }
 
-    pub(super) fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) {
         self.timeline.add(other.timeline);
         self.tools.add(other.tools);
         self.principals.add(other.principals);

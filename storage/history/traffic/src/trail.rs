@@ -9,18 +9,18 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
-use super::live::LiveTraffic;
-use super::summary::{ByTenant, Observation};
+use crate::live::LiveTraffic;
+use crate::summary::{ByTenant, Observation};
 
 /// A node's parts that keep its summaries.
-pub(super) struct Traffic {
-    pub(super) files: Arc<dyn TotalsPort>,
-    pub(super) live: Arc<LiveTraffic>,
-    pub(super) scheduler: Scheduler,
+pub struct Traffic {
+    pub files: Arc<dyn TotalsPort>,
+    pub live: Arc<LiveTraffic>,
+    pub scheduler: Scheduler,
 }
 
 /// The audit trail, as far as this node has applied it.
-pub(super) trait Trail: Send + Sync + 'static {
+pub trait Trail: Send + Sync + 'static {
     /// The position of a scan.
     type Scan: Send;
 
@@ -42,18 +42,18 @@ pub(super) trait Trail: Send + Sync + 'static {
 
 #[derive(Debug, thiserror::Error)]
 #[error("{detail}")]
-pub(super) struct TrailError {
-    pub(super) detail: String,
+pub struct TrailError {
+    pub detail: String,
     /// The node is still fetching the events.
-    pub(super) is_catching_up: bool,
+    pub is_catching_up: bool,
 }
 
 /// The observations of consecutive events.
 #[derive(Default)]
-pub(super) struct Batch(pub(super) Vec<(TenantId, Observation)>);
+pub struct Batch(pub Vec<(TenantId, Observation)>);
 
 impl Batch {
-    pub(super) fn add_to(self, summaries: &mut ByTenant) {
+    pub(crate) fn add_to(self, summaries: &mut ByTenant) {
         for (tenant, observation) in self.0 {
             summaries.entry(tenant).or_default().record(observation);
         }

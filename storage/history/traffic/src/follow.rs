@@ -6,10 +6,10 @@ use only1mcp_cluster::watched;
 use only1mcp_domain::time::HOUR_MS;
 use tokio::time::{Duration, sleep, timeout};
 
-use super::backfill::{CallSummaries, INFO};
-use super::live::Progress;
-use super::store::{Slice, Store};
-use super::trail::{Traffic, Trail, TrailError};
+use crate::backfill::{CallSummaries, INFO};
+use crate::live::Progress;
+use crate::store::{Slice, Store};
+use crate::trail::{Traffic, Trail, TrailError};
 
 /// Short enough that new events are still in the open segment, which is in memory.
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ enum Failure {
 
 impl Traffic {
     /// Counts the current hour and builds missing summaries, for as long as the node runs.
-    pub(super) async fn maintain(self, trail: impl Trail) {
+    pub async fn maintain(self, trail: impl Trail) {
         let (traffic, trail) = (Arc::new(self), Arc::new(trail));
         let summaries = CallSummaries { traffic: traffic.clone(), trail: trail.clone() };
         tokio::join!(watched(follow(&traffic, &*trail)), watched(traffic.scheduler.clone().keep(summaries)));

@@ -6,13 +6,13 @@ const BUCKETS_PER_POWER: u64 = 1 << PRECISION_BITS;
 const DURATION_MS_MAX: u64 = (1 << 32) - 1;
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct Histogram {
+pub struct Histogram {
     #[prost(uint64, repeated, tag = "1")]
     buckets: Vec<u64>,
 }
 
 impl Histogram {
-    pub(super) fn record(&mut self, duration_ms: u64) {
+    pub(crate) fn record(&mut self, duration_ms: u64) {
         let duration_ms = duration_ms.min(DURATION_MS_MAX);
         let shift = duration_ms.max(1).ilog2().saturating_sub(PRECISION_BITS);
         let bucket = u64::from(shift) * BUCKETS_PER_POWER + (duration_ms >> shift);
@@ -23,13 +23,13 @@ impl Histogram {
         }
     }
 
-    pub(super) fn add(&mut self, other: &Self) {
+    pub(crate) fn add(&mut self, other: &Self) {
         self.buckets.resize(self.buckets.len().max(other.buckets.len()), 0);
         self.buckets.iter_mut().zip(&other.buckets).for_each(|(count, more)| *count += more);
     }
 
     /// Returns the middle of the bucket that holds the percentile, by the nearest-rank method. `None` if it is empty.
-    pub(super) fn percentile_ms(&self, percent: u64) -> Option<u64> {
+    pub fn percentile_ms(&self, percent: u64) -> Option<u64> {
         let rank = (self.buckets.iter().sum::<u64>() * percent).div_ceil(100).max(1);
         let mut seen = 0;
         let (bucket, _) = (0_u64..).zip(&self.buckets).find(|(_, count)| {

@@ -8,26 +8,26 @@ use only1mcp_cluster::derived::{Built, FileKey, Files, Kind, KindInfo, Plan, Val
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::time::HOUR_MS;
 
-use super::store::{Slice, Store, slice_of};
-use super::summary::ByTenant;
-use super::trail::{Traffic, Trail, TrailError};
+use crate::store::{Slice, Store, slice_of};
+use crate::summary::ByTenant;
+use crate::trail::{Traffic, Trail, TrailError};
 
 /// Requests do not read the trail instead.
-pub(super) const INFO: KindInfo = KindInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "call_summaries",
     code: "CALL_SUMMARIES_BEHIND",
     value: Value::Essential,
     position: |key| slice_of(key).map(position),
 };
 
-pub(super) struct CallSummaries<T> {
-    pub(super) traffic: Arc<Traffic>,
-    pub(super) trail: Arc<T>,
+pub(crate) struct CallSummaries<T> {
+    pub(crate) traffic: Arc<Traffic>,
+    pub(crate) trail: Arc<T>,
 }
 
 impl Traffic {
     /// Has missing summaries built, also those that need downloads from the archive.
-    pub(super) fn request_backfill(&self) {
+    pub(crate) fn request_backfill(&self) {
         self.live.is_missed.store(true, Ordering::Relaxed);
         self.scheduler.replan(INFO.name);
     }
