@@ -1,7 +1,5 @@
 //! The tasks of a gateway and the stages of its shutdown.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use only1mcp_cluster::Supervised;
 use tokio::time::{Duration, sleep};
 use tokio_util::sync::CancellationToken;
@@ -19,7 +17,8 @@ pub(crate) struct Lifecycle {
     pub(crate) stop: CancellationToken,
     /// Cancelled last, when the node no longer waits for requests that it has forwarded.
     pub(crate) left: CancellationToken,
-    draining: AtomicBool,
+    /// Cancelled first, when the node begins to pass new work on.
+    pub(crate) draining: CancellationToken,
 }
 
 impl Lifecycle {
@@ -36,10 +35,10 @@ impl Lifecycle {
     }
 
     pub(crate) fn drain(&self) {
-        self.draining.store(true, Ordering::Release);
+        self.draining.cancel();
     }
 
     pub(crate) fn is_draining(&self) -> bool {
-        self.draining.load(Ordering::Acquire)
+        self.draining.is_cancelled()
     }
 }

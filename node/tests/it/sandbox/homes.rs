@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt as _;
 
 use crate::cluster::{Cluster, eventually};
 use crate::mcp::{Client, VERSION};
@@ -162,12 +163,42 @@ async fn only_people_with_data_need_their_node(cluster: &mut Cluster, ann: &str)
             break;
         }
     }
+    let neighbor = neighbor.unwrap();
+    process_without_data_leaves_a_draining_node(cluster, (lost, other), ann, &neighbor).await;
     cluster.kill(lost);
-    assert_eq!(ask(cluster, other, &neighbor.unwrap(), "notes__recall", "").await, "nothing");
+    assert_eq!(ask(cluster, other, &neighbor, "notes__recall", "").await, "nothing");
     let refused = cluster.client(other, ann).await.call("notes__recall", json!({})).await;
     assert_eq!(refused.refusal(), Some("upstream_home_unavailable"), "{}", refused.answer);
     let shown = ctl(cluster, other, "upstream show notes").await;
     assert_eq!(shown["sandbox"]["homes_by_node"], json!({format!("node-{lost}"): 1}));
     cluster.restart(lost).await;
     assert_eq!(ask(cluster, other, ann, "notes__recall", "").await, "of ann");
+}
+
+/// Otherwise the shutdown ends a call that arrives just before it.
+async fn process_without_data_leaves_a_draining_node(
+    cluster: &mut Cluster,
+    (draining, other): (usize, usize),
+    ann: &str,
+    neighbor: &str,
+) {
+    cluster.restart_with_edit(draining, "shutdown_ms: 3000", "shutdown_ms: 60000").await;
+    let pipe = ask(cluster, other, ann, "notes__home", "").await + "/pipe";
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let (mut reader, mut client) = (cluster.client(other, ann).await, cluster.client(other, neighbor).await);
+    assert_eq!(node_of(&say(&mut client, "notes__home", "").await), draining);
+    let moves = async {
+        // This returns once the reader's call runs, which keeps the node draining.
+        let mut writer = tokio::fs::File::options().write(true).open(&pipe).await.unwrap();
+        cluster.signal(draining, "TERM");
+        eventually("the process has moved", async || {
+            node_of(&say(&mut client, "notes__home", "").await) != draining
+        })
+        .await;
+        writer.write_all(b"still running").await.unwrap();
+        writer.flush().await.unwrap();
+    };
+    assert_eq!(tokio::join!(say(&mut reader, "notes__read", &pipe), moves).0, "still running");
+    cluster.wait_ended(draining).await;
+    cluster.restart(draining).await;
 }

@@ -40,7 +40,7 @@ pub(super) enum Output {
     Line(OutputLine),
     /// From now on, its output may depend on what its user has stored.
     HasData,
-    /// It can no longer open a file that its sandbox allows.
+    /// New requests need a new process: it can no longer open a file that its sandbox allows, or its node drains.
     Outdated,
     /// It takes no further requests. `Ended` follows.
     Closing,

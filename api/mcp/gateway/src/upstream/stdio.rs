@@ -23,7 +23,7 @@ pub(crate) struct StdioLink {
     stderr_log: Option<Arc<StderrLog>>,
     /// Cancelled once the process has ended and its standard error was read to the end.
     over: CancellationToken,
-    /// Cancelled once the process can no longer open a file that its sandbox allows.
+    /// Cancelled on [`Output::Outdated`].
     outdated: CancellationToken,
     has_data: Arc<AtomicBool>,
 }

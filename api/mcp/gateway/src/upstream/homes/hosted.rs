@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use bytes::{Bytes, BytesMut};
+use futures_util::FutureExt as _;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
@@ -109,13 +110,17 @@ impl HostedProcesses {
                 stop.cancel();
             }
         }));
-        let next = |(mut output, hosted, ends_process): (mpsc::Receiver<Output>, Arc<Hosted>, _)| async move {
-            let next = output.recv().await?;
+        let moves = Box::pin(must_move(request, state.upstream.handling.stateful, connector.clone()).fuse());
+        let body = stream::unfold((output, moves, hosted, stop.drop_guard()), |mut relay| async move {
+            let (output, moves, hosted, _) = &mut relay;
+            let next = tokio::select! {
+                next = output.recv() => next?,
+                true = moves => Output::Outdated,
+            };
             hosted.record_answer(&next);
-            Some((encode(next), (output, hosted, ends_process)))
-        };
-        let body = stream::unfold((output, hosted, stop.drop_guard()), next)
-            .flat_map(|frame| stream::iter(ForwardedAnswer::split(Ok(frame))));
+            Some((encode(next), relay))
+        });
+        let body = body.flat_map(|frame| stream::iter(ForwardedAnswer::split(Ok(frame))));
         Ok(ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body: body.boxed() })
     }
 }
@@ -154,6 +159,13 @@ impl Hosted {
         };
         answered_id.and_then(|id| self.open.lock().remove(&id));
     }
+}
+
+/// Waits until this node drains. Returns whether new calls should then go to a process on another node, so that the
+/// shutdown does not end one of them.
+async fn must_move(request: HomeRequest, is_stateful: bool, connector: Connector) -> bool {
+    connector.lifecycle.draining.cancelled().await;
+    !is_stateful && !request.has_data(&connector.cluster.state())
 }
 
 fn read_request(start: &StartRequest) -> Option<HomeRequest> {
