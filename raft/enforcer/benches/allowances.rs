@@ -16,6 +16,7 @@ use std::collections::VecDeque;
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, CallOutcome, Completion, Hold, Record};
 use only1mcp_domain::command::{Actor, Command, Entry, Secret32, Via};

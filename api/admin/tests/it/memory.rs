@@ -13,6 +13,7 @@ use only1mcp_admin::ports::{
     RetentionDue, UpstreamHealth, UpstreamStatus, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
 use only1mcp_admin::{BackupImage, BackupPort};
+use only1mcp_apply::{Apply as _, dry_run};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditRead;
 use only1mcp_domain::audit::ChainedEvent;
@@ -188,7 +189,7 @@ impl ClusterPort for Memory {
         _: Instant,
     ) -> BoxFuture<'_, Result<DryRun, WriteFailure>> {
         let before = self.view();
-        let (state, outcome) = before.state.dry_run(&entry, authorize);
+        let (state, outcome) = dry_run(&before.state, &entry, authorize);
         let bytes = only1mcp_proto::codec::encode_entry(&entry).len();
         async move { Ok(DryRun { before, state: Arc::new(state), outcome, bytes }) }.boxed()
     }

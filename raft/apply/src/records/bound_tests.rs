@@ -8,9 +8,10 @@ use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
 use only1mcp_domain::model::*;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::price::{ExchangeRate, Metering, PriceEntry};
+use only1mcp_domain::records::RecordUsage;
 use only1mcp_domain::state::{Cluster, State, Versioned};
 
-use crate::records::{Kind, check_capacity};
+use crate::records::check_capacity;
 
 fn at_level(feature_level: u32) -> State {
     let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
@@ -30,7 +31,7 @@ fn at_level(feature_level: u32) -> State {
 
 /// The count is set directly, because the records themselves would take gigabytes.
 #[track_caller]
-fn assert_bound<T: Record>(earlier: usize, raised: usize) {
+fn assert_bound<T: Kind>(earlier: usize, raised: usize) {
     let tenant = TenantId::system();
     for (level, max) in [(FEATURE_LEVEL_INTEROP, earlier), (FEATURE_LEVEL_GROWTH, raised)] {
         let mut state = at_level(level);

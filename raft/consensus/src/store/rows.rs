@@ -35,7 +35,7 @@ pub enum LoadError {
 }
 
 pub fn bad_row(key: &[u8], problem: impl ToString) -> LoadError {
-    let key = hex::prefix(&key, 24);
+    let key = hex::prefix(key, 24);
     LoadError::Row { key, problem: problem.to_string() }
 }
 

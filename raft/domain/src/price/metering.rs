@@ -163,6 +163,36 @@ fn check_pointer(field: &str, pointer: &str) -> Result<(), ValidationError> {
     ensure(pointer.starts_with('/') && escapes, || field.to_owned(), Problem::NotAPointer)
 }
 
+impl Record for Arc<Metering> {
+    const INFO: KindInfo = KindInfo::new("metering", "metering")
+        .summary("Which usage of a tool is counted, and where its responses report it.")
+        .listed(KindGroup::Costs, 30)
+        .columns("tools provider model")
+        .main("id tools provider model usage bounds")
+        .impact(ReplayImpact::None);
+    const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
+
+    fn size_bytes(&self) -> usize {
+        let usage = self.usage.iter().map(|(_, source)| {
+            let pointers = match source {
+                UsageSource::Counted => 0,
+                UsageSource::Pointer(pointer) => texts([pointer]),
+                UsageSource::Difference { of, minus } => sum([texts([of]), texts(minus)]),
+            };
+            pointers.saturating_add(LINE_BYTES)
+        });
+        let own = [self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), &self.provider, &self.model];
+        sum([
+            texts(own),
+            texts(self.model_pointer.iter().chain(&self.total_pointer)),
+            texts(self.other_models.iter().flat_map(|(provider, model)| [provider, model])),
+            sum(usage),
+            self.bounds.iter().count().saturating_mul(LINE_BYTES),
+            texts(self.tags.iter().flat_map(|(key, value)| [key, value])),
+        ])
+    }
+}
+
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
@@ -285,35 +315,5 @@ pub(super) mod tests {
             |units| metering(&[(Meter::Output, at("/a"))], Amounts::default().with(Meter::Output, units));
         assert_eq!(bounded(UNITS_MAX).validate(), Ok(()));
         refused(bounded(UNITS_MAX + 1), "bounds.output", Problem::TooLarge { max: UNITS_MAX });
-    }
-}
-
-impl Record for Arc<Metering> {
-    const INFO: KindInfo = KindInfo::new("metering", "metering")
-        .summary("Which usage of a tool is counted, and where its responses report it.")
-        .listed(KindGroup::Costs, 30)
-        .columns("tools provider model")
-        .main("id tools provider model usage bounds")
-        .impact(ReplayImpact::None);
-    const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
-
-    fn size_bytes(&self) -> usize {
-        let usage = self.usage.iter().map(|(_, source)| {
-            let pointers = match source {
-                UsageSource::Counted => 0,
-                UsageSource::Pointer(pointer) => texts([pointer]),
-                UsageSource::Difference { of, minus } => sum([texts([of]), texts(minus)]),
-            };
-            pointers.saturating_add(LINE_BYTES)
-        });
-        let own = [self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), &self.provider, &self.model];
-        sum([
-            texts(own),
-            texts(self.model_pointer.iter().chain(&self.total_pointer)),
-            texts(self.other_models.iter().flat_map(|(provider, model)| [provider, model])),
-            sum(usage),
-            self.bounds.iter().count().saturating_mul(LINE_BYTES),
-            texts(self.tags.iter().flat_map(|(key, value)| [key, value])),
-        ])
     }
 }

@@ -1,6 +1,7 @@
 //! Random entries. Stored rows match the state, equal states stay equal, a state rebuilt from its rows behaves like the
 //! original, and nothing panics.
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::activity::*;
 use only1mcp_domain::audit::{
     EventSignature, OriginStatement, Severity, Statement, carries_entry_signature,

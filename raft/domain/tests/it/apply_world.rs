@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::audit::{AuditEvent, Verifier, decode};
 use only1mcp_domain::command::{Actor, Command, Entry, RecordCommand, RegisterNode};
 use only1mcp_domain::cost::CostRecord;

@@ -1,5 +1,6 @@
 //! Closed accounts are forgotten early in a tenant that has many, so that open ones always find room.
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::command::{Command, CorrectCost, Entry};

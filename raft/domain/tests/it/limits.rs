@@ -1,5 +1,6 @@
 //! The bounds that `apply` enforces: each maximum is accepted, and one more is refused.
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::command::{Command, RecordCommand, RegisterNode};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::limits::*;

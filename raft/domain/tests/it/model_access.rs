@@ -1,5 +1,6 @@
 //! Who may use models and provider tools: decisions, their recheck in `apply`, and delegation.
 
+use only1mcp_apply::offer_for;
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{Admission, CALL_ACTIONS, ItemKind, Record, RulesMet, is_call_action};
 use only1mcp_domain::audit::carries_proposer_signature;
@@ -337,9 +338,7 @@ fn offer_of_tools_includes_no_models() {
         ..crate::access_offers::offer()
     }));
     let is_offered = |item: &str| {
-        world
-            .state
-            .offer_for((&acme(), &principal_id("dev")), &ApprovalSubject::Tool(item.to_owned()), 1)
+        offer_for(&world.state, (&acme(), &principal_id("dev")), &ApprovalSubject::Tool(item.to_owned()), 1)
             .is_ok()
     };
     assert_eq!(["files__read", MODEL, SEARCH].map(is_offered), [true, false, false]);

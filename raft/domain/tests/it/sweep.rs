@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_apply::would_sweep;
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::DiscountId;
@@ -57,13 +58,13 @@ fn ended_record_age_ms() {
         world.must(Command::RevokeApiKey { tenant: tenant_id("acme"), key: key_id("revoked") });
         world.must(put(renewed.clone()));
         pass_ms(&mut world, ENDED_RECORD_AGE_MS - 1);
-        assert!(ending.iter().all(|record| has(&world, record) && !world.state.would_sweep(record)));
+        assert!(ending.iter().all(|record| has(&world, record) && !would_sweep(&world.state, record)));
         pass_ms(&mut world, 1);
         for record in &ending {
             assert_eq!(has(&world, record), level < FEATURE_LEVEL_GROWTH, "{record:?}");
         }
         set_level(&mut world, FEATURE_LEVEL_GROWTH);
-        assert!(!ending.iter().any(|record| has(&world, record)) && world.state.would_sweep(&ending[2]));
+        assert!(!ending.iter().any(|record| has(&world, record)) && would_sweep(&world.state, &ending[2]));
         assert!(has(&world, &renewed.clone().into()) && is_good(&world, "key-bot"));
         world.assert_mirrored();
         let mut rewind = world.state.rewind(&[&tenant_id("acme")], END, END).unwrap();
@@ -217,7 +218,7 @@ fn superseded_records_are_swept_but_the_last_predecessor_stays() {
         pass_ms(&mut world, 5 * ENDED_RECORD_AGE_MS);
         assert_eq!(stored(&world), [false, false, true, true, true]);
         assert_eq!(
-            all.each_ref().map(|record| world.state.would_sweep(record)),
+            all.each_ref().map(|record| would_sweep(&world.state, record)),
             [true, true, false, false, false]
         );
         assert!(has(&world, &other));

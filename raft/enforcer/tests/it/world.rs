@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use only1mcp_apply::Apply as _;
 use only1mcp_cluster::{AppliedNote, BatchNote, OnSync, ProposeError, Refused};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{ItemKind, Record};

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, decode};

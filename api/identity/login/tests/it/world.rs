@@ -8,6 +8,7 @@ use axum::body::Body;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
+use only1mcp_apply::Apply as _;
 use only1mcp_demo::{PEOPLE_PATH, people};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Refusal;

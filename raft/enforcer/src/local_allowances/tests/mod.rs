@@ -7,6 +7,7 @@ mod cases;
 
 use std::collections::BTreeMap;
 
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::activity::{Batch, CallOutcome, Completion};
 use only1mcp_domain::command::{Actor, Command, Entry, Secret32, Via};
 use only1mcp_domain::ids::{BudgetId, Digest, Incarnation, PrincipalId, TenantId};
