@@ -2,15 +2,16 @@
 //! bytes.
 
 use std::mem::take;
+use std::net::IpAddr;
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, ProviderToolAccess, Record,
     Refusal, RulesMet, SessionEvent, Unauthenticated,
 };
 use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{Incarnation, NodeId, Revision};
+use only1mcp_domain::ids::Revision;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Tags;
 use only1mcp_domain::time::TimestampMs;
@@ -21,12 +22,13 @@ use super::calls::{read_record, write_record};
 use super::error::{DecodeError, Problem};
 use super::fields::message_list;
 use super::flow::{read_flow, write_flow};
-use super::messages::messages;
+use super::messages::{codecs, messages, pairs};
 use super::parts::{
-    Decoded, Raw as _, Text as _, enumeration, optional_text, parsed, raw, record, required, text, text_list,
+    Decoded, Raw as _, Text as _, enumeration, optional_text, raw, record, required, text, text_list,
     wire_enum, write_list,
 };
 use super::wire::{Reader, Writer};
+use crate::log::completion;
 use crate::log::record::Kind;
 use crate::{log, model};
 
@@ -93,32 +95,6 @@ fn count_records(mut bytes: &[u8]) -> Decoded<usize> {
     Ok(count)
 }
 
-impl From<&Batch> for log::Batch {
-    fn from(batch: &Batch) -> Self {
-        Self {
-            node: batch.node.0,
-            incarnation: batch.incarnation.0,
-            sequence: batch.sequence,
-            digest: batch.digest.to_wire(),
-            records: encode_records(&batch.records).into(),
-        }
-    }
-}
-
-impl TryFrom<log::Batch> for Batch {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Batch) -> Result<Self, DecodeError> {
-        Ok(Self {
-            node: NodeId(wire.node),
-            incarnation: Incarnation(wire.incarnation),
-            sequence: wire.sequence,
-            digest: raw("Batch.digest", &wire.digest)?,
-            records: decode_records(&wire.records)?,
-        })
-    }
-}
-
 impl From<&Record> for log::Record {
     fn from(record: &Record) -> Self {
         let kind = match record {
@@ -174,7 +150,19 @@ impl TryFrom<log::Record> for Record {
     }
 }
 
+codecs! {
+    records[] Vec<Record> => Bytes,
+        |value| encode_records(value).into(),
+        |_, wire| decode_records(&wire);
+}
+
+pairs! {
+    (IpAddr, u64): log::UnauthenticatedSource { ip: parsed, count: identity }
+    (String, u64): completion::TakenOut { what: identity, count: identity }
+}
+
 messages! {
+    Batch <=> log::Batch { node: number, incarnation: number, sequence, digest: raw, records: records }
     Caller <=> log::Caller {
         tenant: text, principal: text, key: optional_text, session: optional_raw, project: optional_text,
         ip: optional_parsed, user_agent, personal: optional_message, request_id, agent: optional_text,
@@ -312,10 +300,9 @@ impl From<&Completion> for log::Completion {
 
 /// Converts only the fields that `calls.rs` does not write.
 pub(super) fn completion_extras(completion: &Completion) -> log::Completion {
-    let taken_out = completion.taken_out.iter().cloned();
     log::Completion {
         cost: completion.cost.as_deref().map(Into::into),
-        taken_out: taken_out.map(|(what, count)| log::completion::TakenOut { what, count }).collect(),
+        taken_out: message_list::write(&completion.taken_out),
         findings: message_list::write(&completion.findings),
         data: completion.data.as_deref().map(Into::into),
         tokens: completion.tokens.as_ref().map(Into::into),
@@ -349,7 +336,7 @@ impl TryFrom<log::Completion> for Completion {
 /// Sets the fields that [`completion_extras`] converts.
 pub(super) fn with_completion_extras(completion: Completion, wire: log::Completion) -> Decoded<Completion> {
     Ok(Completion {
-        taken_out: wire.taken_out.into_iter().map(|one| (one.what, one.count)).collect(),
+        taken_out: message_list::read("Completion.taken_out", wire.taken_out)?,
         findings: message_list::read("Completion.findings", wire.findings)?,
         data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
         cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
@@ -406,15 +393,12 @@ impl TryFrom<log::Refusal> for Refusal {
 
 impl From<&Unauthenticated> for log::Unauthenticated {
     fn from(failures: &Unauthenticated) -> Self {
-        let sources = failures.sources.iter();
         Self {
             tenant: failures.provider.as_ref().map(|(tenant, _)| tenant.to_wire()),
             provider: failures.provider.as_ref().map(|(_, id)| id.to_wire()),
             count: failures.count,
             causes: failures.causes.clone(),
-            sources: sources
-                .map(|(ip, count)| log::UnauthenticatedSource { ip: ip.to_string(), count: *count })
-                .collect(),
+            sources: message_list::write(&failures.sources),
             first_at_ms: failures.first_at.0,
             last_at_ms: failures.last_at.0,
         }
@@ -425,14 +409,12 @@ impl TryFrom<log::Unauthenticated> for Unauthenticated {
     type Error = DecodeError;
 
     fn try_from(wire: log::Unauthenticated) -> Result<Self, DecodeError> {
-        let source =
-            |s: log::UnauthenticatedSource| Ok((parsed("UnauthenticatedSource.ip", &s.ip)?, s.count));
         let tenant = optional_text("Unauthenticated.tenant", wire.tenant.as_deref())?;
         Ok(Self {
             provider: tenant.zip(optional_text("Unauthenticated.provider", wire.provider.as_deref())?),
             count: wire.count,
             causes: wire.causes,
-            sources: wire.sources.into_iter().map(source).collect::<Result<_, DecodeError>>()?,
+            sources: message_list::read("Unauthenticated.sources", wire.sources)?,
             first_at: TimestampMs(wire.first_at_ms),
             last_at: TimestampMs(wire.last_at_ms),
         })

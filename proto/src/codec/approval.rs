@@ -1,9 +1,9 @@
 //! Approvals, and their steps in the log.
 
 use only1mcp_domain::model::{Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject};
-use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::messages::{codecs, messages};
 use super::parts::{Decoded, Raw as _, Text as _, optional_text, raw, record, required, text, write_text};
 use crate::log::approval_change::{Ask, Decide, End, Park, Step};
 use crate::{log, model};
@@ -38,56 +38,17 @@ impl TryFrom<model::Wanted> for ApprovalSubject {
     }
 }
 
-impl From<&Approval> for model::Approval {
-    fn from(approval: &Approval) -> Self {
-        Self {
-            tenant: approval.tenant.to_wire(),
-            id: approval.id.to_wire(),
-            principal: approval.principal.to_wire(),
-            wanted: Some((&approval.wanted).into()),
-            rule: approval.rule.to_wire(),
-            rule_revision: approval.rule_revision,
-            status: approval.status.name().to_owned(),
-            reason: approval.reason.clone(),
-            for_ms: approval.for_ms,
-            asked_at_ms: approval.asked_at.0,
-            ends_at_ms: approval.ends_at.0,
-            decided_by: approval.decided_by.clone(),
-            answer: approval.answer.clone(),
-            grant: write_text(approval.grant.as_ref()),
-            secrets: Some((&approval.secrets).into()),
-            encrypted_item: approval.encrypted_item.clone(),
-            agent: write_text(approval.agent.as_ref()),
-            exposed_by: approval.exposed_by.iter().map(Into::into).collect(),
-        }
-    }
+codecs! {
+    status[] ApprovalStatus => String,
+        |value| value.name().to_owned(),
+        |what, wire| required(what, ApprovalStatus::ALL.into_iter().find(|status| status.name() == wire));
 }
 
-impl TryFrom<model::Approval> for Approval {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::Approval) -> Decoded<Self> {
-        let status = ApprovalStatus::ALL.into_iter().find(|status| status.name() == wire.status);
-        Ok(Self {
-            tenant: text("Approval.tenant", &wire.tenant)?,
-            id: text("Approval.id", &wire.id)?,
-            principal: text("Approval.principal", &wire.principal)?,
-            wanted: record("Approval.wanted", wire.wanted)?,
-            rule: text("Approval.rule", &wire.rule)?,
-            rule_revision: wire.rule_revision,
-            status: required("Approval.status", status)?,
-            reason: wire.reason,
-            for_ms: wire.for_ms,
-            asked_at: TimestampMs(wire.asked_at_ms),
-            ends_at: TimestampMs(wire.ends_at_ms),
-            decided_by: wire.decided_by,
-            answer: wire.answer,
-            grant: optional_text("Approval.grant", wire.grant.as_deref())?,
-            secrets: wire.secrets.unwrap_or_default().try_into()?,
-            agent: optional_text("Approval.agent", wire.agent.as_deref())?,
-            encrypted_item: wire.encrypted_item,
-            exposed_by: wire.exposed_by.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
-        })
+messages! {
+    Approval <=> model::Approval {
+        tenant: text, id: text, principal: text, wanted: message, rule: text, rule_revision, status: status, reason,
+        for_ms, asked_at as asked_at_ms: number, ends_at as ends_at_ms: number, decided_by, answer,
+        grant: optional_text, secrets: message_or_empty, agent: optional_text, encrypted_item, exposed_by: message_list,
     }
 }
 

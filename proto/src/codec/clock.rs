@@ -1,10 +1,10 @@
 //! Converts the state of log time, and the command that adjusts it.
 
-use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::{ClockAdjustment, ClockRewind, ClockState, Rewinds};
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::messages::{codecs, messages};
 use super::parts::required;
 use crate::log;
 use crate::log::adjust_clock::Step;
@@ -26,30 +26,16 @@ pub(super) fn read_adjustment(wire: log::AdjustClock) -> Result<ClockAdjustment,
     })
 }
 
-/// The default is left out, so that the row keeps its bytes at older feature levels.
-pub(super) fn write_state(clock: &ClockState) -> Option<log::ClockState> {
-    let rewind =
-        |one: &ClockRewind| log::Rewind { audit_index: one.index.0, from_ms: one.from.0, to_ms: one.to.0 };
-    (*clock != ClockState::default()).then(|| log::ClockState {
-        unconfirmed_ms: clock.unconfirmed_ms,
-        reversible_ms: clock.reversible_ms,
-        jumped_to_ms: clock.jumped_to.0,
-        confirmed_until_ms: clock.confirmed_until.0,
-        rewinds: clock.rewinds.0.iter().map(rewind).collect(),
-    })
+codecs! {
+    rewinds[] Rewinds => Vec<log::Rewind>,
+        |value| value.0.iter().map(Into::into).collect(),
+        |_, wire| wire.into_iter().map(ClockRewind::try_from).collect::<Result<_, _>>().map(Rewinds);
 }
 
-pub(super) fn read_state(wire: log::ClockState) -> ClockState {
-    let rewind = |one: log::Rewind| ClockRewind {
-        index: AuditIndex(one.audit_index),
-        from: TimestampMs(one.from_ms),
-        to: TimestampMs(one.to_ms),
-    };
-    ClockState {
-        unconfirmed_ms: wire.unconfirmed_ms,
-        reversible_ms: wire.reversible_ms,
-        jumped_to: TimestampMs(wire.jumped_to_ms),
-        confirmed_until: TimestampMs(wire.confirmed_until_ms),
-        rewinds: Rewinds(wire.rewinds.into_iter().map(rewind).collect()),
+messages! {
+    ClockRewind <=> log::Rewind { index as audit_index: number, from as from_ms: number, to as to_ms: number }
+    ClockState <=> log::ClockState {
+        unconfirmed_ms, reversible_ms, jumped_to as jumped_to_ms: number,
+        confirmed_until as confirmed_until_ms: number, rewinds: rewinds,
     }
 }

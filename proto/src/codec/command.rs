@@ -6,7 +6,7 @@ use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
-use super::model::price::{boxed, currency};
+use super::model::price::boxed;
 use super::parts::{Raw as _, Text as _, enumeration, raw, record, required, text};
 use super::retention;
 use super::subject;
@@ -153,8 +153,8 @@ fn write(command: &Command) -> Kind {
                 upstream: upstream.to_wire(),
             })
         }
-        Command::ClaimHome(claim) => Kind::ClaimHome(super::homes::write_claim(claim)),
-        Command::DeleteHomes(filter) => Kind::DeleteHomes(super::homes::write_deletion(filter)),
+        Command::ClaimHome(claim) => Kind::ClaimHome((&**claim).into()),
+        Command::DeleteHomes(filter) => Kind::DeleteHomes((&**filter).into()),
         Command::ResetUpstream { tenant, upstream } => {
             Kind::ResetUpstream(log::ResetUpstream { tenant: tenant.to_wire(), upstream: upstream.to_wire() })
         }
@@ -394,7 +394,7 @@ impl TryFrom<log::Command> for Command {
             }),
             Kind::PutExchangeRate(c) => Self::Record(RecordCommand::PutExchangeRate(c.try_into()?)),
             Kind::DeleteExchangeRate(c) => Self::Record(RecordCommand::DeleteExchangeRate {
-                currency: currency("DeleteExchangeRate.currency", &c.currency)?,
+                currency: text("DeleteExchangeRate.currency", &c.currency)?,
                 valid_from: TimestampMs(c.valid_from_ms),
             }),
             Kind::CorrectCost(c) => Self::CorrectCost(Box::new(c.try_into()?)),
@@ -406,12 +406,12 @@ impl TryFrom<log::Command> for Command {
                 account: c.account.map(TryInto::try_into).transpose()?,
             },
             Kind::SetSettings(c) => Self::SetSettings {
-                settings: required("SetSettings.settings", c.settings)?.into(),
+                settings: record("SetSettings.settings", c.settings)?,
                 if_revision: c.if_revision,
             },
             Kind::CreateJoinToken(c) => Self::CreateJoinToken(c.try_into()?),
             Kind::BeginEpoch(c) => Self::BeginEpoch(Box::new(c.try_into()?)),
-            Kind::NoteBackup(c) => Self::NoteBackup(c.into()),
+            Kind::NoteBackup(c) => Self::NoteBackup(c.try_into()?),
             Kind::RotateArchiveKey(c) => super::archive_key::read_rotation(&c)?,
             Kind::RecordBackup(c) => Self::RecordBackup(Box::new(c.try_into()?)),
             Kind::AdmitListed(c) => Self::AdmitListed {
@@ -509,8 +509,8 @@ impl TryFrom<log::Command> for Command {
                 tenant: text("DeleteUpstream.tenant", &c.tenant)?,
                 upstream: text("DeleteUpstream.upstream", &c.upstream)?,
             }),
-            Kind::ClaimHome(c) => Self::ClaimHome(Box::new(super::homes::read_claim(c)?)),
-            Kind::DeleteHomes(c) => Self::DeleteHomes(Box::new(super::homes::read_deletion(c)?)),
+            Kind::ClaimHome(c) => Self::ClaimHome(Box::new(c.try_into()?)),
+            Kind::DeleteHomes(c) => Self::DeleteHomes(Box::new(c.try_into()?)),
             Kind::ResetUpstream(c) => Self::ResetUpstream {
                 tenant: text("ResetUpstream.tenant", &c.tenant)?,
                 upstream: text("ResetUpstream.upstream", &c.upstream)?,

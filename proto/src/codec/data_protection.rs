@@ -8,17 +8,11 @@ use only1mcp_domain::model::{Agreement, DataClass, DataDeclaration};
 
 use super::error::DecodeError;
 use super::messages::messages;
-use super::parts::{Decoded, Text, fixed, text};
+use super::parts::{Decoded, Text as _, fixed, named_texts, text};
 use crate::model;
 
-impl Text for DataClass {
-    fn read(name: &str) -> Result<Self, String> {
-        Self::parse(name).ok_or_else(|| "is not one of phi_data, personal_data".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
+named_texts! {
+    DataClass: "is not one of phi_data, personal_data",
 }
 
 impl From<&DataAccess> for model::DataAccess {

@@ -1,11 +1,11 @@
 //! The commands that begin an epoch or record a backup.
 
-use only1mcp_domain::command::{BackupNote, BeginEpoch, EpochCause, Restored, Secret32};
+use only1mcp_domain::command::{BackupNote, BeginEpoch, EpochCause, Restored};
 use only1mcp_domain::ids::NodeId;
 
 use super::error::DecodeError;
-use super::form::write_secret;
-use super::parts::{Raw as _, fixed, raw, record, required};
+use super::messages::messages;
+use super::parts::required;
 use crate::log;
 use crate::log::begin_epoch::Cause;
 
@@ -21,12 +21,7 @@ pub(crate) fn read_epoch(stored: u64) -> u64 {
 impl From<&BeginEpoch> for log::BeginEpoch {
     fn from(begin: &BeginEpoch) -> Self {
         let cause = match &begin.cause {
-            EpochCause::Restored(restored) => Cause::Restored(log::Restored {
-                cluster_id: restored.cluster_id.to_wire(),
-                session_key: write_secret(&restored.session_key),
-                node: Some((&restored.node).into()),
-                backup: restored.backup.to_wire(),
-            }),
+            EpochCause::Restored(restored) => Cause::Restored((&**restored).into()),
             EpochCause::MajorityLost { node } => Cause::MajorityLost(log::MajorityLost { node: node.0 }),
         };
         Self { epoch: begin.epoch, cause: Some(cause) }
@@ -38,26 +33,14 @@ impl TryFrom<log::BeginEpoch> for BeginEpoch {
 
     fn try_from(wire: log::BeginEpoch) -> Result<Self, DecodeError> {
         let cause = match required("BeginEpoch.cause", wire.cause)? {
-            Cause::Restored(restored) => EpochCause::Restored(Box::new(Restored {
-                cluster_id: raw("Restored.cluster_id", &restored.cluster_id)?,
-                session_key: Secret32(fixed("Restored.session_key", &restored.session_key)?),
-                node: record("Restored.node", restored.node)?,
-                backup: raw("Restored.backup", &restored.backup)?,
-            })),
+            Cause::Restored(restored) => EpochCause::Restored(Box::new(restored.try_into()?)),
             Cause::MajorityLost(lost) => EpochCause::MajorityLost { node: NodeId(lost.node) },
         };
         Ok(Self { epoch: wire.epoch, cause })
     }
 }
 
-impl From<&BackupNote> for log::BackupNote {
-    fn from(note: &BackupNote) -> Self {
-        Self { node: note.node.0 }
-    }
-}
-
-impl From<log::BackupNote> for BackupNote {
-    fn from(wire: log::BackupNote) -> Self {
-        Self { node: NodeId(wire.node) }
-    }
+messages! {
+    Restored <=> log::Restored { cluster_id: raw, session_key: secret, node: message, backup: raw }
+    BackupNote <=> log::BackupNote { node: number }
 }

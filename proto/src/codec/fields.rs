@@ -7,13 +7,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId, Revision};
-use only1mcp_domain::model::{Approvers, CallConditions, FlowLabels};
+use only1mcp_domain::model::{CallConditions, FlowLabels};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Amounts;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
 use super::flow::{read_labels, write_labels};
-use super::model::call_conditions::{read_approvers, read_conditions, write_approvers, write_conditions};
-use super::parts::{self, Decoded, FromWire, Raw, Text};
+use super::messages::codecs;
+use super::model::price::{read_amounts, write_amounts};
+use super::parts::{self, FromWire, Raw, Text};
 use crate::{log, model};
 
 /// A newtype that is a `uint64` on the wire.
@@ -38,30 +41,6 @@ macro_rules! numbers {
 
 numbers!(AuditIndex, Incarnation, NodeId, Revision, TimestampMs);
 
-/// Defines codecs: `name[generic parameters] Domain => Wire`, then the bodies of `write` and `read`.
-macro_rules! codecs {
-    ($(
-        $name:ident[$($generics:tt)*] $domain:ty => $wire:ty,
-        |$value:ident| $write:expr,
-        |$what:pat_param, $input:ident| $read:expr;
-    )*) => {$(
-        #[allow(clippy::ptr_arg, reason = "every codec takes a reference to the field's own type")]
-        pub(crate) mod $name {
-            use super::*;
-
-            #[inline]
-            pub(crate) fn write<$($generics)*>($value: &$domain) -> $wire {
-                $write
-            }
-
-            #[inline]
-            pub(crate) fn read<$($generics)*>($what: &'static str, $input: $wire) -> Decoded<$domain> {
-                $read
-            }
-        }
-    )*};
-}
-
 codecs! {
     identity[T: Clone] T => T,
         |value| value.clone(),
@@ -69,6 +48,12 @@ codecs! {
     byte_vec[] Vec<u8> => Bytes,
         |value| value.clone().into(),
         |_, wire| Ok(wire.to_vec());
+    optional_byte_vec[] Option<Vec<u8>> => Option<Bytes>,
+        |value| value.clone().map(Into::into),
+        |_, wire| Ok(wire.map(|bytes| bytes.to_vec()));
+    byte_array[const N: usize] [u8; N] => Bytes,
+        |value| Bytes::copy_from_slice(value),
+        |what, wire| parts::fixed(what, &wire);
     secret[] Secret32 => Bytes,
         |value| Bytes::copy_from_slice(&value.0),
         |what, wire| parts::fixed(what, &wire).map(Secret32);
@@ -80,6 +65,10 @@ codecs! {
         |value| value.as_ref().map(T::number),
         |_, wire| Ok(wire.map(T::from_number));
 
+    // An empty string is omitted.
+    unless_empty[] String => Option<String>,
+        |value| Some(value.clone()).filter(|text| !text.is_empty()),
+        |_, wire| Ok(wire.unwrap_or_default());
     text[T: Text] T => String,
         |value| value.to_wire(),
         |what, wire| parts::text(what, &wire);
@@ -93,6 +82,9 @@ codecs! {
         |value| value.as_ref().map(|list| model::TextList { items: parts::write_list(list) }),
         |what, wire| wire.map(|list| parts::text_list(what, &list.items)).transpose();
 
+    parsed[T: Display + FromStr<Err: Display>] T => String,
+        |value| value.to_string(),
+        |what, wire| parts::parsed(what, &wire);
     optional_parsed[T: Display + FromStr<Err: Display>] Option<T> => Option<String>,
         |value| value.as_ref().map(T::to_string),
         |what, wire| wire.map(|text| parts::parsed(what, &text)).transpose();
@@ -113,6 +105,9 @@ codecs! {
     money[] i128 => Bytes,
         |value| parts::write_money(*value),
         |what, wire| parts::money(what, &wire);
+    usd[] PicoUsd => Bytes,
+        |value| parts::write_money(value.0),
+        |what, wire| parts::money(what, &wire).map(PicoUsd);
     optional_money[] Option<i128> => Option<Bytes>,
         |value| value.map(parts::write_money),
         |what, wire| wire.map(|bytes| parts::money(what, &bytes)).transpose();
@@ -127,6 +122,10 @@ codecs! {
     optional_enumeration[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] Option<D> => Option<i32>,
         |value| value.map(|value| W::from(value).into()),
         |what, wire| wire.map(|number| parts::enumeration::<W, D>(what, number)).transpose();
+    // Zero stands for no value.
+    enumeration_or_zero[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] Option<D> => i32,
+        |value| value.map_or(0, |value| W::from(value).into()),
+        |what, wire| (wire != 0).then(|| parts::enumeration::<W, D>(what, wire)).transpose();
     enumeration_list[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] Vec<D> => Vec<i32>,
         |value| value.iter().map(|value| W::from(*value).into()).collect(),
         |what, wire| wire.into_iter().map(|number| parts::enumeration::<W, D>(what, number)).collect();
@@ -134,9 +133,21 @@ codecs! {
     message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] D => Option<W>,
         |value| Some(W::from(value)),
         |what, wire| parts::record(what, wire);
+    // A missing message is read like an empty one.
+    message_or_empty[D: TryFrom<W, Error = DecodeError>, W: Default + for<'a> From<&'a D>] D => Option<W>,
+        |value| Some(W::from(value)),
+        |_, wire| wire.unwrap_or_default().try_into();
+    // The default is omitted, so that values from before the field existed keep their bytes.
+    unless_default[D: Default + PartialEq + TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] D => Option<W>,
+        |value| (*value != D::default()).then(|| W::from(value)),
+        |_, wire| wire.map_or_else(|| Ok(D::default()), D::try_from);
     optional_message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<D> => Option<W>,
         |value| value.as_ref().map(W::from),
         |_, wire| wire.map(D::try_from).transpose();
+    // Only the domain boxes the value.
+    optional_box[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<Box<D>> => Option<W>,
+        |value| value.as_deref().map(W::from),
+        |_, wire| wire.map(|wire| D::try_from(wire).map(Box::new)).transpose();
     boxed_message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<Box<D>> => Option<Box<W>>,
         |value| value.as_deref().map(|value| Box::new(W::from(value))),
         |_, wire| wire.map(|wire| D::try_from(*wire).map(Box::new)).transpose();
@@ -145,14 +156,14 @@ codecs! {
         |_, wire| wire.into_iter().map(D::try_from).collect();
 
     conditions[] Option<Arc<CallConditions>> => Option<Box<model::CallConditions>>,
-        |value| write_conditions(value.as_deref()),
-        |_, wire| read_conditions(wire);
+        |value| value.as_deref().map(|conditions| Box::new(conditions.into())),
+        |_, wire| wire.map_or(Ok(None), |wire| CallConditions::try_from(*wire).map(CallConditions::shared));
     flow_labels[] FlowLabels => Vec<String>,
         |value| write_labels(*value),
         |what, wire| read_labels(what, &wire);
-    approvers[] Approvers => Option<model::Approvers>,
-        |value| write_approvers(value),
-        |_, wire| read_approvers(wire);
+    amounts[] Amounts => Vec<model::MeterAmount>,
+        |value| write_amounts(value),
+        |what, wire| read_amounts(what, &wire);
     groups[] Option<Vec<String>> => Option<log::Groups>,
         |value| value.clone().map(|names| log::Groups { names }),
         |_, wire| Ok(wire.map(|groups| groups.names));

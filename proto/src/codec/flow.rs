@@ -2,11 +2,10 @@
 
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::model::{CallFlow, ExposingCall, Exposure, FlowLabel, FlowLabels, ToolLabel};
-use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
-use super::messages::messages;
-use super::parts::Decoded;
+use super::messages::{codecs, messages};
+use super::parts::{Decoded, named_texts};
 use crate::{log, model};
 
 pub(crate) fn write_labels(labels: FlowLabels) -> Vec<String> {
@@ -37,34 +36,14 @@ pub(super) fn read_flow(wire: Option<log::CallFlow>) -> Decoded<CallFlow> {
     })
 }
 
-impl From<&ExposingCall> for model::ExposingCall {
-    fn from(call: &ExposingCall) -> Self {
-        Self {
-            label: call.label.name().to_owned(),
-            item: call.item.clone(),
-            call: call.call.to_string(),
-            called_at_ms: call.called_at.0,
-            count: call.count,
-            expires_at_ms: call.expires_at.0,
-        }
-    }
+named_texts! {
+    FlowLabel: "is not a valid label",
 }
 
-impl TryFrom<model::ExposingCall> for ExposingCall {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::ExposingCall) -> Decoded<Self> {
-        Ok(Self {
-            label: FlowLabel::parse(&wire.label)
-                .ok_or_else(|| DecodeError::invalid("ExposingCall.label", "is not a valid label"))?,
-            call: CallId::parse_hex(&wire.call)
-                .ok_or_else(|| DecodeError::invalid("ExposingCall.call", "is not a valid call id"))?,
-            item: wire.item,
-            called_at: TimestampMs(wire.called_at_ms),
-            count: wire.count,
-            expires_at: TimestampMs(wire.expires_at_ms),
-        })
-    }
+codecs! {
+    hex_call[] CallId => String,
+        |value| value.to_string(),
+        |what, wire| CallId::parse_hex(&wire).ok_or_else(|| DecodeError::invalid(what, "is not a valid call id"));
 }
 
 messages! {
@@ -72,4 +51,8 @@ messages! {
         tenant: text, id: text, tools: text_list, except_tools: text_list, labels: flow_labels, exposure_ms, description,
     }
     Exposure <=> model::Exposure { tenant: text, id: text, principal: text, calls: message_list }
+    ExposingCall <=> model::ExposingCall {
+        label: text, call: hex_call, item, called_at as called_at_ms: number, count,
+        expires_at as expires_at_ms: number,
+    }
 }

@@ -8,11 +8,10 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
-use super::messages::messages;
-use super::parts::{
-    Decoded, Raw as _, Text as _, enumeration, money, parsed, raw, record, text, write_money,
-};
-use crate::{log, model};
+use super::fields::{enumeration_or_zero, message_list};
+use super::messages::{messages, pairs};
+use super::parts::{Decoded, Raw as _, Text as _, money, parsed, raw, record, text, write_money};
+use crate::log;
 
 impl From<&AccountKey> for log::AccountKey {
     fn from(key: &AccountKey) -> Self {
@@ -50,6 +49,10 @@ pub(super) fn check_subject(subject: &str) -> Decoded<&str> {
     Ok(subject)
 }
 
+pairs! {
+    (AccountKey, i128): log::WaiterPart { account: message, amount: money }
+}
+
 messages! {
     Hold <=> log::Hold { account: message, end as end_ms: number, amount: money }
     Charge <=> log::Charge {
@@ -82,7 +85,7 @@ pub(super) fn write_account(key: &AccountKey, account: &Account) -> log::Account
         ceiling: write_money(account.ceiling),
         level: account.level.into(),
         lent: account.lent.iter().map(lent).collect(),
-        measure: account.measure.map_or(model::Measure::Unspecified, Into::into).into(),
+        measure: enumeration_or_zero::write(&account.measure),
     }
 }
 
@@ -108,38 +111,29 @@ pub(super) fn read_account(wire: log::AccountRow) -> Decoded<RowValue> {
         ceiling: money("AccountRow.ceiling", &wire.ceiling)?,
         level: u8::try_from(wire.level).map_err(level)?,
         lent: wire.lent.into_iter().map(lent).collect::<Decoded<_>>()?,
-        measure: (wire.measure != i32::from(model::Measure::Unspecified))
-            .then(|| enumeration::<model::Measure, _>("AccountRow.measure", wire.measure))
-            .transpose()?,
+        measure: enumeration_or_zero::read("AccountRow.measure", wire.measure)?,
     };
     Ok(RowValue::Account { key: record("AccountRow.key", wire.key)?, account })
 }
 
 pub(super) fn write_waiter((log_index, ordinal): (u64, u32), waiter: &Waiter) -> log::WaiterRow {
-    let part = |(account, amount): &(AccountKey, i128)| log::WaiterPart {
-        account: Some(account.into()),
-        amount: write_money(*amount),
-    };
     log::WaiterRow {
         log_index,
         ordinal,
         node: waiter.node.0,
         call: waiter.call.to_wire(),
         until_ms: waiter.until.0,
-        parts: waiter.parts.iter().map(part).collect(),
+        parts: message_list::write(&waiter.parts),
         low_priority: waiter.low_priority,
     }
 }
 
 pub(super) fn read_waiter(wire: log::WaiterRow) -> Decoded<RowValue> {
-    let part = |part: log::WaiterPart| {
-        Ok((record("WaiterPart.account", part.account)?, money("WaiterPart.amount", &part.amount)?))
-    };
     let waiter = Waiter {
         node: NodeId(wire.node),
         call: raw("WaiterRow.call", &wire.call)?,
         until: TimestampMs(wire.until_ms),
-        parts: wire.parts.into_iter().map(part).collect::<Decoded<_>>()?,
+        parts: message_list::read("WaiterRow.parts", wire.parts)?,
         low_priority: wire.low_priority,
     };
     Ok(RowValue::Waiter { place: (wire.log_index, wire.ordinal), waiter })

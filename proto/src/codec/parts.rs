@@ -82,6 +82,21 @@ texts!(
     Glob
 );
 
+/// Implements [`Text`] for enums with `name` and `parse`. The literal describes any other text.
+macro_rules! named_texts {
+    ($($($ty:ty)|+: $problem:literal,)*) => {$($(
+        impl $crate::codec::parts::Text for $ty {
+            fn read(text: &str) -> Result<Self, String> {
+                Self::parse(text).ok_or_else(|| $problem.to_owned())
+            }
+
+            fn to_wire(&self) -> String {
+                self.name().to_owned()
+            }
+        }
+    )+)*};
+}
+
 pub(crate) fn text<T: Text>(what: &'static str, text: &str) -> Decoded<T> {
     T::read(text).map_err(|detail| DecodeError::invalid(what, detail))
 }
@@ -218,4 +233,4 @@ macro_rules! wire_enum {
     };
 }
 
-pub(crate) use wire_enum;
+pub(crate) use {named_texts, wire_enum};

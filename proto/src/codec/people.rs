@@ -8,26 +8,16 @@ use only1mcp_domain::model::{
 use super::error::DecodeError;
 use super::messages::messages;
 use super::parts::{
-    Decoded, Raw as _, Text, optional_text, raw, record, required, text, text_list, write_list,
+    Decoded, Raw as _, Text as _, named_texts, optional_text, raw, record, required, text, text_list,
+    write_list,
 };
 use crate::log::provision::{Gone, Group, User, What};
 use crate::{log, model};
 
-macro_rules! by_name {
-    ($($kind:ty),*) => {
-        $(impl Text for $kind {
-            fn read(text: &str) -> Result<Self, String> {
-                Self::parse(text).ok_or_else(|| "is unknown, or newer than this version of only1mcp".to_owned())
-            }
-
-            fn to_wire(&self) -> String {
-                self.name().to_owned()
-            }
-        })*
-    };
+named_texts! {
+    AlertStep | Counter | Flow | Look | Method | AuthStep | PinKind | TokenStep:
+        "is unknown, or newer than this version of only1mcp",
 }
-
-by_name!(AlertStep, Counter, Flow, Look, Method, AuthStep, PinKind, TokenStep);
 
 messages! {
     Confidential <=> model::Confidential { text, slot: optional_message }

@@ -1,44 +1,20 @@
 //! The kinds of records without a table of their own, and their secrets.
 
-use only1mcp_domain::model::Checker;
-use only1mcp_domain::model::Incident;
-use only1mcp_domain::model::ModelAlias;
-use only1mcp_domain::model::ProcessingActivity;
-use only1mcp_domain::model::{
-    AccessOffer, Alert, AlertInstance, AnyRecord, Approval, Attribution, Catalog, ClosedMonth, Credential,
-    Link, LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
-    StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
-};
-use only1mcp_domain::model::{AccessReview, ReviewCampaign};
-use only1mcp_domain::model::{Agreement, DataDeclaration};
-use only1mcp_domain::model::{Baseline, Decoy};
-use only1mcp_domain::model::{CheckResult, EvidenceDocument};
-use only1mcp_domain::model::{Dashboard, RecordingRule, Schedule, ScheduleState};
-use only1mcp_domain::model::{Exposure, ToolLabel};
-use only1mcp_domain::model::{Framework, RetentionPolicy};
-use only1mcp_domain::model::{InspectionExemption, InspectionRule};
+use only1mcp_domain::model::*;
 
 use super::error::DecodeError;
-use super::fields::boxed_message;
-use super::parts::{Text as _, required, text};
+use super::messages::messages;
+use super::parts::required;
 use crate::model;
 use crate::model::plain_record::Kind;
 
-/// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, sealed (after `+`), a
-/// list of messages (in brackets), or an optional message (after `/`). The kinds in the first line have conversions of their own.
+/// Converts between a record of any of these kinds and `PlainRecord`, which boxes the largest messages.
 macro_rules! plain_records {
-    ([$($own:ident),*] $($kind:ident in { $($id:ident),* } { $($field:ident),* } $(+ $sealed:ident)? $([$list:ident])? $(/ $optional:ident)?)*) => {
+    ($($kind:ident),*) => {
         /// Returns the record's message, with its secrets; `None` for kinds with a message of their own in log and rows.
         pub fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
             let kind = match record {
-                $(AnyRecord::$kind(record) => Kind::$kind(model::$kind {
-                    $($id: record.$id.to_wire(),)*
-                    $($field: record.$field.clone(),)*
-                    $($sealed: Some((&record.$sealed).into()),)?
-                    $($list: record.$list.iter().map(Into::into).collect(),)?
-                    $($optional: boxed_message::write(&record.$optional),)?
-                }.into()),)*
-                $(AnyRecord::$own(record) => Kind::$own(record.into()),)*
+                $(AnyRecord::$kind(record) => Kind::$kind(model::$kind::from(record).into()),)*
                 _ => return None,
             };
             Some(model::PlainRecord { kind: Some(kind) })
@@ -49,9 +25,6 @@ macro_rules! plain_records {
             pub fn within(mut self, tenant: &str) -> Self {
                 match &mut self.kind {
                     $(Some(Kind::$kind(record)) if record.tenant.is_empty() => {
-                        tenant.clone_into(&mut record.tenant);
-                    })*
-                    $(Some(Kind::$own(record)) if record.tenant.is_empty() => {
                         tenant.clone_into(&mut record.tenant);
                     })*
                     _ => {}
@@ -65,93 +38,167 @@ macro_rules! plain_records {
 
             fn try_from(wire: model::PlainRecord) -> Result<Self, DecodeError> {
                 Ok(match required("PlainRecord.kind", wire.kind)? {
-                    $(Kind::$kind(record) => Self::$kind($kind {
-                        $($id: text(concat!(stringify!($kind), ".", stringify!($id)), &record.$id)?,)*
-                        $($field: record.$field,)*
-                        $($sealed: record.$sealed.unwrap_or_default().try_into()?,)?
-                        $($list: record.$list.into_iter().map(TryInto::try_into).collect::<Result<_, _>>()?,)?
-                        $($optional: boxed_message::read(stringify!($optional), record.$optional)?,)?
-                    }),)*
-                    $(Kind::$own(record) => Self::$own($own::try_from(record)?),)*
+                    $(Kind::$kind(record) => Self::$kind((*Box::<model::$kind>::from(record)).try_into()?),)*
                 })
             }
         }
     };
 }
 
-plain_records! {
-    [AccessOffer, Agreement, DataDeclaration, CheckResult, Approval, ClosedMonth, Exposure, InspectionExemption, InspectionRule, Mask, NetworkRule, RecordingRule, StatementPolicy, ToolLabel]
-    Project in { tenant, id, environment } { description }
-    Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
-    EvidenceDocument in { tenant, id } { title, controls, reference, sha256, issuer, expires_at_ms }
-    ModelAlias in { tenant, id } { description, targets }
-    Note in { tenant, id } { title, description, link }
-    ProcessingActivity in { tenant, id } {
-        purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects, data_categories, recipients,
-        transfers, retention
+plain_records!(
+    AccessOffer,
+    AccessReview,
+    Agreement,
+    Alert,
+    AlertInstance,
+    Approval,
+    Attribution,
+    Baseline,
+    Catalog,
+    CheckResult,
+    Checker,
+    ClosedMonth,
+    Credential,
+    Dashboard,
+    DataDeclaration,
+    Decoy,
+    EvidenceDocument,
+    Exposure,
+    Framework,
+    Incident,
+    InspectionExemption,
+    InspectionRule,
+    Link,
+    LoginPolicy,
+    Mask,
+    ModelAlias,
+    NetworkRule,
+    Note,
+    ProcessingActivity,
+    Project,
+    Provider,
+    RecordingRule,
+    RetentionPolicy,
+    ReviewCampaign,
+    Schedule,
+    ScheduleState,
+    ScimGroup,
+    ScimUser,
+    Sender,
+    Sink,
+    StatementPolicy,
+    ToolLabel,
+    ToolPin,
+    UpstreamLogin,
+    VirtualServer
+);
+
+// The kinds that are missing here are in the files of their subjects.
+messages! {
+    Project <=> model::Project { tenant: text, id: text, environment: text, description }
+    Attribution <=> model::Attribution {
+        tenant: text, id: text, cost_center, team, cost_center_attribute, team_attribute,
     }
-    Provider in { tenant, id } {
-        title, issuer, client_id, client_secret, scopes, address, groups_claim, roles, mail_domains,
-        known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
+    EvidenceDocument <=> model::EvidenceDocument {
+        tenant: text, id: text, title, controls, reference, sha256, issuer, expires_at_ms,
+    }
+    ModelAlias <=> model::ModelAlias { tenant: text, id: text, description, targets }
+    Note <=> model::Note { tenant: text, id: text, title, description, link }
+    ProcessingActivity <=> model::ProcessingActivity {
+        tenant: text, id: text, purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects,
+        data_categories, recipients, transfers, retention,
+    }
+    Provider <=> model::Provider {
+        tenant: text, id: text, title, issuer, client_id, client_secret, scopes, address, groups_claim, roles,
+        mail_domains, known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
         mail_is_verified, mfa_contexts, scim_principal, metadata_url, metadata, entity_id, authorize_url, token_url,
         userinfo_url, server, certificate_authority, bind_dn, bind_password, search_base, search_filter,
-        group_search_base, group_search_filter, audience, service_key, idp_initiated, scope_tools
+        group_search_base, group_search_filter, audience, service_key, idp_initiated, scope_tools,
     }
-    Link in { tenant, id, provider, principal } {}
-    LoginPolicy in { tenant, id } {
-        jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms, administrator_idle_ms, mfa_roles,
-        mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max, own_key_lifetime_ms
+    Link <=> model::Link { tenant: text, id: text, provider: text, principal: text }
+    LoginPolicy <=> model::LoginPolicy {
+        tenant: text, id: text, jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms,
+        administrator_idle_ms, mfa_roles, mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max,
+        own_key_lifetime_ms,
     }
-    Sender in { tenant, id } { url, certificate_authority, user, password, from, token_url, client_id, scope }
-    Checker in { tenant, id } {
-        r#type, url, secret, timeout_ms, fail_open, language, entities, score_percent_min, description
+    Sender <=> model::Sender {
+        tenant: text, id: text, url, certificate_authority, user, password, from, token_url, client_id, scope,
     }
-    Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets / issued_by
-    ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
-    ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
-    VirtualServer in { tenant, id } { title, description, upstream, items, names, descriptions, tools_max, most_used }
-    Catalog in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
-    ToolPin in { tenant, id, upstream, kind } { tool, approved, seen, marks, holds_marked }
-    UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
-    Schedule in { tenant, id } {
-        enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
-        focus_version, layout, query, params, dashboard, tables, fiscal_year_start
+    Checker <=> model::Checker {
+        tenant: text, id: text, r#type, url, secret, timeout_ms, fail_open, language, entities, score_percent_min,
+        description,
     }
-    ScheduleState in { tenant, id } { request, requested_at_ms, request_from_ms, request_to_ms } [deliveries]
-    AccessReview in { tenant, id } {
-        title, frequency, roles, principal_kind, reviewers, team_reviewers, duration_days, reminder_days,
-        revoke_unreviewed, next_at_ms
+    Credential <=> model::Credential {
+        tenant: text, id: text, methods, names, version, invitation, invited_at_ms, failures, locked_until,
+        secrets: message_or_empty, issued_by: boxed_message,
     }
-    ReviewCampaign in { tenant, id, review } {
-        title, roles, principal_kind, revoke_unreviewed, revision, opened_at_ms, deadline_ms, ends_at_ms, remind_at_ms,
-        closed_at_ms, expires_at_ms, grants, outcomes, cursor, first_index, last_index
+    ScimUser <=> model::ScimUser {
+        tenant: text, id: text, provider: text, names, groups, active, deleted, profile: message_or_empty,
     }
-    Dashboard in { tenant, id } { title, params } [widgets]
-    Framework in { tenant, id } {
-        standard, schedules, queries, reporting_frequency, auditor, report_sections
-    } [controls]
-    RetentionPolicy in { tenant, id } {
-        default_days, authentication_days, data_access_days, configuration_days, security_days, compliance_days
+    ScimGroup <=> model::ScimGroup {
+        tenant: text, id: text, provider: text, name, external_id, created_at_ms, updated_at_ms,
     }
-    Sink in { tenant, id } {
-        r#type, enabled, url, user, secret, certificate_authority, tenants, filter, severity_min, form,
-        ocsf_version, personal, from_start, index, header, acknowledge, query_url, query_secret, bytes_max,
-        files_max, table, retention_days, endpoint, region, node_identity, gather_ms, lock, encryption,
-        kms_key, infrequent_after_days, glacier_after_days, replicated, account, to, project, fields,
-        closing_fields, framing, roles, external_id
+    VirtualServer <=> model::VirtualServer {
+        tenant: text, id: text, title, description, upstream, items, names, descriptions, tools_max, most_used,
     }
-    Alert in { tenant, id } {
-        watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity, title, text,
-        repeat_ms, notices_max, created_at_ms, increase_min, revoke_key, learning_ms, bytes_min
-    } [quiet_hours]
-    Baseline in { tenant, id, alert } { subject, first_at_ms, last_at_ms, last_index, values }
-    Decoy in { tenant, id } { tool, description, arguments, key_digest }
-    Incident in { tenant, id } {
-        title, description, api_key, principal, upstream, since_ms, until_ms, aware_at_ms, notified_at_ms,
-        closed_at_ms, resolution, legal_holds, sinks, created_at_ms
+    Catalog <=> model::Catalog {
+        tenant: text, id: text, address, namespace, published, tools_max, most_used, pin_tools, unpinned,
+        sessions_only,
     }
-    AlertInstance in { tenant, id, alert } {
-        subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
+    ToolPin <=> model::ToolPin {
+        tenant: text, id: text, upstream: text, kind: text, tool, approved, seen, marks, holds_marked,
+    }
+    UpstreamLogin <=> model::UpstreamLogin {
+        tenant: text, id: text, principal: text, upstream: text, claimed_at_ms, secrets: message_or_empty,
+    }
+    Schedule <=> model::Schedule {
+        tenant: text, id: text, enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant,
+        report, title, format, by, focus_version, layout, query, params, dashboard, tables, fiscal_year_start,
+    }
+    ScheduleState <=> model::ScheduleState {
+        tenant: text, id: text, request, requested_at_ms, request_from_ms, request_to_ms, deliveries: message_list,
+    }
+    AccessReview <=> model::AccessReview {
+        tenant: text, id: text, title, frequency, roles, principal_kind, reviewers, team_reviewers, duration_days,
+        reminder_days, revoke_unreviewed, next_at_ms,
+    }
+    ReviewCampaign <=> model::ReviewCampaign {
+        tenant: text, id: text, review: text, title, roles, principal_kind, revoke_unreviewed, revision, opened_at_ms,
+        deadline_ms, ends_at_ms, remind_at_ms, closed_at_ms, expires_at_ms, grants, outcomes, cursor, first_index,
+        last_index,
+    }
+    Dashboard <=> model::Dashboard { tenant: text, id: text, title, params, widgets: message_list }
+    Framework <=> model::Framework {
+        tenant: text, id: text, standard, schedules, queries, reporting_frequency, auditor, report_sections,
+        controls: message_list,
+    }
+    RetentionPolicy <=> model::RetentionPolicy {
+        tenant: text, id: text, default_days, authentication_days, data_access_days, configuration_days,
+        security_days, compliance_days,
+    }
+    Sink <=> model::Sink {
+        tenant: text, id: text, r#type, enabled, url, user, secret, certificate_authority, tenants, filter,
+        severity_min, form, ocsf_version, personal, from_start, index, header, acknowledge, query_url, query_secret,
+        bytes_max, files_max, table, retention_days, endpoint, region, node_identity, gather_ms, lock, encryption,
+        kms_key, infrequent_after_days, glacier_after_days, replicated, account, to, project, fields, closing_fields,
+        framing, roles, external_id,
+    }
+    Alert <=> model::Alert {
+        tenant: text, id: text, watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity,
+        title, text, repeat_ms, notices_max, created_at_ms, increase_min, revoke_key, learning_ms, bytes_min,
+        quiet_hours: message_list,
+    }
+    Baseline <=> model::Baseline {
+        tenant: text, id: text, alert: text, subject, first_at_ms, last_at_ms, last_index, values,
+    }
+    Decoy <=> model::Decoy { tenant: text, id: text, tool, description, arguments, key_digest }
+    Incident <=> model::Incident {
+        tenant: text, id: text, title, description, api_key, principal, upstream, since_ms, until_ms, aware_at_ms,
+        notified_at_ms, closed_at_ms, resolution, legal_holds, sinks, created_at_ms,
+    }
+    AlertInstance <=> model::AlertInstance {
+        tenant: text, id: text, alert: text, subject, title, text, count, opened_at_ms, last_at_ms, notices,
+        told_at_ms, told_count, is_silent,
     }
 }
 

@@ -9,7 +9,6 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 use prost::Message as _;
 
-use super::entry::{read_signed, write_signed};
 use super::error::DecodeError;
 use super::parts::{Decoded, Text as _, record, required, text};
 use super::plain::write_plain;
@@ -151,7 +150,7 @@ impl From<&Changes> for log::Changes {
     fn from(changes: &Changes) -> Self {
         let change = |change: &RecordChange| log::RecordChange {
             write: Some((&change.write).into()),
-            signed: change.signature.as_ref().map(write_signed),
+            signed: change.signature.as_ref().map(Into::into),
         };
         Self {
             source: changes.source.as_ref().map(|source| source.to_wire()).unwrap_or_default(),
@@ -187,5 +186,5 @@ fn read_change(wire: log::RecordChange) -> Decoded<RecordChange> {
             if_revision: delete.if_revision,
         },
     };
-    Ok(RecordChange { write, signature: wire.signed.map(read_signed).transpose()? })
+    Ok(RecordChange { write, signature: wire.signed.map(TryInto::try_into).transpose()? })
 }

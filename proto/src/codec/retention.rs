@@ -1,10 +1,8 @@
 //! Retention of audit payloads.
 
-use std::sync::Arc;
-
 use only1mcp_domain::audit::{DropRule, EventSet, RetentionClass};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::ids::{AuditIndex, PrincipalId, TenantId};
 use only1mcp_domain::model::{
     AppliedDrop, CostFileRewrite, PayloadDrop, Purge, Retention, RetentionDays, TenantRetention,
 };
@@ -12,41 +10,28 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::{DecodeError, Problem};
-use super::parts::{Decoded, Raw as _, Text as _, raw, record, required, text};
+use super::messages::{messages, pairs};
+use super::parts::{Decoded, Raw as _, Text as _, raw, record, text, text_list};
 use crate::log;
 use crate::log::tenant_retention_row::Purge as Stage;
 
-impl From<&RetentionDays> for log::RetentionDays {
-    fn from(days: &RetentionDays) -> Self {
-        Self {
-            default: days.default,
-            authentication: days.authentication,
-            data_access: days.data_access,
-            configuration: days.configuration,
-            security: days.security,
-            compliance: days.compliance,
-            costs: days.costs,
-        }
-    }
+pairs! {
+    (TenantId, PrincipalId): log::HeldPerson { tenant: text, principal: text }
 }
 
-impl From<log::RetentionDays> for RetentionDays {
-    fn from(wire: log::RetentionDays) -> Self {
-        Self {
-            default: wire.default,
-            authentication: wire.authentication,
-            data_access: wire.data_access,
-            configuration: wire.configuration,
-            security: wire.security,
-            compliance: wire.compliance,
-            costs: wire.costs,
-        }
+messages! {
+    RetentionDays <=> log::RetentionDays {
+        default, authentication, data_access, configuration, security, compliance, costs,
     }
+    Retention <=> log::RetentionRow {
+        revision, days: message, wanted, costs_expired_before as costs_expired_before_ms: number,
+    }
+    CostFileRewrite <=> log::CostFileRewrite { from: raw, address: raw, bytes }
+    AppliedDrop <=> log::DroppedRow { drop: message, record: number }
 }
 
 impl From<&PayloadDrop> for log::PayloadDrop {
     fn from(drop: &PayloadDrop) -> Self {
-        let held = drop.rule.held.iter();
         Self {
             first: drop.first.0,
             last: drop.last.0,
@@ -55,22 +40,13 @@ impl From<&PayloadDrop> for log::PayloadDrop {
             address: drop.address.to_wire(),
             bytes: drop.bytes,
             classes: drop.rule.classes.iter().map(|class| class.number().into()).collect(),
-            held: held
-                .map(|(tenant, principal)| log::HeldPerson {
-                    tenant: tenant.to_wire(),
-                    principal: principal.to_wire(),
-                })
-                .collect(),
+            held: drop.rule.held.iter().map(Into::into).collect(),
             held_tenants: drop.rule.held_tenants.iter().map(TenantId::to_wire).collect(),
             purged: drop.rule.purged.iter().map(TenantId::to_wire).collect(),
             held_fingerprints: drop.rule.held_fingerprints.concat().into(),
             held_call_events_first: drop.rule.held_call_events.first.0,
             held_call_events: drop.rule.held_call_events.bits.clone().into(),
-            costs: drop.costs.map(|costs| log::CostFileRewrite {
-                from: costs.from.to_wire(),
-                address: costs.address.to_wire(),
-                bytes: costs.bytes,
-            }),
+            costs: drop.costs.as_ref().map(Into::into),
             newest_ms: drop.newest.0,
             dropped: drop.dropped,
             digest: drop.digest.to_wire(),
@@ -89,9 +65,6 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
     type Error = DecodeError;
 
     fn try_from(wire: log::PayloadDrop) -> Result<Self, DecodeError> {
-        let held = wire.held.iter().map(|person| {
-            Ok((text("HeldPerson.tenant", &person.tenant)?, text("HeldPerson.principal", &person.principal)?))
-        });
         Ok(Self {
             first: AuditIndex(wire.first),
             last: AuditIndex(wire.last),
@@ -101,10 +74,10 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
             bytes: wire.bytes,
             rule: DropRule {
                 classes: wire.classes.iter().map(|number| class(*number)).collect::<Decoded<_>>()?,
-                held: held.collect::<Decoded<_>>()?,
-                held_tenants: tenants("PayloadDrop.held_tenants", &wire.held_tenants)?,
+                held: wire.held.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
+                held_tenants: text_list("PayloadDrop.held_tenants", &wire.held_tenants)?,
                 held_fingerprints: wire.held_fingerprints.as_chunks().0.to_vec(),
-                purged: tenants("PayloadDrop.purged", &wire.purged)?,
+                purged: text_list("PayloadDrop.purged", &wire.purged)?,
                 held_call_events: EventSet {
                     first: AuditIndex(wire.held_call_events_first),
                     bits: wire.held_call_events.to_vec(),
@@ -113,60 +86,19 @@ impl TryFrom<log::PayloadDrop> for PayloadDrop {
             newest: TimestampMs(wire.newest_ms),
             dropped: wire.dropped,
             digest: raw("PayloadDrop.digest", &wire.digest)?,
-            costs: wire.costs.as_ref().map(read_rewrite).transpose()?,
+            costs: wire.costs.map(TryInto::try_into).transpose()?,
         })
     }
 }
 
-fn read_rewrite(wire: &log::CostFileRewrite) -> Decoded<CostFileRewrite> {
-    Ok(CostFileRewrite {
-        from: raw("CostFileRewrite.from", &wire.from)?,
-        address: raw("CostFileRewrite.address", &wire.address)?,
-        bytes: wire.bytes,
-    })
-}
-
 pub(super) fn read_set(wire: log::SetRetention) -> Decoded<Command> {
-    let days = required("SetRetention.days", wire.days)?.into();
+    let days = record("SetRetention.days", wire.days)?;
     Ok(Command::SetRetention { days, if_revision: wire.if_revision })
 }
 
 pub(super) fn read_drop(wire: log::DropPayloads) -> Decoded<Command> {
     let drop = Box::new(record("DropPayloads.drop", wire.drop)?);
     Ok(Command::DropPayloads { fence: wire.fence, drop })
-}
-
-pub(super) fn write_retention(retention: &Retention) -> log::RetentionRow {
-    let Retention { revision, days, wanted, costs_expired_before } = retention;
-    log::RetentionRow {
-        revision: *revision,
-        days: Some(days.into()),
-        wanted: *wanted,
-        costs_expired_before_ms: costs_expired_before.0,
-    }
-}
-
-pub(super) fn read_retention(wire: log::RetentionRow) -> Decoded<RowValue> {
-    let days = required("RetentionRow.days", wire.days)?.into();
-    Ok(RowValue::Retention(Retention {
-        revision: wire.revision,
-        days,
-        wanted: wire.wanted,
-        costs_expired_before: TimestampMs(wire.costs_expired_before_ms),
-    }))
-}
-
-pub(super) fn write_dropped(dropped: &AppliedDrop) -> log::DroppedRow {
-    log::DroppedRow { drop: Some((&dropped.drop).into()), record: dropped.record.0 }
-}
-
-pub(super) fn read_dropped(wire: log::DroppedRow) -> Decoded<RowValue> {
-    let drop = record("DroppedRow.drop", wire.drop)?;
-    Ok(RowValue::Dropped(Arc::new(AppliedDrop { drop, record: AuditIndex(wire.record) })))
-}
-
-fn tenants(field: &'static str, ids: &[String]) -> Decoded<Vec<TenantId>> {
-    ids.iter().map(|id| text(field, id)).collect()
 }
 
 pub(super) fn write_of_tenant(tenant: &TenantId, own: &TenantRetention) -> log::TenantRetentionRow {

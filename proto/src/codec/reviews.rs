@@ -4,18 +4,12 @@ use only1mcp_domain::model::{GrantActivity, GrantActivityRow, ReviewCommand, Rev
 use only1mcp_domain::time::TimestampMs;
 
 use super::messages::messages;
-use super::parts::{Decoded, Text, required, text};
+use super::parts::{Decoded, Text as _, named_texts, required, text};
 use crate::log;
 use crate::log::grant_activity_row::{Grant, Part};
 
-impl Text for ReviewStep {
-    fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is not a step of an access review".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
+named_texts! {
+    ReviewStep: "is not a step of an access review",
 }
 
 messages! {

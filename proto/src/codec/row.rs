@@ -1,5 +1,7 @@
 //! Stored rows. Each contains its own kind, so that a row under the key of another table is refused.
 
+use std::sync::Arc;
+
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId};
 use only1mcp_domain::limits;
@@ -11,8 +13,9 @@ use prost::Message as _;
 
 use super::cost;
 use super::error::{DecodeError, Problem};
-use super::form::write_secret;
+use super::fields::{enumeration_or_zero, message_list, secret};
 use super::ledger;
+use super::messages::messages;
 use super::model::price::write_amounts;
 use super::outcome;
 use super::parts::{Decoded, Raw as _, Text as _, fixed, message, raw, required, text};
@@ -41,6 +44,16 @@ pub fn decode_row(table: Table, bytes: &[u8]) -> Result<RowValue, DecodeError> {
     }
 }
 
+messages! {
+    HeadRow <=> log::HeadRow {
+        chain_index, chain_hash: raw, log_time as log_time_ms: number, policy_revision, last_applied,
+        clock: unless_default,
+    }
+    ActivityRow <=> log::ActivityRow {
+        node: number, incarnation, last_sequence, journal_closed as journal_sealed, unjournaled,
+    }
+}
+
 fn write(row: &RowValue) -> Option<Kind> {
     Some(match row {
         RowValue::Record(row) => return record::write_row(row),
@@ -49,33 +62,20 @@ fn write(row: &RowValue) -> Option<Kind> {
             cluster_id: meta.cluster_id.to_wire(),
             settings_revision: meta.settings.revision,
             settings: Some((&meta.settings.value).into()),
-            key_hash_key: write_secret(&meta.key_hash_key),
-            session_key: write_secret(&meta.session_key),
+            key_hash_key: secret::write(&meta.key_hash_key),
+            session_key: secret::write(&meta.session_key),
             next_node: meta.next_node.0,
-            archive_keys: meta.archive_keys.iter().map(super::archive_key::write).collect(),
-            default_tier: meta.default_tier.map_or(0, |tier| crate::model::TenantTier::from(tier).into()),
+            archive_keys: message_list::write(&meta.archive_keys),
+            default_tier: enumeration_or_zero::write(&meta.default_tier),
             former_nodes: meta.former_nodes.iter().map(|(name, id)| (name.clone(), id.0)).collect(),
             epoch: super::epoch::write_epoch(meta.epoch),
         }),
-        RowValue::Head(head) => Kind::Head(log::HeadRow {
-            chain_index: head.chain_index,
-            chain_hash: head.chain_hash.to_wire(),
-            log_time_ms: head.log_time.0,
-            policy_revision: head.policy_revision,
-            last_applied: head.last_applied,
-            clock: super::clock::write_state(&head.clock),
-        }),
+        RowValue::Head(head) => Kind::Head(head.into()),
         RowValue::Node(node) => {
             Kind::Node(log::NodeRow { revision: node.revision, value: Some((&node.value).into()) })
         }
         RowValue::JoinToken(token) => Kind::JoinToken(token.into()),
-        RowValue::Activity(activity) => Kind::Activity(log::ActivityRow {
-            node: activity.node.0,
-            incarnation: activity.incarnation,
-            last_sequence: activity.last_sequence,
-            journal_sealed: activity.journal_closed,
-            unjournaled: activity.unjournaled,
-        }),
+        RowValue::Activity(activity) => Kind::Activity(activity.into()),
         RowValue::Batch { node, seen } => Kind::Batch(log::BatchRow {
             node: node.0,
             incarnation: seen.incarnation.0,
@@ -124,12 +124,12 @@ fn write(row: &RowValue) -> Option<Kind> {
             Kind::Subject(subject::write_subject(tenant, principal, subject))
         }
         RowValue::Erasure(erasure) => Kind::Erasure(erasure.into()),
-        RowValue::Retention(row) => Kind::Retention(retention::write_retention(row)),
+        RowValue::Retention(row) => Kind::Retention(row.into()),
         RowValue::TenantRetention { tenant, retention: own } => {
             Kind::TenantRetention(retention::write_of_tenant(tenant, own))
         }
         RowValue::Home { home, location } => Kind::Home(super::homes::write_row(home, location)),
-        RowValue::Dropped(dropped) => Kind::Dropped(retention::write_dropped(dropped)),
+        RowValue::Dropped(dropped) => Kind::Dropped((&**dropped).into()),
         RowValue::GrantActivity(row) => Kind::GrantActivity(reviews::write_activity(row)),
         RowValue::Past(row) => Kind::Past(log::PastRow { part: Some(write_past(row)) }),
     })
@@ -143,26 +143,13 @@ fn read(kind: Kind) -> Decoded<RowValue> {
     Ok(match kind {
         Kind::Source(r) => record::read_source(r)?,
         Kind::Meta(r) => RowValue::Meta(read_meta(r)?),
-        Kind::Head(r) => RowValue::Head(HeadRow {
-            chain_index: r.chain_index,
-            chain_hash: raw("HeadRow.chain_hash", &r.chain_hash)?,
-            log_time: TimestampMs(r.log_time_ms),
-            policy_revision: r.policy_revision,
-            last_applied: r.last_applied,
-            clock: r.clock.map(super::clock::read_state).unwrap_or_default(),
-        }),
+        Kind::Head(r) => RowValue::Head(r.try_into()?),
         Kind::Node(r) => RowValue::Node(Versioned {
             revision: r.revision,
             value: required("NodeRow.value", r.value)?.try_into()?,
         }),
         Kind::JoinToken(r) => RowValue::JoinToken(r.try_into()?),
-        Kind::Activity(r) => RowValue::Activity(ActivityRow {
-            node: NodeId(r.node),
-            incarnation: r.incarnation,
-            last_sequence: r.last_sequence,
-            journal_closed: r.journal_sealed,
-            unjournaled: r.unjournaled,
-        }),
+        Kind::Activity(r) => RowValue::Activity(r.try_into()?),
         Kind::Batch(r) => RowValue::Batch {
             node: NodeId(r.node),
             seen: BatchSeen {
@@ -188,7 +175,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         Kind::Clock(r) => RowValue::Clock { node: NodeId(r.node), at: TimestampMs(r.at_ms) },
         Kind::OpenCall(r) => RowValue::OpenCall {
             node: NodeId(r.node),
-            admission: std::sync::Arc::new(required("OpenCallRow.admission", r.admission)?.try_into()?),
+            admission: Arc::new(required("OpenCallRow.admission", r.admission)?.try_into()?),
         },
         Kind::Audit(r) => RowValue::Audit(r.try_into()?),
         Kind::Account(r) => ledger::read_account(r)?,
@@ -206,8 +193,8 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         Kind::Duty(r) => singleton_job::read_job(r)?,
         Kind::Subject(r) => subject::read_subject(r)?,
         Kind::Erasure(r) => RowValue::Erasure(r.try_into()?),
-        Kind::Retention(r) => retention::read_retention(r)?,
-        Kind::Dropped(r) => retention::read_dropped(r)?,
+        Kind::Retention(r) => RowValue::Retention(r.try_into()?),
+        Kind::Dropped(r) => RowValue::Dropped(Arc::new(r.try_into()?)),
         Kind::Past(r) => RowValue::Past(read_past(required("PastRow.part", r.part)?)?),
         Kind::TenantRetention(r) => retention::read_of_tenant(r)?,
         Kind::Home(r) => super::homes::read_row(r)?,
@@ -232,22 +219,15 @@ fn read(kind: Kind) -> Decoded<RowValue> {
 }
 
 fn read_meta(wire: log::MetaRow) -> Decoded<MetaRow> {
-    let settings = required("MetaRow.settings", wire.settings)?.into();
+    let settings = required("MetaRow.settings", wire.settings)?.try_into()?;
     Ok(MetaRow {
         cluster_id: raw("MetaRow.cluster_id", &wire.cluster_id)?,
         settings: Versioned { revision: wire.settings_revision, value: settings },
         key_hash_key: Secret32(fixed("MetaRow.key_hash_key", &wire.key_hash_key)?),
         session_key: Secret32(fixed("MetaRow.session_key", &wire.session_key)?),
         next_node: NodeId(wire.next_node),
-        archive_keys: wire.archive_keys.iter().map(super::archive_key::read).collect::<Decoded<_>>()?,
-        default_tier: (wire.default_tier != 0)
-            .then(|| {
-                super::parts::enumeration::<crate::model::TenantTier, _>(
-                    "MetaRow.default_tier",
-                    wire.default_tier,
-                )
-            })
-            .transpose()?,
+        archive_keys: message_list::read("MetaRow.archive_keys", wire.archive_keys)?,
+        default_tier: enumeration_or_zero::read("MetaRow.default_tier", wire.default_tier)?,
         former_nodes: wire.former_nodes.into_iter().map(|(name, id)| (name, NodeId(id))).collect(),
         epoch: super::epoch::read_epoch(wire.epoch),
     })
@@ -288,7 +268,7 @@ fn read_past(part: Part) -> Decoded<PolicyHistoryRow> {
             tenant: text("PastRow.tenant", &r.tenant)?,
             until: TimestampMs(r.until_ms),
         },
-        Part::Version(r) => PolicyHistoryRow::Version(std::sync::Arc::new(Version {
+        Part::Version(r) => PolicyHistoryRow::Version(Arc::new(Version {
             tenant: text("PastRow.tenant", &r.tenant)?,
             log_index: r.log_index,
             ordinal: r.ordinal,

@@ -10,9 +10,15 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
-use super::messages::messages;
-use super::parts::{Decoded, Raw as _, Text as _, optional_raw, raw, record, required, text};
+use super::messages::{codecs, messages};
+use super::parts::{Decoded, Raw as _, Text as _, optional_raw, raw, record, text};
 use crate::{log, model};
+
+codecs! {
+    erased_list[] Vec<(TenantId, PrincipalId, Erased)> => Vec<log::ErasedSubject>,
+        |value| value.iter().map(|(tenant, id, erased)| write_erased(tenant, id, erased)).collect(),
+        |_, wire| wire.into_iter().map(read_erased).collect();
+}
 
 messages! {
     EncryptedSlot <=> model::Slot { key: raw, commitment: raw, ciphertext: byte_vec }
@@ -20,6 +26,10 @@ messages! {
     WrappedKey <=> log::WrappedKey { id: raw, generation, bytes as wrapped: byte_vec }
     SubjectKey <=> log::SubjectKey { tenant: text, principal: text, key: message }
     GenerationOffer <=> log::GenerationOffer { generation, check: raw, node: number }
+    Erased <=> log::Erased {
+        at as at_ms: number, generation, unrecoverable_since as unrecoverable_since_ms: optional_number,
+    }
+    AdoptKeys <=> log::AdoptKeys { generation, check: raw, keys: message_list, erased: erased_list }
 }
 
 /// The id of the key is in the slot and not repeated. Generation 0 stands for no key, because generations begin at 1.
@@ -79,26 +89,6 @@ pub(super) fn read_held(wire: &log::GenerationsHeld) -> Decoded<(NodeId, HeldGen
     ))
 }
 
-impl From<&Erased> for log::Erased {
-    fn from(erased: &Erased) -> Self {
-        Self {
-            at_ms: erased.at.0,
-            generation: erased.generation,
-            unrecoverable_since_ms: erased.unrecoverable_since.map(|at| at.0),
-        }
-    }
-}
-
-impl From<log::Erased> for Erased {
-    fn from(wire: log::Erased) -> Self {
-        Self {
-            at: TimestampMs(wire.at_ms),
-            generation: wire.generation,
-            unrecoverable_since: wire.unrecoverable_since_ms.map(TimestampMs),
-        }
-    }
-}
-
 /// Encodes the record of an erased person.
 pub fn write_erased(tenant: &TenantId, principal: &PrincipalId, erased: &Erased) -> log::ErasedSubject {
     log::ErasedSubject {
@@ -113,36 +103,8 @@ pub fn read_erased(wire: log::ErasedSubject) -> Result<(TenantId, PrincipalId, E
     Ok((
         text("ErasedSubject.tenant", &wire.tenant)?,
         text("ErasedSubject.principal", &wire.principal)?,
-        required("ErasedSubject.erased", wire.erased)?.into(),
+        record("ErasedSubject.erased", wire.erased)?,
     ))
-}
-
-impl From<&AdoptKeys> for log::AdoptKeys {
-    fn from(adopt: &AdoptKeys) -> Self {
-        Self {
-            generation: adopt.generation,
-            check: adopt.check.to_wire(),
-            keys: adopt.keys.iter().map(Into::into).collect(),
-            erased: adopt
-                .erased
-                .iter()
-                .map(|(tenant, id, erased)| write_erased(tenant, id, erased))
-                .collect(),
-        }
-    }
-}
-
-impl TryFrom<log::AdoptKeys> for AdoptKeys {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::AdoptKeys) -> Result<Self, DecodeError> {
-        Ok(Self {
-            generation: wire.generation,
-            check: raw("AdoptKeys.check", &wire.check)?,
-            keys: wire.keys.into_iter().map(TryInto::try_into).collect::<Result<_, _>>()?,
-            erased: wire.erased.into_iter().map(read_erased).collect::<Result<_, _>>()?,
-        })
-    }
 }
 
 pub(super) fn write_subject(
@@ -171,7 +133,7 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
         subject: Subject {
             key: wire.key.map(TryInto::try_into).transpose()?,
             hold: wire.hold,
-            erased: wire.erased.map(Into::into),
+            erased: wire.erased.map(TryInto::try_into).transpose()?,
             vacated_at: wire.vacated_at_ms.map(TimestampMs),
             sessions_ended_at: wire.sessions_ended_at_ms.map(TimestampMs),
             login_groups: wire.login_groups,

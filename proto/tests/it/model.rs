@@ -21,7 +21,7 @@ fn settings_round_trip_and_old_ones_keep_their_bytes() {
     let old = ClusterSettings::new("x");
     let wire = model::ClusterSettings::from(&old);
     assert_eq!((wire.stable_ms, wire.leader_region.len(), wire.leader_zone.len()), (0, 0, 0));
-    assert_eq!(ClusterSettings::from(wire), old);
+    assert_eq!(ClusterSettings::try_from(wire).unwrap(), old);
     let new = ClusterSettings {
         feature_level: 2,
         stable_ms: 7,
@@ -29,7 +29,7 @@ fn settings_round_trip_and_old_ones_keep_their_bytes() {
         leader_zone: "a".to_owned(),
         ..old
     };
-    assert_eq!(ClusterSettings::from(model::ClusterSettings::from(&new)), new);
+    assert_eq!(ClusterSettings::try_from(model::ClusterSettings::from(&new)).unwrap(), new);
 }
 
 fn upstream() -> Upstream {

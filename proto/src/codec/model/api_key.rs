@@ -1,10 +1,13 @@
 //! API keys and join tokens. The API shows their public part; only the log and the rows contain the hash.
 
-use only1mcp_domain::model::{ApiKey, JoinToken, Login, RunAs, SelfService, TokenRule};
+use std::collections::BTreeMap;
+
+use only1mcp_domain::model::{ApiKey, Glob, JoinToken, Login, RunAs, SelfService, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
-use crate::codec::fields::boxed_message;
+use crate::codec::fields::{boxed_message, optional_box};
+use crate::codec::messages::{codecs, messages};
 use crate::codec::parts::{
     Decoded, Raw as _, Text as _, optional_text, raw, required, text, text_list, write_list, write_text,
 };
@@ -27,44 +30,23 @@ impl From<&ApiKey> for model::ApiKeyInfo {
             rotated_from: write_text(key.rotated_from.as_ref()),
             token: key.token.as_deref().map(Into::into),
             login: key.login.as_deref().map(Into::into),
-            run_as: key.run_as.as_ref().map(|by| model::RunAs {
-                tenant: by.tenant.to_wire(),
-                principal: by.principal.to_wire(),
-                reason: by.reason.clone(),
-            }),
-            self_service: key.self_service.as_ref().map(|own| model::SelfService {
-                provider: write_text(own.provider.as_ref()),
-                parent: write_text(own.parent.as_ref()),
-            }),
+            run_as: optional_box::write(&key.run_as),
+            self_service: optional_box::write(&key.self_service),
             terms: boxed_message::write(&key.terms),
         }
     }
 }
 
-impl From<&TokenRule> for model::TokenRule {
-    fn from(rule: &TokenRule) -> Self {
-        let claims = rule.claims.iter().map(|(name, pattern)| (name.clone(), pattern.to_wire()));
-        Self {
-            issuer: rule.issuer.clone(),
-            audience: rule.audience.clone(),
-            claims: claims.collect(),
-            jwks: rule.jwks.clone(),
-        }
-    }
+codecs! {
+    claims[] BTreeMap<String, Glob> => BTreeMap<String, String>,
+        |value| value.iter().map(|(name, pattern)| (name.clone(), pattern.to_wire())).collect(),
+        |what, wire| wire.into_iter().map(|(name, pattern)| Ok((name, text(what, &pattern)?))).collect();
 }
 
-impl TryFrom<model::TokenRule> for TokenRule {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::TokenRule) -> Result<Self, DecodeError> {
-        let claim = |(name, pattern): (String, String)| Ok((name, text("TokenRule.claims", &pattern)?));
-        Ok(Self {
-            issuer: wire.issuer,
-            audience: wire.audience,
-            claims: wire.claims.into_iter().map(claim).collect::<Result<_, DecodeError>>()?,
-            jwks: wire.jwks,
-        })
-    }
+messages! {
+    TokenRule <=> model::TokenRule { issuer, audience, claims: claims, jwks }
+    RunAs <=> model::RunAs { tenant: text, principal: text, reason }
+    SelfService <=> model::SelfService { provider: optional_text, parent: optional_text }
 }
 
 impl From<&Login> for model::Login {
@@ -95,21 +77,6 @@ fn read_login(wire: model::Login, provider_token: &[u8]) -> Decoded<Box<Login>> 
         idle_ms: wire.idle_ms,
         roles: text_list("Login.roles", &wire.roles)?,
         agent: optional_text("Login.agent", wire.agent.as_deref())?,
-    }))
-}
-
-fn read_self_service(wire: &model::SelfService) -> Decoded<Box<SelfService>> {
-    Ok(Box::new(SelfService {
-        provider: optional_text("SelfService.provider", wire.provider.as_deref())?,
-        parent: optional_text("SelfService.parent", wire.parent.as_deref())?,
-    }))
-}
-
-fn read_run_as(wire: model::RunAs) -> Decoded<Box<RunAs>> {
-    Ok(Box::new(RunAs {
-        tenant: text("RunAs.tenant", &wire.tenant)?,
-        principal: text("RunAs.principal", &wire.principal)?,
-        reason: wire.reason,
     }))
 }
 
@@ -144,8 +111,8 @@ impl TryFrom<log::StoredApiKey> for ApiKey {
             rotated_from: optional_text("ApiKeyInfo.rotated_from", info.rotated_from.as_deref())?,
             token: info.token.map(|rule| rule.try_into().map(Box::new)).transpose()?,
             login: info.login.map(|login| read_login(login, &wire.provider_token)).transpose()?,
-            run_as: info.run_as.map(read_run_as).transpose()?,
-            self_service: info.self_service.as_ref().map(read_self_service).transpose()?,
+            run_as: optional_box::read("ApiKeyInfo.run_as", info.run_as)?,
+            self_service: optional_box::read("ApiKeyInfo.self_service", info.self_service)?,
             terms: boxed_message::read("ApiKeyInfo.terms", info.terms)?,
         })
     }

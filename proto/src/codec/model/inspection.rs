@@ -9,47 +9,14 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
 use crate::codec::messages::messages;
-use crate::codec::parts::{Text, optional_text, text, write_text};
+use crate::codec::parts::{Text, named_texts, optional_text, text, write_text};
 use crate::model;
 
-impl Text for Place {
-    fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is not one of arguments, results, errors, progress".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
-}
-
-impl Text for InspectionAction {
-    fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is not one of observe, mask, require_approval, refuse".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
-}
-
-impl Text for NotChecked {
-    fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is not one of allow, refuse".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
-}
-
-impl Text for InspectedCalls {
-    fn read(text: &str) -> Result<Self, String> {
-        Self::parse(text).ok_or_else(|| "is not one of mcp, models".to_owned())
-    }
-
-    fn to_wire(&self) -> String {
-        self.name().to_owned()
-    }
+named_texts! {
+    Place: "is not one of arguments, results, errors, progress",
+    InspectionAction: "is not one of observe, mask, require_approval, refuse",
+    NotChecked: "is not one of allow, refuse",
+    InspectedCalls: "is not one of mcp, models",
 }
 
 impl Text for ValueDigest {
@@ -104,7 +71,7 @@ messages! {
     InspectionRule <=> model::InspectionRule {
         tenant: text, id: text, tools: text, roles: text_list, except_roles: text_list, priority, patterns,
         detectors, custom_detectors: message_list, input_schema, checker, places: text_list, action: text,
-        approvers: approvers, approval_ms, description, not_checked: optional_text, allow_placeholders,
+        approvers: unless_default, approval_ms, description, not_checked: optional_text, allow_placeholders,
         only: optional_text,
     }
     CustomDetector <=> model::CustomDetector { name, regex, keywords }

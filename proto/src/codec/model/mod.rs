@@ -3,7 +3,7 @@
 
 mod api_key;
 mod budget;
-pub(super) mod call_conditions;
+mod call_conditions;
 mod constraint;
 mod event;
 mod grant;

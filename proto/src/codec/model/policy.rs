@@ -11,7 +11,7 @@ messages! {
         rows_max, bytes_max, check_schema, description,
     }
     AccessOffer <=> model::AccessOffer {
-        tenant: text, id: text, askers: text_list, roles: text_list, tools: text_list, approvers: approvers,
+        tenant: text, id: text, askers: text_list, roles: text_list, tools: text_list, approvers: unless_default,
         for_ms_max, break_glass, description, issued_by: boxed_message,
     }
 }

@@ -13,7 +13,7 @@ messages! {
     RateLimit <=> model::RateLimit { count, per: enumeration }
     ToolRestriction <=> model::ToolRestriction {
         tenant: text, id: text, tools: text, allowed_roles: text_list, rate_limit: optional_message,
-        description, require_approval, when: conditions, everyone, approvers: approvers, approval_ms, observe,
+        description, require_approval, when: conditions, everyone, approvers: unless_default, approval_ms, observe,
     }
     DenyRule <=> model::DenyRule {
         tenant: text, id: text, tools: text, subject: message, when: conditions,

@@ -7,10 +7,10 @@ use only1mcp_domain::model::{
 };
 use only1mcp_domain::time::TimestampMs;
 
-use super::upstream_oauth::{read_oauth, write_oauth};
 use super::upstream_tls;
 use crate::codec::error::DecodeError;
 use crate::codec::fields::boxed_message;
+use crate::codec::messages::messages;
 use crate::codec::parts::{Decoded, Text as _, enumeration, record, required, text, wire_enum};
 use crate::model;
 
@@ -61,38 +61,11 @@ impl TryFrom<model::Transport> for Transport {
 
 wire_enum!(HomeMode, model::HomeMode, "HomeMode", [Private, Shared, PerNode]);
 
-fn write_sandbox(sandbox: &Sandbox) -> model::Sandbox {
-    let Sandbox { mode, read, write, connect_ports, listen_ports, deny_https, reset_at_ms, home, pass_roots } =
-        sandbox.clone();
-    let mode = model::SandboxMode::from(mode).into();
-    let home = home.map_or(model::HomeMode::Unspecified, Into::into).into();
-    model::Sandbox {
-        mode,
-        read,
-        write,
-        connect_ports,
-        listen_ports,
-        deny_https,
-        reset_at_ms,
-        home,
-        pass_roots,
+messages! {
+    Sandbox <=> model::Sandbox {
+        mode: enumeration, read, write, connect_ports, listen_ports, deny_https, reset_at_ms,
+        home: enumeration_or_zero, pass_roots,
     }
-}
-
-fn read_sandbox(wire: model::Sandbox) -> Decoded<Box<Sandbox>> {
-    Ok(Box::new(Sandbox {
-        mode: enumeration::<model::SandboxMode, _>("Sandbox.mode", wire.mode)?,
-        read: wire.read,
-        write: wire.write,
-        connect_ports: wire.connect_ports,
-        listen_ports: wire.listen_ports,
-        deny_https: wire.deny_https,
-        reset_at_ms: wire.reset_at_ms,
-        home: (wire.home != 0)
-            .then(|| enumeration::<model::HomeMode, _>("Sandbox.home", wire.home))
-            .transpose()?,
-        pass_roots: wire.pass_roots,
-    }))
 }
 
 impl model::Upstream {
@@ -119,13 +92,13 @@ impl model::Upstream {
             stateful: upstream.handling.stateful,
             warm: upstream.handling.warm,
             silence_timeout_ms: upstream.handling.silence_timeout_ms,
-            oauth: upstream.handling.oauth.as_deref().map(write_oauth).map(Box::new),
+            oauth: boxed_message::write(&upstream.handling.oauth),
             openapi: upstream.handling.openapi.clone(),
             replicas: upstream.handling.replicas.clone(),
             forward_headers: upstream.handling.forward_headers.clone(),
             identity_header: upstream.handling.identity_header.clone(),
-            sandbox: upstream.handling.sandbox.as_deref().map(write_sandbox).map(Box::new),
-            tls: upstream.handling.tls.as_deref().map(upstream_tls::write),
+            sandbox: boxed_message::write(&upstream.handling.sandbox),
+            tls: boxed_message::write(&upstream.handling.tls),
             models: boxed_message::write(&upstream.handling.models),
             created_at_ms: upstream.created_at.0,
             updated_at_ms: upstream.updated_at.0,
@@ -255,14 +228,14 @@ impl TryFrom<model::Upstream> for Upstream {
                 stateful: wire.stateful,
                 warm: wire.warm,
                 silence_timeout_ms: wire.silence_timeout_ms,
-                oauth: wire.oauth.map(|oauth| read_oauth(*oauth)).transpose()?,
-                tls: wire.tls.map(|tls| upstream_tls::read(*tls)),
+                oauth: boxed_message::read("Upstream.oauth", wire.oauth)?,
+                tls: boxed_message::read("Upstream.tls", wire.tls)?,
                 models: boxed_message::read("Upstream.models", wire.models)?,
                 openapi: wire.openapi,
                 replicas: wire.replicas,
                 forward_headers: wire.forward_headers,
                 identity_header: wire.identity_header,
-                sandbox: wire.sandbox.map(|sandbox| read_sandbox(*sandbox)).transpose()?,
+                sandbox: boxed_message::read("Upstream.sandbox", wire.sandbox)?,
             },
             created_at: TimestampMs(wire.created_at_ms),
             updated_at: TimestampMs(wire.updated_at_ms),

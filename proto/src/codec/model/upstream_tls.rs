@@ -2,18 +2,11 @@
 
 use only1mcp_domain::model::UpstreamTls;
 
+use crate::codec::messages::messages;
 use crate::model;
 
-pub(super) fn write(tls: &UpstreamTls) -> Box<model::UpstreamTls> {
-    let UpstreamTls { certificate_authority, pins, client_certificate, client_key } = tls.clone();
-    let client_key = Some(client_key).filter(|key| !key.is_empty());
-    Box::new(model::UpstreamTls { certificate_authority, pins, client_certificate, client_key })
-}
-
-pub(super) fn read(wire: model::UpstreamTls) -> Box<UpstreamTls> {
-    let model::UpstreamTls { certificate_authority, pins, client_certificate, client_key } = wire;
-    let client_key = client_key.unwrap_or_default();
-    Box::new(UpstreamTls { certificate_authority, pins, client_certificate, client_key })
+messages! {
+    UpstreamTls <=> model::UpstreamTls { certificate_authority, pins, client_certificate, client_key: unless_empty }
 }
 
 /// Whether both accept the same servers.
