@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::{layers, mechanisms, workspace};
+use crate::{conversions, layers, mechanisms, workspace};
 
 /// The most lines that a file may have. A longer one has more than one subject and must be split.
 const FILE_LINES_MAX: usize = 700;
@@ -34,6 +34,7 @@ pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
         let bytes = std::fs::read(&path).with_context(|| format!("cannot read {name}"))?;
         broken.extend(too_long(name, &bytes));
         broken.extend(mechanisms::broken_rules(name, &bytes));
+        broken.extend(conversions::broken_rules(name, &bytes));
         broken.extend(test_setting_in_benchmark(name, &bytes));
     }
     broken.extend(top_level.into_iter().filter_map(|(name, is_directory)| misplaced(name, is_directory)));

@@ -5,6 +5,7 @@
 
 mod bench;
 mod check;
+mod conversions;
 mod dist;
 mod docs;
 mod fault_soak;
