@@ -1,5 +1,6 @@
 //! The keys of persons, the generations of those keys, and the personal data that they encrypt.
 
+use imbl::OrdMap;
 use only1mcp_domain::command::AdoptKeys;
 use only1mcp_domain::ids::{NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{
@@ -11,13 +12,16 @@ use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
 use super::messages::{codecs, messages};
-use super::parts::{Decoded, Raw as _, Text as _, optional_raw, raw, record, text};
+use super::parts::{Decoded, Raw as _, Text as _, raw, record, text};
 use crate::{log, model};
 
 codecs! {
     erased_list[] Vec<(TenantId, PrincipalId, Erased)> => Vec<log::ErasedSubject>,
         |value| value.iter().map(|(tenant, id, erased)| write_erased(tenant, id, erased)).collect(),
         |_, wire| wire.into_iter().map(read_erased).collect();
+    held_by_node[] OrdMap<NodeId, HeldGenerations> => Vec<log::GenerationsHeld>,
+        |value| value.iter().map(|(node, held)| write_held(*node, held)).collect(),
+        |_, wire| wire.iter().map(read_held).collect();
 }
 
 messages! {
@@ -30,6 +34,9 @@ messages! {
         at as at_ms: number, generation, unrecoverable_since as unrecoverable_since_ms: optional_number,
     }
     AdoptKeys <=> log::AdoptKeys { generation, check: raw, keys: message_list, erased: erased_list }
+    Erasure <=> log::ErasureRow {
+        generation, check: optional_raw, since as since_ms: number, offer: optional_message, wanted, held: held_by_node,
+    }
 }
 
 /// The id of the key is in the slot and not repeated. Generation 0 stands for no key, because generations begin at 1.
@@ -141,32 +148,4 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
             earlier_holders: wire.earlier_holders,
         },
     })
-}
-
-impl From<&Erasure> for log::ErasureRow {
-    fn from(erasure: &Erasure) -> Self {
-        Self {
-            generation: erasure.generation,
-            check: erasure.check.map(|check| check.to_wire()),
-            since_ms: erasure.since.0,
-            offer: erasure.offer.as_ref().map(Into::into),
-            wanted: erasure.wanted,
-            held: erasure.held.iter().map(|(node, held)| write_held(*node, held)).collect(),
-        }
-    }
-}
-
-impl TryFrom<log::ErasureRow> for Erasure {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::ErasureRow) -> Result<Self, DecodeError> {
-        Ok(Self {
-            generation: wire.generation,
-            check: optional_raw("ErasureRow.check", wire.check.as_deref())?,
-            since: TimestampMs(wire.since_ms),
-            offer: wire.offer.map(TryInto::try_into).transpose()?,
-            wanted: wire.wanted,
-            held: wire.held.iter().map(read_held).collect::<Result<_, _>>()?,
-        })
-    }
 }
