@@ -1,5 +1,6 @@
 //! Compiles the `.proto` files with protox, so that a build needs no `protoc`.
 
+mod markers;
 mod rust_names;
 mod schema;
 mod services;
@@ -75,6 +76,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     files.sort();
     let mut set = protox::compile(&files, [&root])?;
+    std::fs::write(out.join("markers.rs"), markers::take(&mut set)?)?;
     let mut embedded = set.clone();
     // Nodes and `ctl` decode these at startup. Most of that time would go to source positions without a comment.
     for info in embedded.file.iter_mut().filter_map(|file| file.source_code_info.as_mut()) {

@@ -8,6 +8,7 @@ pub mod codec;
 mod generated;
 pub mod grpc;
 pub mod image;
+pub mod markers;
 mod redacted;
 pub mod shares;
 

@@ -10,6 +10,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::grpc::Method;
 use only1mcp_totals::ReportCache;
 use tokio::sync::Semaphore;
 use tonic::Request;
@@ -25,6 +26,10 @@ use crate::people::MailIndex;
 use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 use crate::progress::Progress;
 use crate::progress::requests::WatchedRequests;
+use crate::write::Write;
+
+/// The caller, and the encoded request if email addresses in it were resolved.
+type Opened = (AdminCall, Option<Vec<u8>>);
 
 /// The highest staleness that a LOCAL read may allow.
 const LOCAL_STALENESS_MS_MAX: u64 = 600_000;
@@ -78,29 +83,36 @@ impl Core {
         std::sync::Arc::new_cyclic(|shared| Self { shared: shared.clone(), ..Self::new(ports) })
     }
 
-    /// Returns the caller and the message, in which persons are named by their ids. The caller passes the gate again,
-    /// because its credential may have expired while the body arrived.
-    pub(crate) async fn open<T: Send + 'static>(
+    /// Returns the caller and the message, in which persons are named by their ids.
+    pub(crate) async fn open<Q: Send + Sync, R>(
         &self,
-        method: &'static str,
-        request: Request<T>,
-    ) -> Result<(AdminCall, T), AdminError> {
-        let (metadata, extensions, mut message) = request.into_parts();
-        let call = self.open_any(method, Request::from_parts(metadata, extensions, ()), &mut message).await?;
-        Ok((call, message))
+        method: &'static Method<Q, R>,
+        as_write: fn(&Q) -> Option<&dyn Write>,
+        request: Request<Q>,
+    ) -> Result<(AdminCall, Q), AdminError> {
+        let (metadata, extensions, message) = request.into_parts();
+        let head = Request::from_parts(metadata, extensions, ());
+        let encoded = Some((method.encode_request)(&message)).filter(|bytes| bytes.contains(&b'@'));
+        let (call, resolved) = self.open_encoded(method.name, head, encoded, as_write(&message)).await?;
+        let message = resolved.map_or(Ok(message), |bytes| (method.decode_request)(bytes.into()));
+        Ok((call, message.map_err(|_| AdminError::Internal { detail: "a resolved request is malformed" })?))
     }
 
-    fn open_any<'a>(
+    /// The part of [`Core::open`] that is compiled once for all types. `request` is absent if it can hold no address.
+    /// The caller passes the gate again, because its credential may have expired while the body arrived.
+    pub(crate) fn open_encoded<'a>(
         &'a self,
         method: &'static str,
         head: Request<()>,
-        message: &'a mut (dyn std::any::Any + Send),
-    ) -> futures_util::future::BoxFuture<'a, Result<AdminCall, AdminError>> {
+        request: Option<Vec<u8>>,
+        write: Option<&'a dyn Write>,
+    ) -> futures_util::future::BoxFuture<'a, Result<Opened, AdminError>> {
         Box::pin(async move {
             let mut call = self.enter(method, &head).await?;
             self.watched.add(&call.identity, &Progress::current())?;
-            self.resolve_people(&mut call, message).await?;
-            Ok(call)
+            let Some(request) = request else { return Ok((call, None)) };
+            let resolved = self.resolve_people(&mut call, request, write).await?;
+            Ok((call, resolved))
         })
     }
 

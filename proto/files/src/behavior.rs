@@ -1,12 +1,11 @@
 //! Which fields of the admin API a caller must set, and which only the server sets. The OpenAPI document and the
 //! console's forms both follow this.
 
+use only1mcp_proto::markers::Markers;
 use prost_reflect::{FieldDescriptor, MessageDescriptor};
 
 use crate::form::{INTERNAL, STAMPS};
 use crate::kind;
-
-const REQUIRED: &str = include_str!("required.txt");
 
 /// Fields that files omit, but that have an effect in a request.
 const SETTABLE: [(&str, &str); 4] = [
@@ -18,8 +17,7 @@ const SETTABLE: [(&str, &str); 4] = [
 
 /// Whether the server refuses every request in which `message` lacks the field or oneof `name`.
 pub fn is_required(message: &MessageDescriptor, name: &str) -> bool {
-    let names = REQUIRED.lines().find_map(|line| line.strip_prefix(message.name())?.strip_prefix(": "));
-    names.is_some_and(|names| names.split(' ').any(|required| required == name))
+    Markers::of(&format!("{}.{name}", message.full_name())).is_required
 }
 
 /// Whether only the server sets the field: a part of a record such as its creation time, or a whole kind of record.
@@ -30,31 +28,16 @@ pub fn is_read_only(field: &FieldDescriptor) -> bool {
     }
     // The descriptor may come from another pool, so names are compared.
     if matches!(message.name(), "Record" | "PlainRecord") {
-        return kind::all().any(|kind| kind.name == name && !kind.is_in_files());
+        return kind::all_kinds().any(|kind| kind.name == name && !kind.is_in_files());
     }
     (STAMPS.contains(&name) || INTERNAL.contains(&name))
         && (message.name() == "Sandbox"
-            || kind::all().any(|kind| kind.message.full_name() == message.full_name()))
+            || kind::all_kinds().any(|kind| kind.message.full_name() == message.full_name()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn every_required_name_exists() {
-        let record = kind::record_message().unwrap();
-        for (message, names) in REQUIRED.lines().filter_map(|line| line.split_once(": ")) {
-            for name in names.split(' ') {
-                let exists = record.parent_pool().all_messages().any(|one| {
-                    one.name() == message
-                        && (one.get_field_by_name(name).is_some()
-                            || one.oneofs().any(|oneof| oneof.name() == name))
-                });
-                assert!(exists, "{message}.{name}");
-            }
-        }
-    }
 
     #[test]
     fn a_form_requires_only_fields_without_a_default() {

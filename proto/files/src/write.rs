@@ -72,7 +72,7 @@ fn written(
 
 /// Returns the kind of a record and its message.
 fn innermost(record: DynamicMessage) -> Option<(&'static Kind, DynamicMessage)> {
-    crate::kind::all().find_map(|kind| {
+    crate::kind::all_kinds().find_map(|kind| {
         let mut message = &record;
         for field in &kind.path {
             // A field that is set is borrowed, and so nothing is copied for the other kinds.
@@ -103,7 +103,7 @@ pub fn to_yaml(records: &[pb::Record], secrets: SecretPlaceholder) -> Result<Str
             value.as_object_mut().and_then(|fields| fields.shift_remove("tenant"));
         }
     }
-    for kind in crate::kind::all() {
+    for kind in crate::kind::all_kinds() {
         if let Some(values) = groups.remove(kind.group.as_str()) {
             file.insert(kind.group.clone(), Value::Array(values));
         }

@@ -8,7 +8,7 @@ use tonic::{Response, Status};
 /// A response that has not arrived yet.
 pub type Pending<'a, T> = BoxFuture<'a, Result<Response<T>, Status>>;
 
-pub(super) type Decode<M> = fn(Bytes) -> Result<M, Status>;
+pub type Decode<M> = fn(Bytes) -> Result<M, Status>;
 
 /// An RPC with requests of type `Q` and responses of type `R`.
 pub struct Method<Q, R> {
@@ -16,8 +16,8 @@ pub struct Method<Q, R> {
     pub(super) path: &'static str,
     /// `Service/Method`.
     pub name: &'static str,
-    pub(super) encode_request: fn(&Q) -> Vec<u8>,
-    pub(super) decode_request: Decode<Q>,
+    pub encode_request: fn(&Q) -> Vec<u8>,
+    pub decode_request: Decode<Q>,
     pub(super) encode_response: fn(&R) -> Vec<u8>,
     pub(super) decode_response: Decode<R>,
 }

@@ -40,7 +40,9 @@ impl Authorization for EnvoyService {
             let problem = format!("the check has more than {ENTRIES_MAX} headers and context extensions");
             return Ok(Response::new(answer::misconfigured(&problem)));
         }
-        let (call, message) = self.0.core.open(ENVOY_CHECK, request).await?;
+        let (metadata, extensions, message) = request.into_parts();
+        let head = Request::from_parts(metadata, extensions, ());
+        let (call, _) = self.0.core.open_encoded(ENVOY_CHECK, head, None, None).await?;
         let attributes = message.attributes.unwrap_or_default();
         let checking =
             self.0.answer(call, Length::Single, |core, call, view| check(core, call, view, attributes));

@@ -1,13 +1,15 @@
-//! Finds every field of a request that names a principal.
+//! Finds every field of a request that names a principal, by the markers in the `.proto` files.
 
-use std::any::Any;
-use std::collections::BTreeMap;
-
+use only1mcp_files::kind_named;
+use only1mcp_files::references::{self, Reference};
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::markers::Target;
 use only1mcp_proto::model as m;
-use pb::record::Kind;
+use prost_reflect::{DynamicMessage, ReflectMessage as _, Value};
 
-use crate::write::Write;
+/// The fields of audit events that can hold a principal's id.
+const EVENT_FIELDS: [&str; 6] =
+    ["actor", "principal", "impersonator", "item", "details.principal", "details.approver"];
 
 /// How a request uses a name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,149 +28,92 @@ pub(super) trait Visitor {
     fn definition(&mut self, principal: &mut m::Principal, only_if_missing: bool);
 }
 
-use Usage::{Existing, Lookup};
-
 /// Visits the names of a request of any type.
-pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
-    macro_rules! each {
-        ($($($type:ident)|+: |$request:ident| $visit:expr;)*) => {$($(
-            if let Some($request) = message.downcast_mut::<pb::$type>() {
-                return $visit;
+pub(super) fn visit(request: &mut DynamicMessage, is_write: bool, to: &mut dyn Visitor) {
+    // Other fields may refer to these.
+    principals(request, to);
+    // Nothing of a failed `Apply` reaches the log, so it reports unknown names itself, with their place.
+    let may_fail = is_write && request.descriptor().name() != "ApplyRequest";
+    references::visit(request, &mut |found| {
+        let usage = if may_fail && found.markers.must_exist { Usage::Existing } else { Usage::Lookup };
+        reference(found, usage, to);
+    });
+}
+
+fn reference(found: Reference<'_>, usage: Usage, to: &mut dyn Visitor) {
+    let Reference { tenant, siblings, key, .. } = found;
+    match found.target {
+        Target::Record("principal") | Target::Actor => to.name(tenant, found.name, usage),
+        Target::GrantId => grant_id(tenant, found.name, to),
+        Target::AttributionId => attribution_id(tenant, found.name, to),
+        Target::EventFilter if EVENT_FIELDS.contains(&key) => patterns(tenant, found.name, to),
+        Target::CostValue if is_by_principal(siblings) => to.name(tenant, found.name, usage),
+        Target::RecordName => {
+            if let Some(target) = id_target(&references::text(siblings, "kind")) {
+                reference(Reference { target, ..found }, usage, to);
             }
-        )+)*};
-    }
-    each! {
-        GetPrincipalRequest | ListKeysRequest | ListGrantsRequest | ListApprovalsRequest | GetSubjectRequest
-            | ExportSubjectRequest | ListGroupsRequest:
-            |request| to.name(&request.tenant, &mut request.principal, Lookup);
-        DeletePrincipalRequest | CreateKeyRequest | ResetCredentialRequest | RunAsRequest | EraseSubjectRequest | HoldSubjectRequest
-            | EndSessionsRequest:
-            |request| to.name(&request.tenant, &mut request.principal, Existing);
-        CreatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.definition(one, false));
-        UpdatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.id, Existing));
-        CreateGrantRequest: |request| request.grant.iter_mut().for_each(|one| grant(one, to, Existing));
-        RevokeGrantRequest: |request| grant_id(&request.tenant, &mut request.grant, to);
-        PutDenyRequest: |request| request.deny.iter_mut().for_each(|one| deny(one, to, Existing));
-        PutRestrictionRequest: |request| request.restriction.iter_mut().for_each(|one| restriction(one, to, Existing));
-        PutBudgetRequest: |request| request.budget.iter_mut().for_each(|one| budget(one, to));
-        ListAccountsRequest: |request| to.name(&request.tenant, &mut request.subject, Lookup);
-        ForceCloseRequest: |request| request.account.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.subject, Lookup));
-        CheckRequest | ExplainRequest | WhatCanRequest: |request| request.question.iter_mut().for_each(|one| question(one, to));
-        CheckManyRequest: |request| request.questions.iter_mut().for_each(|one| question(one, to));
-        InvestigateRequest: |request| request.scope.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.principal, Lookup));
-        QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
-        WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
-        ReportCostsRequest | ExportCostsRequest | ListCostRecordsRequest | RepairCostsRequest | ForecastCostsRequest:
-            |request| cost_filter(&request.tenant, &mut request.filter, to);
-        GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
-        DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));
-        ReplayAlertRequest:
-            |request| request.definition.iter_mut().for_each(|one| field_filter(&request.tenant, &mut one.filter, to));
-        ApplyRequest: |request| apply(request, to);
-        PlanToolChangeRequest: |request| tool_change(request, to);
-        LintPolicyRequest | RehearsePolicyRequest: |request| request.change.iter_mut().for_each(|one| apply(one, to));
-        TestPolicyRequest: |request| test_policy(request, to);
-    }
-}
-
-/// Returns the request as a write, if it is one of those that [`visit`] changes.
-pub(super) fn as_write(message: &dyn Any) -> Option<&dyn Write> {
-    macro_rules! first {
-        ($($type:ident)*) => {
-            None$(.or_else(|| message.downcast_ref::<pb::$type>().map(|request| request as &dyn Write)))*
-        };
-    }
-    first! {
-        DeletePrincipalRequest CreateKeyRequest ResetCredentialRequest RunAsRequest EraseSubjectRequest HoldSubjectRequest
-        CreatePrincipalRequest UpdatePrincipalRequest CreateGrantRequest RevokeGrantRequest PutDenyRequest
-        PutRestrictionRequest PutBudgetRequest ForceCloseRequest DeleteRecordRequest ApplyRequest EndSessionsRequest
-    }
-}
-
-/// Nothing of a failed `Apply` reaches the log, so it reports unknown names itself, with their place.
-fn apply(request: &mut pb::ApplyRequest, to: &mut dyn Visitor) {
-    // Other records may refer to these.
-    for wanted in &mut request.records {
-        if let Some(Kind::Principal(one)) = wanted.record.as_mut().and_then(|record| record.kind.as_mut()) {
-            to.definition(one, wanted.only_if_missing);
-        }
-    }
-    let all = request.records.iter_mut().chain(&mut request.optional_records);
-    for kind in all.filter_map(|wanted| wanted.record.as_mut()?.kind.as_mut()) {
-        match kind {
-            Kind::Grant(one) => grant(one, to, Lookup),
-            Kind::Deny(one) => deny(one, to, Lookup),
-            Kind::Restriction(one) => restriction(one, to, Lookup),
-            Kind::Budget(one) => budget(one, to),
-            Kind::Plain(one) => plain(one, to),
-            _ => {}
-        }
-    }
-    request.delete.iter_mut().for_each(|one| record_name(one, to, Lookup));
-}
-
-fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
-    use m::plain_record::Kind;
-    match &mut record.kind {
-        Some(Kind::AccessOffer(offer)) => {
-            let names = offer.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
-            names.for_each(|name| to.name(&offer.tenant, name, Lookup));
-        }
-        Some(Kind::InspectionRule(rule)) => {
-            let names = rule.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
-            names.for_each(|name| to.name(&rule.tenant, name, Lookup));
-        }
-        Some(Kind::Incident(incident)) => {
-            let names = std::iter::once(&mut incident.principal).chain(&mut incident.legal_holds);
-            names.for_each(|name| to.name(&incident.tenant, name, Lookup));
-        }
-        Some(Kind::AccessReview(review)) => {
-            let names = review.reviewers.iter_mut().chain(review.team_reviewers.values_mut());
-            names.for_each(|name| to.name(&review.tenant, name, Lookup));
-        }
-        Some(Kind::Attribution(one)) => attribution_id(&one.tenant, &mut one.id, to),
-        Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
-        Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),
-        Some(Kind::Schedule(schedule))
-            if !schedule.run_as.is_empty() && schedule.run_as_tenant.is_empty() =>
-        {
-            to.name(&schedule.tenant, &mut schedule.run_as, Lookup);
         }
         _ => {}
     }
 }
 
-fn tool_change(request: &mut pb::PlanToolChangeRequest, to: &mut dyn Visitor) {
-    use pb::plan_tool_change_request::Change::{GiveAccess, RemoveAccess};
-    if let Some(GiveAccess(grantee) | RemoveAccess(grantee)) = &mut request.change
-        && let Some(pb::grantee::Kind::Principal(name)) = &mut grantee.kind
+/// Visits the records of principals themselves.
+fn principals(message: &mut DynamicMessage, to: &mut dyn Visitor) {
+    match message.descriptor().name() {
+        "CreatePrincipalRequest" => edit_principal(message, |one| to.definition(one, false)),
+        "UpdatePrincipalRequest" => {
+            edit_principal(message, |one| to.name(&one.tenant, &mut one.id, Usage::Existing));
+        }
+        "ApplyRequest" => {
+            let records = field(message, "records").and_then(Value::as_list_mut).into_iter().flatten();
+            for wanted in records.filter_map(Value::as_message_mut) {
+                let only_if_missing = wanted.has_field_by_name("only_if_missing");
+                if let Some(record) = field(wanted, "record").and_then(Value::as_message_mut) {
+                    edit_principal(record, |one| to.definition(one, only_if_missing));
+                }
+            }
+        }
+        _ => {
+            let nested = message.fields_mut().filter_map(|(_, value)| value.as_message_mut());
+            nested.for_each(|inner| principals(inner, to));
+        }
+    }
+}
+
+/// Returns a field if it is set.
+fn field<'m>(message: &'m mut DynamicMessage, name: &str) -> Option<&'m mut Value> {
+    message.fields_mut().find(|(field, _)| field.name() == name).map(|(_, value)| value)
+}
+
+fn edit_principal(holder: &mut DynamicMessage, edit: impl FnOnce(&mut m::Principal)) {
+    if let Some(message) = field(holder, "principal").and_then(Value::as_message_mut)
+        && let Ok(mut principal) = message.transcode_to::<m::Principal>()
     {
-        to.name(&request.tenant, name, Lookup);
+        edit(&mut principal);
+        message.set_field_by_name("id", Value::String(principal.id));
+        message.set_field_by_name("email", Value::String(principal.email));
     }
 }
 
-fn test_policy(request: &mut pb::TestPolicyRequest, to: &mut dyn Visitor) {
-    request.change.iter_mut().for_each(|one| apply(one, to));
-    for case in &mut request.cases {
-        to.name(
-            if case.tenant.is_empty() { &request.tenant } else { &case.tenant },
-            &mut case.principal,
-            Lookup,
-        );
+/// Returns what the ids of a kind name.
+fn id_target(kind: &str) -> Option<Target> {
+    if kind == "principal" {
+        return Some(Target::Record("principal"));
     }
+    let fields = kind_named(kind).ok().filter(|known| known.name == kind)?.references();
+    fields.iter().find(|(field, _)| field.name() == "id")?.1.target
 }
 
-fn grant(grant: &mut m::Grant, to: &mut dyn Visitor, usage: Usage) {
-    to.name(&grant.tenant, &mut grant.principal, usage);
-    grant_id(&grant.tenant, &mut grant.id, to);
+fn is_by_principal(condition: &DynamicMessage) -> bool {
+    let dimension = condition.transcode_to::<pb::CostCondition>().ok().and_then(|one| one.dimension);
+    dimension.is_some_and(|of| of.by() == pb::CostDimension::Principal)
 }
 
-/// The grants of a file are named `PRINCIPAL/ROLE`.
 fn grant_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
     let end = id.find('@').and_then(|at| Some(at + id.get(at..)?.find('/')?));
     if let Some(end) = end {
         let role = id.split_off(end);
-        to.name(tenant, id, Lookup);
+        to.name(tenant, id, Usage::Lookup);
         id.push_str(&role);
     }
 }
@@ -176,71 +121,114 @@ fn grant_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
 fn attribution_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
     if let Some(name) = id.strip_prefix("principal/") {
         let mut name = name.to_owned();
-        to.name(tenant, &mut name, Lookup);
+        to.name(tenant, &mut name, Usage::Lookup);
         *id = format!("principal/{name}");
     }
 }
 
-fn cost_filter(tenant: &str, filter: &mut [pb::CostCondition], to: &mut dyn Visitor) {
-    for condition in filter {
-        if condition.dimension.as_ref().is_some_and(|of| of.by() == pb::CostDimension::Principal) {
-            to.name(tenant, &mut condition.value, Lookup);
+fn patterns(tenant: &str, patterns: &mut String, to: &mut dyn Visitor) {
+    let alternative = |text: &str| {
+        let (sign, name) = text.split_at(usize::from(text.starts_with('!')));
+        let mut name = name.to_owned();
+        to.name(tenant, &mut name, Usage::Lookup);
+        format!("{sign}{name}")
+    };
+    *patterns = patterns.split('|').map(alternative).collect::<Vec<_>>().join("|");
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_files::references::request_message;
+    use prost::Message;
+
+    use super::*;
+
+    const ADDRESS: &str = "ann@example.com";
+
+    /// Replaces each address, and notes how it was found.
+    #[derive(Default)]
+    struct Seen(Vec<String>);
+
+    impl Visitor for Seen {
+        fn name(&mut self, tenant: &str, name: &mut String, usage: Usage) {
+            if name == ADDRESS {
+                self.0.push(format!("{usage:?} in {tenant:?}"));
+                "ann".clone_into(name);
+            }
+        }
+
+        fn definition(&mut self, principal: &mut m::Principal, only_if_missing: bool) {
+            self.0.push(format!("definition, only if missing: {only_if_missing}"));
+            principal.email = std::mem::replace(&mut principal.id, "ann".to_owned());
         }
     }
-}
 
-fn deny(rule: &mut m::DenyRule, to: &mut dyn Visitor, usage: Usage) {
-    if let Some(m::deny_subject::Subject::Principal(name)) =
-        rule.subject.as_mut().and_then(|of| of.subject.as_mut())
-    {
-        to.name(&rule.tenant, name, usage);
+    /// Asserts that the request for the address becomes the request for the id, and returns the visits.
+    #[track_caller]
+    fn visits<Q: Message>(rpc: &str, is_write: bool, request: impl Fn(String) -> Q) -> Vec<String> {
+        let message = |name: &str| request_message(rpc, &request(name.to_owned()).encode_to_vec()).unwrap();
+        let (mut found, mut seen) = (message(ADDRESS), Seen::default());
+        visit(&mut found, is_write, &mut seen);
+        assert_eq!(found, message("ann"));
+        seen.0
     }
-}
 
-fn restriction(rule: &mut m::ToolRestriction, to: &mut dyn Visitor, usage: Usage) {
-    let names = rule.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
-    names.for_each(|name| to.name(&rule.tenant, name, usage));
-}
-
-fn budget(budget: &mut pb::Budget, to: &mut dyn Visitor) {
-    let names = budget.scope.iter_mut().flat_map(|scope| &mut scope.principal);
-    names.for_each(|name| to.name(&budget.tenant, name, Lookup));
-}
-
-fn question(question: &mut pb::Question, to: &mut dyn Visitor) {
-    let tenant =
-        if question.principal_tenant.is_empty() { &question.tenant } else { &question.principal_tenant };
-    to.name(tenant, &mut question.principal, Lookup);
-}
-
-fn record_name(name: &mut pb::RecordName, to: &mut dyn Visitor, usage: Usage) {
-    match name.kind.as_str() {
-        "principal" | "credential" => to.name(&name.tenant, &mut name.name, usage),
-        "attribution" => attribution_id(&name.tenant, &mut name.name, to),
-        "grant" => grant_id(&name.tenant, &mut name.name, to),
-        _ => {}
+    fn apply(kinds: impl IntoIterator<Item = pb::record::Kind>) -> pb::ApplyRequest {
+        let wanted =
+            |kind| pb::WantedRecord { record: Some(pb::Record { kind: Some(kind) }), only_if_missing: true };
+        pb::ApplyRequest { records: kinds.into_iter().map(wanted).collect(), ..Default::default() }
     }
-}
 
-fn audit_filter(tenant: &str, filter: &mut pb::AuditFilter, to: &mut dyn Visitor) {
-    to.name(tenant, &mut filter.principal, Lookup);
-    to.name(tenant, &mut filter.item, Lookup);
-    field_filter(tenant, &mut filter.fields, to);
-}
+    #[test]
+    fn only_single_writes_need_an_existing_person() {
+        let name = |name| Some(pb::RecordName { kind: "credential".into(), tenant: "acme".into(), name });
+        let delete = |id| pb::DeleteRecordRequest { name: name(id), ..Default::default() };
+        assert_eq!(visits("Records/DeleteRecord", true, delete), [r#"Existing in "acme""#]);
+        let get = |id| pb::GetRecordRequest { name: name(id), ..Default::default() };
+        assert_eq!(visits("Records/GetRecord", false, get), [r#"Lookup in "acme""#]);
+        let many = |id| pb::ApplyRequest { delete: Vec::from_iter(name(id)), ..Default::default() };
+        assert_eq!(visits("Records/Apply", true, many), [r#"Lookup in "acme""#]);
+    }
 
-/// Patterns are alternatives parted by `|`, and may begin with `!`.
-fn field_filter(tenant: &str, fields: &mut BTreeMap<String, String>, to: &mut dyn Visitor) {
-    const FIELDS: [&str; 6] =
-        ["actor", "principal", "impersonator", "item", "details.principal", "details.approver"];
-    for (_, pattern) in
-        fields.iter_mut().filter(|(field, pattern)| FIELDS.contains(&field.as_str()) && pattern.contains('@'))
-    {
-        let alternative = |text: &str| {
-            let (sign, name) = text.split_at(usize::from(text.starts_with('!')));
-            let mut name = name.to_owned();
-            to.name(tenant, &mut name, Lookup);
-            format!("{sign}{name}")
+    #[test]
+    fn definitions_come_first_and_records_of_a_change_are_the_callers() {
+        let lint = |name: String| {
+            let email = if name == ADDRESS { String::new() } else { ADDRESS.to_owned() };
+            let grant = m::Grant { id: format!("{name}/viewer"), ..Default::default() };
+            let person = m::Principal { id: name, email, ..Default::default() };
+            let change = apply([pb::record::Kind::Grant(grant), pb::record::Kind::Principal(person)]);
+            pb::LintPolicyRequest { tenant: "acme".into(), change: Some(change) }
         };
-        *pattern = pattern.split('|').map(alternative).collect::<Vec<_>>().join("|");
+        let rpc = pb::policy_methods::LINT_POLICY.name;
+        assert_eq!(visits(rpc, false, lint), ["definition, only if missing: true", r#"Lookup in """#]);
+    }
+
+    #[test]
+    fn a_definition_to_try_is_in_the_tenant_of_the_request() {
+        let replay = |name| {
+            let filter = [("actor".to_owned(), format!("!{name}|bob"))].into();
+            let definition = Some(m::Alert { tenant: "other".into(), filter, ..Default::default() });
+            pb::ReplayAlertRequest { tenant: "acme".into(), definition, ..Default::default() }
+        };
+        assert_eq!(visits(pb::sinks_methods::REPLAY_ALERT.name, false, replay), [r#"Lookup in "acme""#]);
+    }
+
+    #[test]
+    fn links_relayed_decisions_home_directories_and_forecasts_take_addresses() {
+        let link = |principal| {
+            let link = m::plain_record::Kind::Link(m::Link { principal, ..Default::default() });
+            apply([pb::record::Kind::Plain(m::PlainRecord { kind: Some(link) })])
+        };
+        assert_eq!(visits("Records/Apply", true, link), [r#"Lookup in """#]);
+        let decide = |on_behalf_of| pb::DecideApprovalRequest { on_behalf_of, ..Default::default() };
+        assert_eq!(visits("Approvals/DecideApproval", true, decide), [r#"Lookup in """#]);
+        let homes = |principal| pb::DeleteHomesRequest {
+            principal,
+            principal_tenant: "acme".into(),
+            ..Default::default()
+        };
+        assert_eq!(visits("Upstreams/DeleteHomes", true, homes), [r#"Lookup in "acme""#]);
+        let forecast = |name| pb::ForecastBudgetsRequest { subjects: vec![name], ..Default::default() };
+        assert_eq!(visits("Forecasts/ForecastBudgets", false, forecast), [r#"Lookup in """#]);
     }
 }

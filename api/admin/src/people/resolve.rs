@@ -3,13 +3,14 @@
 //! An id that exists wins, also if it is an address. A new person who is named by an address gets a generated id, because
 //! ids stay in the audit trail when the person is erased.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 
 use only1mcp_domain::ids::{CommandId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
+use only1mcp_files::references::request_message;
 use only1mcp_proto::model as m;
+use prost::Message as _;
 use tokio::time::{Duration, Instant};
 
 use super::references::{self, Usage, Visitor};
@@ -18,7 +19,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{Consistency, View};
-use crate::write::request_digest;
+use crate::write::{Write, request_digest};
 
 /// How long a read waits for the newest state to look for an address in. Then it uses this node's.
 const READ_WAIT: Duration = Duration::from_secs(1);
@@ -47,18 +48,22 @@ impl Visitor for HasAddress {
 }
 
 impl Core {
+    /// Returns the encoded `request` with ids in place of addresses; `None` if it has no address.
     /// Errors: an address belongs to several persons, or to none where a write needs one.
     pub(crate) async fn resolve_people(
         &self,
         call: &mut AdminCall,
-        message: &mut (dyn Any + Send),
-    ) -> Result<(), AdminError> {
+        request: Vec<u8>,
+        write: Option<&dyn Write>,
+    ) -> Result<Option<Vec<u8>>, AdminError> {
+        let mut message = request_message(call.method, &request)
+            .ok_or(AdminError::Internal { detail: "a request does not match its descriptor" })?;
         let mut has_address = HasAddress::default();
-        references::visit(message, &mut has_address);
+        references::visit(&mut message, write.is_some(), &mut has_address);
         if !has_address.0 {
-            return Ok(());
+            return Ok(None);
         }
-        let command_id = references::as_write(message).map(|write| {
+        let command_id = write.map(|write| {
             let options = write.options().cloned().unwrap_or_default();
             // A repetition must be recognized, although the address may resolve differently by then.
             call.request_digest = Some(request_digest(call, write, options.if_revision));
@@ -82,8 +87,8 @@ impl Core {
             allowed: BTreeMap::new(),
             error: None,
         };
-        references::visit(message, &mut resolver);
-        resolver.error.filter(|_| !is_repeated).map_or(Ok(()), Err)
+        references::visit(&mut message, write.is_some(), &mut resolver);
+        resolver.error.filter(|_| !is_repeated).map_or_else(|| Ok(Some(message.encode_to_vec())), Err)
     }
 }
 

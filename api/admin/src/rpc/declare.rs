@@ -30,7 +30,7 @@ macro_rules! services {
             let core = Arc::new(core.clone());
             vec![$({
                 let mut server = Server::new(concat!("only1mcp.admin.v1.", stringify!($service)));
-                $(register!($kind server, core, pb::$methods::$method, $handler);)*
+                $(register!($kind server, core, pb::$methods::$method, $handler $(, $write)?);)*
                 server.wrap_handlers(&|path, handler| crate::progress::requests::with_progress(&core, path, handler));
                 server$(.max_decoding_message_size($bytes_max))?
             }),*]
@@ -43,23 +43,25 @@ macro_rules! services {
 /// Adds one RPC to a server. The request passes the gate before its handler runs. A streaming handler outlives the
 /// request, so it owns its arguments.
 macro_rules! register {
-    (unary $server:ident, $core:ident, $method:path, $handler:path) => {
+    (unary $server:ident, $core:ident, $method:path, $handler:path $(, $write:ident)?) => {
         $server.add_unary(&$method, &$core, |core, request| {
             Box::pin(async move {
-                let (call, message) = core.open($method.name, request).await?;
+                let (call, message) = core.open(&$method, register!(@as_write $($write)?), request).await?;
                 Ok(Response::new(Box::pin($handler(core, &call, message)).await?))
             })
         })
     };
-    (stream $server:ident, $core:ident, $method:path, $handler:path) => {
+    (stream $server:ident, $core:ident, $method:path, $handler:path $(, $write:ident)?) => {
         $server.add_streaming(&$method, &$core, |core, request| {
             Box::pin(async move {
-                let (call, message) = core.open($method.name, request).await?;
+                let (call, message) = core.open(&$method, register!(@as_write $($write)?), request).await?;
                 let responses = Box::pin($handler(core.clone(), call, message)).await?;
                 Ok(Response::new(ReceiverStream::new(responses)))
             })
         })
     };
+    (@as_write) => { |_| None };
+    (@as_write $write:ident) => { |message| Some(message) };
 }
 
 pub(super) use {register, services};

@@ -6,8 +6,7 @@ use only1mcp_files::editor::{Field, Input, Scalar, is_displayable_reference};
 use only1mcp_files::values::time_ms;
 
 use super::form::Form;
-use super::pickers::{key_kind, picked_kind};
-use super::references::{PRINCIPAL, referenced_kind};
+use super::references::{PRINCIPAL, key_kind, referenced_kind};
 use super::words::{choice, hint};
 
 /// Texts that often have several lines, although they are no documents. An `input` would join them.
@@ -72,7 +71,7 @@ impl Form<'_> {
         let control =
             if path.ends_with(".value") { control.placeholder(self.map_words(field).1) } else { control };
         let is_new_row = path.strip_suffix(".value").is_some_and(|row| !self.draft.has_input(row));
-        let control = match picked_kind(self.kind.name(), &field.name) {
+        let control = match referenced_kind(self.kind.name(), &field.name) {
             _ if scalar.input == Input::Secret && !self.is_new && !is_new_row => {
                 control.placeholder("Unchanged")
             }

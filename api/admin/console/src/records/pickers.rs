@@ -11,7 +11,7 @@ use only1mcp_proto::admin as pb;
 use tokio::time::timeout;
 
 use super::kind::RecordKind;
-use super::references::{PERMISSION, PRINCIPAL, referenced_kind};
+use super::references::{PERMISSION, PRINCIPAL, key_kind, referenced_kind};
 use crate::context::Context;
 
 /// Of a kind with more records, only the first are suggested. Any other can still be typed.
@@ -19,24 +19,6 @@ const SUGGESTIONS_MAX: u32 = 200;
 /// How long a form waits for values that come from upstreams or from cost records.
 const PATIENCE: Duration = Duration::from_secs(1);
 const MONTH_MS: u64 = 31 * 86_400_000;
-
-/// Like [`referenced_kind`], and also for things that are not records.
-pub(super) fn picked_kind(owner: &str, field: &str) -> Option<&'static str> {
-    match (owner, field) {
-        // These name a tool that must not exist, or one without its upstream.
-        ("decoy" | "upstream", _) => referenced_kind(owner, field),
-        (_, "tool" | "tools" | "except_tools" | "items" | "scope_tools") => Some("tool"),
-        (_, "cost_center" | "cost_centers") => Some("cost_center"),
-        (_, "group" | "groups") => Some("group"),
-        (_, "team") => Some("team"),
-        _ => referenced_kind(owner, field),
-    }
-}
-
-/// Returns what the names in a map refer to.
-pub(super) fn key_kind(owner: &str, field: &str) -> Option<&'static str> {
-    matches!((owner, field), ("provider", "roles" | "projects")).then_some("group")
-}
 
 /// The values for one form, by kind.
 #[derive(Default)]
@@ -57,7 +39,7 @@ impl Suggestions {
 
 fn collect_kinds(owner: &str, fields: &[Field], kinds: &mut BTreeSet<&'static str>) {
     for field in fields {
-        kinds.extend(picked_kind(owner, &field.name));
+        kinds.extend(referenced_kind(owner, &field.name));
         kinds.extend(key_kind(owner, &field.name));
         let control = if let Control::List { item, .. } = &field.control { &**item } else { &field.control };
         if let Control::Group(inner) | Control::OneOf { variants: inner, .. } = control {

@@ -1,39 +1,41 @@
-//! Fields that name other records.
+//! Fields that name other records, by the markers in the `.proto` files.
 
 use std::collections::BTreeSet;
 
+use only1mcp_files::kind_named;
+use only1mcp_proto::markers::{Markers, Target};
 use serde_json::Value;
 
 pub(super) const PRINCIPAL: &str = "principal";
 pub(super) const PERMISSION: &str = "permission";
 
-/// Returns the kind that a field of a record of `owner` refers to.
+/// Returns the kind of record, or of other thing, that a field of a record of `owner` names.
 pub(super) fn referenced_kind(owner: &str, field: &str) -> Option<&'static str> {
-    Some(match (owner, field) {
-        ("sink", _) => return None,
-        ("access_review", "reviewers") => PRINCIPAL,
-        ("credential" | "scim_user", "id") => PRINCIPAL,
-        ("link" | "scim_user" | "scim_group", "provider") => "provider",
-        (
-            _,
-            "principal" | "principals" | "relays" | "scim_principal" | "run_as" | "decided_by" | "created_by",
-        ) => PRINCIPAL,
-        (
-            _,
-            "role" | "roles" | "inherits_from" | "allowed_roles" | "except_roles" | "askers" | "mfa_roles",
-        ) => "role",
-        (_, "upstream" | "upstreams" | "shared_upstreams" | "unpinned") => "upstream",
-        (_, "servers" | "allowed_servers") => "virtual_server",
-        (_, "project" | "projects" | "allowed_projects") => "project",
-        (_, "sink" | "sinks") => "sink",
-        (_, "alert") => "alert",
-        ("inspection_rule", "checker") | ("agreement", "checkers") => "checker",
-        ("inspection_exemption", "rule") => "inspection_rule",
-        ("framework", "schedules") => "schedule",
-        ("framework", "queries") => "dashboard",
-        ("incident", "legal_holds") => PRINCIPAL,
-        (_, "dashboard") => "dashboard",
-        (_, "permissions") => PERMISSION,
+    kind_of(markers(owner, field)?.target?)
+}
+
+/// Returns what the keys of a map name.
+pub(super) fn key_kind(owner: &str, field: &str) -> Option<&'static str> {
+    kind_of(markers(owner, field)?.key_target?)
+}
+
+fn markers(owner: &str, field: &str) -> Option<Markers> {
+    let fields = kind_named(owner).ok()?.references();
+    fields.iter().find(|(known, _)| known.name() == field).map(|(_, markers)| *markers)
+}
+
+fn kind_of(target: Target) -> Option<&'static str> {
+    Some(match target {
+        // Forms do not list these.
+        Target::Record("tenant" | "api_key") => return None,
+        Target::Record(kind) => kind,
+        Target::Actor | Target::Author => PRINCIPAL,
+        Target::SharedUpstream => "upstream",
+        Target::Tool | Target::ToolList => "tool",
+        Target::Permission => PERMISSION,
+        Target::CostCenter => "cost_center",
+        Target::Team => "team",
+        Target::Group => "group",
         _ => return None,
     })
 }
@@ -60,6 +62,9 @@ pub(super) fn collect_principals(
         }
         Value::Array(items) => {
             items.iter().for_each(|item| collect_principals(tenant, owner, field, item, ids))
+        }
+        Value::Object(map) if referenced_kind(owner, field).is_some() => {
+            map.values().for_each(|value| collect_principals(tenant, owner, field, value, ids));
         }
         Value::Object(fields) => {
             fields.iter().for_each(|(name, value)| collect_principals(tenant, owner, name, value, ids));

@@ -8,7 +8,7 @@ use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{Alert, AnyRecord, PrincipalKind, Quota, RecordName};
 
 use super::check::{Code, Lint, LintFinding, Warning};
-use super::references::{REFERRING_KINDS, is_referable};
+use super::references::{is_referable, referring_kinds};
 
 /// The kinds whose rules can contradict each other. Grants are too many to look at with each change.
 const RULE_KINDS: [&str; 3] = ["role", "deny", "restriction"];
@@ -54,7 +54,7 @@ impl RecordEdit {
             _ => false,
         };
         if removes_names {
-            kinds.extend(REFERRING_KINDS);
+            kinds.extend(referring_kinds().map(|kind| kind.info.name));
             kinds.extend(matches!(kind, "upstream" | "virtual_server").then_some("grant"));
         }
         kinds

@@ -98,7 +98,7 @@ impl Lint<'_> {
             .iter()
             .filter(|pattern| !(self.may_match(pattern) || (is_shared && fits_any_upstream(pattern))))
             .map(|pattern| format!("no known tool matches {pattern}{}", self.similar_item(pattern.as_str())))
-            .chain(names.into_iter().filter_map(|(referent, name)| self.missing(record, referent, name)))
+            .chain(names.into_iter().filter_map(|(referent, name)| self.missing(record, referent, &name)))
             .collect()
     }
 

@@ -1,60 +1,35 @@
-//! Lists what a record of each kind refers to.
+//! Lists what a record refers to, by the markers in the `.proto` files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use only1mcp_domain::model::{
-    AnyRecord, Approvers, AttributionTarget, CallConditions, Constraints, DenySubject, Glob, Permission,
-};
-use only1mcp_domain::price::PriceSubject;
+use only1mcp_domain::model::{AnyRecord, AttributionTarget, Glob, Permission};
+use only1mcp_files::references::{self, Reference};
+use only1mcp_files::{Kind, all_kinds};
+use only1mcp_proto::markers::Target;
+
+/// Deletions do not warn about these: keys and grants are too many, and an incident describes the past.
+const NOT_RECHECKED: [&str; 3] = ["api_key", "grant", "incident"];
+
+fn checked_targets(kind: &Kind) -> impl Iterator<Item = Target> {
+    let markers = kind.references().iter().map(|(_, markers)| markers);
+    let targets = markers.flat_map(|one| [one.target.filter(|_| one.is_checked), one.key_target]).flatten();
+    targets.filter(|target| !matches!(target, Target::Nothing | Target::Author))
+}
 
 /// The kinds whose references are checked when something is deleted.
-pub(super) const REFERRING_KINDS: [&str; 28] = [
-    "tenant",
-    "role",
-    "restriction",
-    "deny",
-    "budget",
-    "price",
-    "metering",
-    "access_offer",
-    "access_review",
-    "agreement",
-    "alert",
-    "attribution",
-    "catalogue",
-    "data_declaration",
-    "decoy",
-    "framework",
-    "inspection_exemption",
-    "inspection_rule",
-    "login_policy",
-    "mask",
-    "model_alias",
-    "processing_activity",
-    "provider",
-    "recording_rule",
-    "schedule",
-    "sink",
-    "tool_label",
-    "virtual_server",
-];
+pub(super) fn referring_kinds() -> impl Iterator<Item = &'static Kind> {
+    all_kinds()
+        .filter(|kind| !NOT_RECHECKED.contains(&kind.info.name) && checked_targets(kind).next().is_some())
+}
 
 /// Whether other records can name one of this kind.
 pub(super) fn is_referable(kind: &str) -> bool {
-    [
-        "upstream",
-        "virtual_server",
-        "role",
-        "principal",
-        "project",
-        "sink",
-        "checker",
-        "budget",
-        "schedule",
-        "inspection_rule",
-        "scim_group",
-    ]
-    .contains(&kind)
+    referring_kinds().flat_map(checked_targets).any(|target| match target {
+        Target::Record(named) => named == kind,
+        Target::EventFilter => kind == "budget",
+        Target::Group => kind == "scim_group",
+        _ => false,
+    })
 }
 
 /// What a name must be.
@@ -83,201 +58,88 @@ pub(super) enum Referent<'r> {
 #[derive(Default)]
 pub(super) struct References<'r> {
     pub(super) tools: BTreeSet<Glob>,
-    pub(super) names: BTreeSet<(Referent<'r>, &'r str)>,
+    pub(super) names: BTreeSet<(Referent<'r>, String)>,
 }
 
 impl<'r> References<'r> {
     pub(super) fn of(record: &'r AnyRecord) -> Self {
-        let mut found = Self::default();
-        found.add_record(record);
-        found
+        let (mut all, name) = (Self::default(), record.name().kind);
+        let has_any = all_kinds().any(|kind| kind.name == name && checked_targets(kind).next().is_some());
+        let Some(mut message) = has_any.then(|| references::stored_message(record)).flatten() else {
+            return all;
+        };
+        let group = Referent::Group(if let AnyRecord::Provider(one) = record { one.id.as_str() } else { "" });
+        references::visit(&mut message, &mut |found| {
+            if let Some(target) = found.markers.key_target {
+                all.add_reference(target, found.key, &found, group);
+            }
+            if found.markers.is_checked {
+                all.add_reference(found.target, found.name, &found, group);
+            }
+        });
+        all
     }
 
-    /// Has no wildcard arm, so that a new kind must list its references.
-    fn add_record(&mut self, record: &'r AnyRecord) {
-        use AnyRecord as R;
-        use Referent::{CostCenter, Principal, Project, Record, Role, Upstream};
-        match record {
-            R::Tenant(tenant) => self
-                .constraints(&tenant.constraints)
-                .add(Referent::SharedUpstream, tenant.shared_upstreams.iter().flatten()),
-            R::ApiKey(key) => self.patterns(&key.tools).add(Project, &key.projects),
-            R::Grant(grant) => self.constraints(&grant.conditions).add(Project, &grant.projects),
-            R::Role(role) => self
-                .patterns(role.permissions.iter().filter_map(Permission::pattern))
-                .constraints(&role.constraints),
-            R::Restriction(rule) => self
-                .patterns([&rule.tools])
-                .calls(rule.when.as_deref())
-                .add(Role, &rule.allowed_roles)
-                .approvers(&rule.approvers),
-            R::Deny(rule) => self.patterns([&rule.tools]).calls(rule.when.as_deref()).subject(&rule.subject),
-            R::Upstream(upstream) => {
-                self.texts(upstream.disabled_tools.iter().map(|tool| format!("{}__{tool}", upstream.id)))
+    fn add_reference(&mut self, target: Target, name: &str, found: &Reference<'_>, group: Referent<'r>) {
+        match target {
+            Target::Record("upstream") => self.add(Referent::Upstream, [name]),
+            Target::Record("role") => self.add(Referent::Role, [name]),
+            Target::Record("principal") => self.add(Referent::Principal, [name]),
+            Target::Record("project") => self.add(Referent::Project, [name]),
+            Target::Record("tenant") => self.add(Referent::Tenant, [name]),
+            Target::Record(kind) => self.add(Referent::Record(kind), [name]),
+            Target::Actor => self.add(Referent::Actor, [name]),
+            Target::SharedUpstream => self.add(Referent::SharedUpstream, [name]),
+            Target::UpstreamOrServer => self.add(Referent::UpstreamOrServer, [name]),
+            Target::Model => self.add(Referent::Model, [name]),
+            Target::CostCenter => self.add(Referent::CostCenter, [name]),
+            Target::Team => self.add(Referent::Team, [name]),
+            Target::Group => self.add(group, [name]),
+            Target::Tool => self.patterns([name]),
+            Target::ToolList => self.patterns(name.split_whitespace()),
+            Target::OwnTool => self.patterns([format!("{}__{name}", references::text(found.siblings, "id"))]),
+            Target::NewTool => self.add(Referent::Upstream, name.split_once("__").map(|(id, _)| id)),
+            Target::Permission => {
+                self.tools.extend(Permission::parse(name).as_ref().and_then(Permission::pattern).cloned());
             }
-            R::Budget(budget) => {
-                let scope = &budget.scope;
-                self.patterns(&scope.tools).add(Upstream, &scope.upstream).add(Referent::Model, &scope.model);
-                self.add(Principal, &scope.principal)
-                    .add(Project, &scope.project)
-                    .add(CostCenter, &scope.cost_center)
+            Target::AttributionId => {
+                if let Some(AttributionTarget::Project(id)) = AttributionTarget::parse(name) {
+                    self.add(Referent::Project, [id]);
+                }
             }
-            R::Price(price) => match &price.subject {
-                PriceSubject::Tool(tools) => self.patterns([tools]),
-                // Price lists are imported before their models are declared.
-                PriceSubject::Model { .. } => self,
-            },
-            R::Metering(metering) => self.patterns([&metering.tools]),
-            R::AccessOffer(offer) => self
-                .patterns(&offer.tools)
-                .add(Role, offer.askers.iter().chain(&offer.roles))
-                .approvers(&offer.approvers),
-            R::AccessReview(review) => self
-                .add(Role, &review.roles)
-                .add(Principal, review.reviewers.iter().chain(review.team_reviewers.values()))
-                .add(Referent::Team, review.team_reviewers.keys()),
-            R::Agreement(one) => self
-                .add(Upstream, &one.upstreams)
-                .add(Record("sink"), &one.sinks)
-                .add(Record("checker"), &one.checkers),
-            R::Alert(alert) => self.add(Record("sink"), &alert.sinks).filter(&alert.tenants, &alert.filter),
-            R::Attribution(one) => match AttributionTarget::parse(one.id.as_str()) {
-                Some(AttributionTarget::Project(id)) => self.add(Project, [id]),
-                _ => self,
-            },
-            R::Catalog(one) => {
-                self.add(Referent::UpstreamOrServer, &one.published).add(Upstream, &one.unpinned)
-            }
-            R::DataDeclaration(one) => self.patterns(&one.tools).patterns(&one.except_tools),
-            R::Decoy(decoy) => self.add(Upstream, decoy.tool.split_once("__").map(|(id, _)| id)),
-            R::Framework(one) => self.add(Record("schedule"), &one.schedules),
-            R::Incident(one) => self
-                .add(Upstream, [&one.upstream])
-                .add(Referent::Actor, [&one.principal])
-                .add(Record("api_key"), [&one.api_key]),
-            R::InspectionExemption(one) => {
-                self.patterns([&one.tools]).add(Record("inspection_rule"), [&one.rule])
-            }
-            R::InspectionRule(rule) => self
-                .patterns([&rule.tools])
-                .add(Role, rule.roles.iter().chain(&rule.except_roles))
-                .add(Record("checker"), [&rule.checker])
-                .approvers(&rule.approvers),
-            R::LoginPolicy(policy) => self.add(Role, &policy.mfa_roles),
-            R::Mask(mask) => {
-                self.patterns([&mask.tools]).add(Role, mask.roles.iter().chain(&mask.except_roles))
-            }
-            R::ProcessingActivity(one) => self.add(Upstream, &one.upstreams),
-            R::Provider(one) => {
-                self.add(Role, one.roles.values()).add(Principal, [&one.scim_principal]);
-                self.texts(one.scope_tools.values().flat_map(|tools| tools.split_whitespace()));
-                self.add(Referent::Group(one.id.as_str()), one.roles.keys().chain(one.projects.keys()))
-            }
-            R::RecordingRule(rule) => {
-                self.patterns([&rule.tools]).patterns(&rule.except_tools).add(Role, &rule.roles)
-            }
-            R::Schedule(one) => self.add(Record("sink"), &one.sinks).add(Referent::Actor, [&one.run_as]),
-            R::Sink(sink) => self.filter(&sink.tenants, &sink.filter),
-            R::ToolLabel(label) => self.patterns(&label.tools).patterns(&label.except_tools),
-            R::VirtualServer(server) => self.texts(&server.items).add(Upstream, [&server.upstream]),
-            // `known.rs` checks its targets.
-            R::ModelAlias(_) => self,
-            // These refer to nothing, or only the gateway writes their references.
-            R::Principal(_)
-            | R::Discount(_)
-            | R::ExchangeRate(_)
-            | R::Webhook(_)
-            | R::Approval(_)
-            | R::Baseline(_)
-            | R::CheckResult(_)
-            | R::Checker(_)
-            | R::ClosedMonth(_)
-            | R::Credential(_)
-            | R::Dashboard(_)
-            | R::EvidenceDocument(_)
-            | R::Exposure(_)
-            | R::Link(_)
-            | R::AlertInstance(_)
-            | R::NetworkRule(_)
-            | R::Note(_)
-            | R::Project(_)
-            | R::RetentionPolicy(_)
-            | R::ReviewCampaign(_)
-            | R::ScheduleState(_)
-            | R::ScimGroup(_)
-            | R::ScimUser(_)
-            | R::Sender(_)
-            | R::StatementPolicy(_)
-            | R::ToolPin(_)
-            | R::UpstreamLogin(_) => self,
-        };
+            // The names in a filter over several tenants can be of any of them, and are not checked.
+            Target::EventFilter if found.siblings.has_field_by_name("tenants") => {}
+            Target::EventFilter => self.filter(found.key, name),
+            // `known.rs` checks these.
+            Target::DeclaredModel => {}
+            Target::Author | Target::GrantId | Target::RecordName | Target::CostValue | Target::Nothing => {}
+        }
     }
 
     /// An empty name or a wildcard refers to nothing in particular.
-    fn add<T: AsRef<str> + ?Sized + 'r>(
-        &mut self,
-        referent: Referent<'r>,
-        names: impl IntoIterator<Item = &'r T>,
-    ) -> &mut Self {
-        let names = names
-            .into_iter()
-            .map(<T as AsRef<str>>::as_ref)
-            .filter(|name| !name.is_empty() && !name.contains('*'));
-        self.names.extend(names.map(|name| (referent, name)));
-        self
+    fn add<'n>(&mut self, referent: Referent<'r>, names: impl IntoIterator<Item = &'n str>) {
+        let names = names.into_iter().filter(|name| !name.is_empty() && !name.contains('*'));
+        self.names.extend(names.map(|name| (referent, name.to_owned())));
     }
 
-    fn patterns(&mut self, tools: impl IntoIterator<Item = &'r Glob>) -> &mut Self {
-        self.tools.extend(tools.into_iter().cloned());
-        self
-    }
-
-    fn texts(&mut self, tools: impl IntoIterator<Item = impl AsRef<str>>) -> &mut Self {
+    fn patterns(&mut self, tools: impl IntoIterator<Item = impl AsRef<str>>) {
         self.tools.extend(tools.into_iter().filter_map(|text| Glob::new(text).ok()));
-        self
     }
 
-    fn subject(&mut self, subject: &'r DenySubject) -> &mut Self {
-        match subject {
-            DenySubject::Everyone => self,
-            DenySubject::Principal(id) => self.add(Referent::Principal, [id]),
-            DenySubject::Role(id) => self.add(Referent::Role, [id]),
+    fn filter(&mut self, field: &str, text: &str) {
+        let names = text.strip_prefix('!').unwrap_or(text).split('|').map(str::trim);
+        match field {
+            "actor" | "impersonator" | "principal" => self.add(Referent::Actor, names),
+            "upstream" => self.add(Referent::Upstream, names),
+            "project" => self.add(Referent::Project, names),
+            "cost_center" => self.add(Referent::CostCenter, names),
+            "team" => self.add(Referent::Team, names),
+            "rule" => self.add(Referent::Rule, names),
+            "model" => self.add(Referent::Model, names),
+            "budget" => self.add(Referent::Record("budget"), names),
+            "item" | "tool" => self.patterns(names.filter(|name| name.contains("__"))),
+            _ => {}
         }
-    }
-
-    fn approvers(&mut self, Approvers { roles, principals, relays }: &'r Approvers) -> &mut Self {
-        self.add(Referent::Role, roles).add(Referent::Principal, principals.iter().chain(relays))
-    }
-
-    fn constraints(&mut self, of: &'r Constraints) -> &mut Self {
-        self.add(Referent::Record("virtual_server"), of.allowed_servers.iter().flatten());
-        self.add(Referent::Project, of.allowed_projects.iter().flatten()).calls(of.calls.as_deref())
-    }
-
-    fn calls(&mut self, calls: Option<&'r CallConditions>) -> &mut Self {
-        let Some(calls) = calls else { return self };
-        self.patterns(calls.arguments.iter().filter_map(|one| one.tools.as_ref()));
-        self.add(Referent::Upstream, &calls.upstreams).add(Referent::Record("virtual_server"), &calls.servers)
-    }
-
-    /// The names in a filter over several tenants can be of any of them, and are not checked.
-    fn filter(&mut self, tenants: &'r [String], filter: &'r BTreeMap<String, String>) -> &mut Self {
-        for (field, text) in filter.iter().filter(|_| tenants.is_empty()) {
-            let names = text.strip_prefix('!').unwrap_or(text).split('|').map(str::trim);
-            match field.as_str() {
-                "actor" | "impersonator" | "principal" => self.add(Referent::Actor, names),
-                "upstream" => self.add(Referent::Upstream, names),
-                "project" => self.add(Referent::Project, names),
-                "cost_center" => self.add(Referent::CostCenter, names),
-                "team" => self.add(Referent::Team, names),
-                "rule" => self.add(Referent::Rule, names),
-                "model" => self.add(Referent::Model, names),
-                "budget" => self.add(Referent::Record("budget"), names),
-                "item" | "tool" => self.texts(names.filter(|name| name.contains("__"))),
-                _ => continue,
-            };
-        }
-        self.add(Referent::Tenant, tenants)
     }
 }
 
@@ -286,9 +148,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn referring_kinds_exist() {
-        for kind in REFERRING_KINDS {
-            assert!(AnyRecord::kinds().contains(&kind), "{kind}");
-        }
+    fn deletions_recheck_the_kinds_that_have_references() {
+        let is_referring = |name| referring_kinds().any(|kind| kind.name == name);
+        let referring = "tenant role restriction deny budget price metering access_offer access_review agreement alert \
+            attribution catalogue data_declaration decoy framework inspection_exemption inspection_rule login_policy \
+            mask model_alias processing_activity provider recording_rule schedule sink tool_label virtual_server";
+        assert_eq!(referring.split(' ').find(|name| !is_referring(*name)), None);
+        assert_eq!(
+            ["principal", "link", "webhook", "incident"].into_iter().find(|name| is_referring(*name)),
+            None
+        );
+        let referable = "upstream virtual_server role principal project sink checker budget schedule inspection_rule scim_group";
+        assert_eq!(referable.split(' ').find(|name| !is_referable(name)), None);
+        assert_eq!(["api_key", "grant", "note"].into_iter().find(|name| is_referable(name)), None);
     }
 }
