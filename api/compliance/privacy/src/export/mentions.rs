@@ -56,3 +56,29 @@ pub(super) fn mentions(state: &State, person: &Person) -> Vec<Value> {
     }
     all
 }
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_proto::markers::Target;
+
+    #[test]
+    fn every_kind_that_names_a_principal_is_exported() {
+        let here = "access_offer access_review attribution budget deny incident inspection_rule restriction schedule";
+        // Other sections have these, except that a provider names only a service account.
+        let elsewhere = "api_key approval credential exposure grant link provider scim_user upstream_login";
+        for kind in only1mcp_files::all_kinds() {
+            let names_one = kind.references().iter().any(|(_, markers)| {
+                matches!(
+                    markers.target,
+                    Some(Target::Record("principal") | Target::Actor | Target::AttributionId)
+                )
+            });
+            let is_listed = here.split(' ').chain(elsewhere.split(' ')).any(|name| name == kind.name);
+            assert_eq!(
+                names_one, is_listed,
+                "{}: `mentions` must report the records that name a person",
+                kind.name
+            );
+        }
+    }
+}
