@@ -16,6 +16,7 @@ mod cost_reporting;
 mod directory;
 mod fuzz;
 mod readers;
+mod references;
 mod round_trip;
 mod schema;
 mod specification;

@@ -3,6 +3,7 @@
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{ApprovalSubject, Approvers, Glob, Issuer, KindGroup, KindInfo, ReplayImpact};
+use crate::records::references::{Reference, to_approvers, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,5 +55,10 @@ impl Record for AccessOffer {
             self.approvers.size_bytes(),
             self.issued_by.as_ref().map_or(0, |author| author.size_bytes()),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        let roles = to_roles(&self.tenant, self.askers.iter().chain(&self.roles));
+        [roles, to_approvers(&self.tenant, &self.approvers)].concat()
     }
 }

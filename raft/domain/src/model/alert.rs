@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, TimeWindow, named};
+use crate::records::references::{Reference, to_filtered};
 use crate::records::{CountBound, Record, sum, texts};
 
 named! {
@@ -225,5 +226,9 @@ impl Record for Alert {
             texts(self.quiet_hours.iter().map(|window| &window.zone)),
             texts(Some(&self.increase_min).filter(|amount| !amount.is_empty())),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        to_filtered(&self.tenant, &self.tenants, &self.filter)
     }
 }

@@ -3,6 +3,7 @@
 use crate::ids::{RecordId, RoleId, RuleId, TenantId};
 use crate::limits;
 use crate::model::{Approvers, Glob, KindGroup, KindInfo, ReplayImpact, named};
+use crate::records::references::{Reference, to_approvers, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 
 named! {
@@ -185,5 +186,9 @@ impl Record for InspectionRule {
             texts(self.only.map(InspectedCalls::name)),
             self.approvers.size_bytes(),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        [to_roles(&self.tenant, &self.except_roles), to_approvers(&self.tenant, &self.approvers)].concat()
     }
 }

@@ -3,6 +3,7 @@
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::records::references::{Reference, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -42,5 +43,9 @@ impl Record for Mask {
             texts(self.roles.iter().chain(&self.except_roles)),
             texts(self.remove.iter().chain(&self.mask).chain(&self.rows)),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        to_roles(&self.tenant, &self.except_roles)
     }
 }

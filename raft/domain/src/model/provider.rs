@@ -7,6 +7,7 @@ use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{KindGroup, KindInfo, Protocol, ReplayImpact, Tenant};
+use crate::records::references::{Reference, to_principals, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
@@ -221,5 +222,10 @@ impl Record for Provider {
             texts(self.roles.iter().flat_map(|(group, role)| [group, role])),
             self.newer_bytes(),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        let scim = Some(&self.scim_principal).filter(|id| !id.is_empty());
+        [to_roles(&self.tenant, self.roles.values()), to_principals(&self.tenant, scim)].concat()
     }
 }

@@ -8,6 +8,7 @@ use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
 use crate::query::holdings::Holdings;
+use crate::records::references::{Reference, observed, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -183,5 +184,9 @@ impl Record for RecordingRule {
             texts(&self.except_tools),
             texts(&self.roles),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        observed(to_roles(&self.tenant, &self.roles))
     }
 }

@@ -8,6 +8,7 @@ use crate::limits;
 use crate::lookup::{Lifetime, Lookup, set_member};
 use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
 use crate::records::record::Keyed as _;
+use crate::records::references::{Reference, to_principals};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -191,6 +192,10 @@ impl Record for AccessReview {
                 set_member(&mut lookup.reviews_due, (review.next_at_ms, review.key()), is_stored);
             }
         }
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        to_principals(&self.tenant, self.all_reviewers())
     }
 }
 

@@ -7,6 +7,7 @@ use crate::limits;
 use crate::lookup::{Lifetime, Lookup};
 use crate::model::{Approvers, CallConditions, Glob, KindGroup, KindInfo, ReplayImpact};
 use crate::records::record::Keyed as _;
+use crate::records::references::{Reference, to_approvers, to_principals, to_roles};
 use crate::records::{CountBound, Record, conditions_bytes, sum, texts};
 use crate::time::TimestampMs;
 
@@ -108,6 +109,13 @@ impl Record for DenyRule {
     fn lifetime(&self) -> Option<Lifetime> {
         self.expires_at.map(Lifetime::Until)
     }
+
+    fn references(&self) -> Vec<Reference> {
+        match &self.subject {
+            DenySubject::Principal(id) => to_principals(&self.tenant, [id]),
+            DenySubject::Role(_) | DenySubject::Everyone => Vec::new(),
+        }
+    }
 }
 
 impl Record for ToolRestriction {
@@ -136,5 +144,9 @@ impl Record for ToolRestriction {
         if let Some(new) = new.filter(|new| new.rate_limit.is_some()) {
             lookup.rated.insert(new.key());
         }
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        [to_roles(&self.tenant, &self.allowed_roles), to_approvers(&self.tenant, &self.approvers)].concat()
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, Sink, SinkType, named};
+use crate::records::references::{Reference, to_principals};
 use crate::records::{CountBound, Record, sum, texts};
 
 named! {
@@ -268,6 +269,10 @@ impl Record for Schedule {
             texts(self.sinks.iter().chain(&self.by).chain(&self.tables)),
             texts(self.params.iter().flat_map(|(name, value)| [name, value])),
         ])
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        to_principals(&self.run_as_tenant(), [&self.run_as])
     }
 }
 

@@ -6,6 +6,7 @@ use std::fmt;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::{JobId, KindGroup, KindInfo, ReplayImpact, SinkType};
+use crate::records::references::{Reference, to_filtered};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::{State, Versioned};
 
@@ -169,5 +170,9 @@ impl Record for Sink {
     fn size_bytes(&self) -> usize {
         let fields = self.fields_set().into_iter().map(|(_, _, values)| texts(values));
         sum(fields.chain([texts([self.tenant.as_str(), self.id.as_str()])]))
+    }
+
+    fn references(&self) -> Vec<Reference> {
+        to_filtered(&self.tenant, &self.tenants, &self.filter)
     }
 }

@@ -4,7 +4,7 @@
 pub mod key;
 mod read;
 pub mod record;
-mod references;
+pub(crate) mod references;
 mod size;
 mod store;
 mod table;
@@ -14,7 +14,7 @@ mod visitors;
 pub use key::Key;
 pub use read::NamedRecords;
 pub use record::{CountBound, Keyed, Record, Stored};
-pub use references::{OBSERVED, Refers, referrer};
+pub use references::{OBSERVED, Reference, referrer};
 pub use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, condition_values, conditions_bytes, constraints_bytes, networks_bytes,
     sum, texts,

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 use crate::ids::TenantId;
 use crate::lookup::{Lifetime, Lookup};
 use crate::model::{AnyRecord, CallConditions, KindInfo};
-use crate::records::{Key, Refers};
+use crate::records::{Key, Reference};
 use crate::row::{RowKey, Table};
 use crate::state::{State, Versioned};
 
@@ -33,7 +33,7 @@ pub trait Stored: Keyed + Sized {
 }
 
 /// How the records of one kind are named, bounded and indexed. Their rules are the trait `Kind` of `only1mcp-apply`.
-pub trait Record: Stored + Refers + Into<AnyRecord> + Clone + PartialEq + Debug {
+pub trait Record: Stored + Into<AnyRecord> + Clone + PartialEq + Debug {
     /// Its name, console wording and replay impact.
     const INFO: KindInfo;
     /// A shorthand, which no kind overrides.
@@ -63,6 +63,12 @@ pub trait Record: Stored + Refers + Into<AnyRecord> + Clone + PartialEq + Debug 
     /// How the record ends by itself, after which it is swept; `None` if it stays until it is deleted.
     fn lifetime(&self) -> Option<Lifetime> {
         None
+    }
+
+    /// The principals and roles that it affects or observes, and whose deletion it outlasts. `apply` hashes what follows
+    /// from them, so they cannot be derived from the `+ref` markers. `proto/files/tests/it/references.rs` compares both.
+    fn references(&self) -> Vec<Reference> {
+        Vec::new()
     }
 
     /// Updates the lookups that are derived from such records.
