@@ -8,9 +8,9 @@ use super::parts::required;
 use crate::model;
 use crate::model::plain_record::Kind;
 
-/// Converts between a record of any of these kinds and `PlainRecord`, which boxes the largest messages.
+/// Converts between a record of any plain kind and `PlainRecord`, which boxes the largest messages.
 macro_rules! plain_records {
-    ($($kind:ident),*) => {
+    (tables $_tables:tt plain { $($(#[$_doc:meta])* $kind:ident($_type:ty) in $_map:ident;)* }) => {
         /// Returns the record's message, with its secrets; `None` for kinds with a message of their own in log and rows.
         pub fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
             let kind = match record {
@@ -45,53 +45,7 @@ macro_rules! plain_records {
     };
 }
 
-plain_records!(
-    AccessOffer,
-    AccessReview,
-    Agreement,
-    Alert,
-    AlertInstance,
-    Approval,
-    Attribution,
-    Baseline,
-    Catalog,
-    CheckResult,
-    Checker,
-    ClosedMonth,
-    Credential,
-    Dashboard,
-    DataDeclaration,
-    Decoy,
-    EvidenceDocument,
-    Exposure,
-    Framework,
-    Incident,
-    InspectionExemption,
-    InspectionRule,
-    Link,
-    LoginPolicy,
-    Mask,
-    ModelAlias,
-    NetworkRule,
-    Note,
-    ProcessingActivity,
-    Project,
-    Provider,
-    RecordingRule,
-    RetentionPolicy,
-    ReviewCampaign,
-    Schedule,
-    ScheduleState,
-    ScimGroup,
-    ScimUser,
-    Sender,
-    Sink,
-    StatementPolicy,
-    ToolLabel,
-    ToolPin,
-    UpstreamLogin,
-    VirtualServer
-);
+only1mcp_domain::for_all_kinds!(plain_records);
 
 // The kinds that are missing here are in the files of their subjects.
 messages! {

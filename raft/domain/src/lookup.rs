@@ -44,7 +44,7 @@ pub struct Lookup {
     pub(crate) members: OrdSet<(TenantId, String, RecordId)>,
     /// (tenant, parent, child): `child` inherits from `parent`.
     pub(crate) heirs: OrdSet<(TenantId, RoleId, RoleId)>,
-    /// (tenant, principal or role, record that names it), see `apply/records/references.rs`.
+    /// (tenant, principal or role, record that names it), see `records/references.rs`.
     pub(crate) references: OrdSet<(TenantId, String, String)>,
     /// Tenants by custom domain.
     pub(crate) domains: OrdMap<String, TenantId>,
