@@ -17,7 +17,7 @@ const DOUBLINGS: [&str; 4] = [".saturating_mul(2)", " * 2)", " * 2;", " *= 2;"];
 /// Returns one sentence for each offending line of the file `name`.
 pub fn broken_rules(name: &str, bytes: &[u8]) -> Vec<String> {
     let is_tool = name.starts_with("chaos/") || name.starts_with("deploy/");
-    let is_test = name.contains("/tests/") || name.ends_with("tests.rs");
+    let is_test = name.contains("/tests/") || name.contains("/test-support/") || name.ends_with("tests.rs");
     if is_tool || is_test || !name.contains("/src/") || !name.ends_with(".rs") {
         return Vec::new();
     }
@@ -55,7 +55,12 @@ mod tests {
             let broken = broken_rules("node/src/a.rs", format!("\n{line}").as_bytes());
             assert!(broken[0].starts_with("node/src/a.rs:2 ") && broken[0].contains(remedy), "{broken:?}");
             assert!(broken_rules("node/src/a.rs", format!("mod tests {{\n{line}").as_bytes()).is_empty());
-            for name in ["node/tests/it/a.rs", "node/src/tests.rs", "deploy/xtask/src/a.rs"] {
+            for name in [
+                "node/tests/it/a.rs",
+                "node/src/tests.rs",
+                "node/test-support/src/a.rs",
+                "deploy/xtask/src/a.rs",
+            ] {
                 assert!(broken_rules(name, line.as_bytes()).is_empty(), "{name}");
             }
         }

@@ -25,8 +25,6 @@ mod mcp_client;
 mod queries;
 #[path = "../history/server.rs"]
 mod server;
-#[path = "../../../storage/history/sql/tests/it/specification.rs"]
-mod specification;
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;

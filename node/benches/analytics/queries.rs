@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use only1mcp_company::TENANT;
+use only1mcp_test_support::specified_queries;
 use serde_json::Value;
 
 use super::server::Server;
-use super::specification;
 
 const REPETITIONS: usize = 5;
 /// A slow question is repeated less often.

@@ -6,9 +6,6 @@
 
 pub mod encryption;
 pub mod erasure;
-#[cfg(test)]
-#[path = "../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 pub mod listed;
 pub mod listener;
 pub mod members;

@@ -1,11 +1,11 @@
 //! Scheduled backups on real, encrypted nodes: failures, failover, the loss of all nodes, and other clusters.
 
+use only1mcp_keys_test_support::moto::{Moto, REGION};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually, run, run_in};
 use crate::console::browser::Browser;
 use crate::mail_addresses::{create_caller, in_acme};
-use crate::moto::{Moto, REGION};
 
 const FAST: (&str, &str) = ("ONLY1MCP_TEST_BACKUP_INTERVAL_MS", "1500");
 

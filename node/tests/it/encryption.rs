@@ -6,12 +6,12 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_keys::{KeyFile, KeyRing};
+use only1mcp_keys_test_support::moto::{Fault, Moto, Proxy, REGION};
 use only1mcp_storage::DataDirectory;
 use serde_json::json;
 
 use crate::cluster::{Cluster, eventually, run, run_in};
 use crate::joining::{prepare, token};
-use crate::moto::{Fault, Moto, Proxy, REGION};
 
 /// The planted texts, each with a description for failures.
 struct PlantedTexts(Vec<(&'static str, Vec<u8>)>);

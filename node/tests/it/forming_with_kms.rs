@@ -4,10 +4,10 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use aws_sdk_kms::Client;
+use only1mcp_keys_test_support::moto::{Fault, Moto, Proxy, REGION};
 use tempfile::TempDir;
 
 use crate::cluster::{BINARY, eventually, run, run_in};
-use crate::moto::{Fault, Moto, Proxy, REGION};
 
 const PORT: u16 = 25_710;
 const SECRETS: [(&str, &str); 3] = [

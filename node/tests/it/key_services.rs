@@ -1,10 +1,10 @@
 //! A cluster moves from key files to a real Vault and SoftHSM, rotates, erases and restarts.
 
+use only1mcp_keys_test_support::softhsm;
+use only1mcp_keys_test_support::vault_server::Vault;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually, run_in};
-use crate::softhsm;
-use crate::vault_server::Vault;
 
 struct Site {
     cluster: Cluster,

@@ -86,9 +86,6 @@ mod model_sdks;
 mod model_setup;
 mod models;
 mod monitoring;
-#[path = "../../../storage/keys/tests/it/moto.rs"]
-#[expect(dead_code, reason = "only the tests of the key providers use all of it")]
-mod moto;
 #[cfg(target_os = "linux")]
 mod network;
 mod next_start;
@@ -124,8 +121,6 @@ mod session_quota;
 mod sessions;
 mod shared_clusters;
 mod sick_node;
-#[path = "../../../storage/keys/tests/it/softhsm.rs"]
-mod softhsm;
 #[cfg(feature = "sql")]
 mod sql;
 mod statements;
@@ -138,8 +133,6 @@ mod transparency;
 mod upgrade;
 mod upgrade_from_release;
 mod upstreams;
-#[path = "../../../storage/keys/tests/it/vault_server.rs"]
-mod vault_server;
 mod webhook_tls;
 mod webhooks;
 mod withdrawn_calls;

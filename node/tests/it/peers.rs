@@ -3,23 +3,10 @@
 
 use std::path::PathBuf;
 
+pub use only1mcp_test_support::peers::peer;
+
 use crate::cluster::{Cluster, PATIENCE, eventually};
 use crate::steps::{Steps, step};
-
-/// The path of the program that starts a peer.
-pub fn peer(name: &str) -> PathBuf {
-    let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(directory) => PathBuf::from(directory),
-        None => PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../.peers"),
-    };
-    let path = kit.join("bin").join(name);
-    assert!(
-        path.exists(),
-        "the peer {name} is not there ({}): run `cargo xtask test`, which installs it",
-        path.display()
-    );
-    path.canonicalize().unwrap()
-}
 
 /// The directory in which the peers are installed.
 pub fn kit() -> PathBuf {

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, Method, StatusCode};
+use only1mcp_keys_test_support::moto::{Moto, REGION};
+use only1mcp_keys_test_support::vault_server::Vault;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::cluster::{BINARY, Cluster, eventually};
 use crate::mcp::Client;
-use crate::moto::{Moto, REGION};
-use crate::vault_server::Vault;
 use crate::webhooks::{LEVELS, Receiver, delivery, spend};
 
 const BASE_PORT: u16 = 18_500;

@@ -1,14 +1,12 @@
 //! `ctl sql` on a real node, with the engine in its own process.
 
 use only1mcp_domain::limits::{SQL_MEMORY_BYTES_MAX, SQL_ROW_BYTES_MAX};
+use only1mcp_test_support::specified_queries;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, eventually};
 use crate::steps::{Steps, step};
-
-#[path = "../../../storage/history/sql/tests/it/specification.rs"]
-mod specification;
 
 const MAIL: &str = "ann.sample@example.com";
 /// Runs far longer than any test.
@@ -74,7 +72,7 @@ async fn queries_run_on_a_node() {
 }
 
 async fn queries_of_the_specification_find_the_calls(cluster: &Cluster) {
-    let run = async |name| sql(cluster, specification::query(name)).await;
+    let run = async |name| sql(cluster, specified_queries::query(name)).await;
     assert_eq!(run("total_spend_mtd").await, json!([{"spend": "0.06"}]));
     assert_eq!(
         run("team_spend").await,

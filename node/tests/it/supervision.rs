@@ -88,8 +88,9 @@ fn count_lines(matches: impl Fn(&str) -> bool) -> BTreeMap<String, usize> {
     );
     let mut counts = BTreeMap::new();
     while let Some(path) = left.pop() {
-        let is_test =
-            ["tests", "tests.rs", "benches", "examples", "build.rs"].iter().any(|end| path.ends_with(end));
+        let is_test = ["tests", "tests.rs", "test-support", "benches", "examples", "build.rs"]
+            .iter()
+            .any(|end| path.ends_with(end));
         if is_test || NOT_SERVING.split_whitespace().any(|skipped| skipped == path) {
             continue;
         }

@@ -4,8 +4,8 @@ use only1mcp_domain::activity::{Admission, Completion, Record};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::cost::{Cost, CostOwner};
 use only1mcp_proto::codec::{decode_records, encode_records};
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 #[test]

@@ -5,8 +5,7 @@ use only1mcp_domain::model::{AnyRecord, Checker, CheckerType};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::codec::{decode_row, encode_row, write_plain};
-
-use crate::golden_file::golden;
+use only1mcp_test_support::golden::golden;
 
 fn checker() -> Checker {
     let (tenant, id) = (TenantId::new("acme").unwrap(), RecordId::new("names").unwrap());

@@ -6,8 +6,8 @@ use only1mcp_domain::model::{ClockAdjustment, ClockRewind, ClockState, Rewinds};
 use only1mcp_domain::row::{HeadRow, RowValue};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_row, encode_row};
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 impl Gen {

@@ -9,8 +9,8 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin;
 use only1mcp_proto::codec::{decode_records, decode_row, encode_records, encode_row};
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 #[test]

@@ -12,8 +12,8 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_proto::codec::{
     decode_entry, decode_records, decode_row, encode_entry, encode_records, encode_row,
 };
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 const GROUP: u64 = 530;

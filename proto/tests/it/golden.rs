@@ -18,10 +18,10 @@ use only1mcp_proto::codec::{
     encode_row,
 };
 use only1mcp_proto::{log, snapshot};
+use only1mcp_test_support::golden::golden;
 use prost::Message as _;
 
 use crate::descriptors::{first_field, message, oneof_fields};
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 /// Names the golden files. The second one of a kind gets `v2`.

@@ -5,8 +5,7 @@ use only1mcp_domain::model::Incident;
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::codec::{decode_row, encode_row};
-
-use crate::golden_file::golden;
+use only1mcp_test_support::golden::golden;
 
 #[test]
 fn incident_keeps_its_bytes() {

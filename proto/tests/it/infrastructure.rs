@@ -9,9 +9,9 @@ use only1mcp_domain::model::{
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::secret_reference::Template;
 use only1mcp_proto::codec::{decode_entry, encode_entry};
+use only1mcp_test_support::golden::golden;
 
 use crate::flow::assert_stored;
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 const GROUP: u64 = 1_530;

@@ -7,8 +7,8 @@ use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, RecordId, TenantId};
 use only1mcp_domain::model::{Alert, AlertEvaluation, AlertSource, Baseline, KeyRevocation};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_entry, decode_records, encode_entry, encode_records};
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 #[test]

@@ -47,7 +47,6 @@ mod gen_tags;
 mod gen_token;
 mod gen_webhook;
 mod golden;
-mod golden_file;
 mod incidents;
 mod infrastructure;
 mod inspection;

@@ -5,9 +5,9 @@ use only1mcp_domain::cost::Cost;
 use only1mcp_domain::price::{Meter, PriceEntry, PriceVariant, ServiceMode, TokenLimits};
 use only1mcp_proto::codec::{decode_records, encode_records};
 use only1mcp_proto::model;
+use only1mcp_test_support::golden::golden;
 use prost::Message as _;
 
-use crate::golden_file::golden;
 use crate::random::Gen;
 
 #[test]

@@ -9,8 +9,7 @@ use only1mcp_domain::model::{AppliedDrop, CostFileRewrite, PayloadDrop};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_row, encode_row};
-
-use crate::golden_file::golden;
+use only1mcp_test_support::golden::golden;
 
 fn row(held_tenants: usize) -> RowValue {
     let drop = PayloadDrop {

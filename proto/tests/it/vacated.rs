@@ -5,8 +5,7 @@ use only1mcp_domain::model::Subject;
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_row, encode_row};
-
-use crate::golden_file::golden;
+use only1mcp_test_support::golden::golden;
 
 #[test]
 fn vacated_subject_keeps_its_bytes() {

@@ -1,9 +1,6 @@
 //! Random text: decoding, escaping and rewriting numbers keep its meaning.
 
-#[path = "../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{JSON_WORDS, Rng, fuzz};
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde_json::Value;
 
 use crate::{Layout, decode, from_yaml_or_json, visible, visible_json, whole_number, with_whole_numbers};

@@ -8,6 +8,7 @@ use object_store::RetryConfig;
 use object_store::aws::AmazonS3Builder;
 use only1mcp_keys::{KeyFile, KeysConfig};
 use only1mcp_storage::Segments;
+use only1mcp_test_support::peers::peer;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -25,15 +26,12 @@ struct Moto {
 
 impl Moto {
     async fn start() -> Self {
-        let kit = std::env::var_os("ONLY1MCP_PEERS").map(std::path::PathBuf::from);
-        let kit =
-            kit.unwrap_or_else(|| std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.peers"));
         // Held until the server has it, so that no other test is given the port meanwhile.
         let held = TcpSocket::new_v4().unwrap();
         held.set_reuseaddr(true).unwrap();
         held.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let port = held.local_addr().unwrap().port();
-        let child = Command::new(kit.join("bin/moto-server"))
+        let child = Command::new(peer("moto-server"))
             .args(["-H", "127.0.0.1", "-p", &port.to_string()])
             .stdout(Stdio::null())
             .stderr(Stdio::null())

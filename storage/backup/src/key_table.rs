@@ -312,8 +312,9 @@ impl KeyTable {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_test_support::golden::golden;
+
     use super::*;
-    use crate::golden_file::golden;
 
     fn table(format: &str) -> KeyTable {
         let key = |id: &str| Key {

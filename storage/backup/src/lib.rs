@@ -20,9 +20,6 @@ mod copy;
 mod delete;
 mod directory;
 mod expiry;
-#[cfg(test)]
-#[path = "../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod key_table;
 mod key_table_file;
 mod lineage;

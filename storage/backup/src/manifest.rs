@@ -186,9 +186,9 @@ mod tests {
     use std::sync::Arc;
 
     use only1mcp_storage::{EncryptionKeys, Encryptor, Key32};
+    use only1mcp_test_support::golden::golden;
 
     use super::*;
-    use crate::golden_file::golden;
     use crate::manifest_mac::ManifestMacError;
 
     const FILE: &str = "manifests/abababab-2-000000000077.json";

@@ -17,9 +17,9 @@ use only1mcp_storage::{
     MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SavedVote, SegmentCopy, SegmentDraft,
     SegmentWriter, Segments, SledEngine, read_segment,
 };
+use only1mcp_test_support::golden::{golden, hex, read_golden, unhex};
 
 use crate::compressed::compressing;
-use crate::golden_file::{golden, hex, read_golden, unhex};
 use crate::support::{durably, encryptor, files, keys};
 
 /// Draws the salts 1, 2, 3, …

@@ -23,8 +23,6 @@ mod encrypted_tamper;
 mod engine_suite;
 mod faults;
 mod formats;
-#[path = "../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod journal_suite;
 mod log_suite;
 mod object;

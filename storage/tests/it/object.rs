@@ -4,9 +4,9 @@ use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::object::{pack, unpack};
 use only1mcp_storage::{Key32, MemDisk, MemOptions, StorageError};
+use only1mcp_test_support::golden::read_golden;
 
 use crate::calls::calls;
-use crate::golden_file::read_golden;
 use crate::segments::{events, seal};
 use crate::support::is_corrupt;
 

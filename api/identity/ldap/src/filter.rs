@@ -44,3 +44,16 @@ fn enclosed(template: &str) -> String {
     let template = template.trim();
     if template.starts_with('(') { template.to_owned() } else { format!("({template})") }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_chain_rule_takes_the_place_of_member() {
+        let rewritten = chained("(&(objectClass=group)(member={dn}))").unwrap();
+        assert_eq!(rewritten, "(&(objectClass=group)(member:1.2.840.113556.1.4.1941:={dn}))");
+        assert_eq!(chained(&rewritten), Some(rewritten));
+        assert_eq!(chained("(uniquemember={dn})"), None);
+    }
+}

@@ -1,9 +1,6 @@
 //! Random names in distinguished names and in filters.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{Rng, fuzz};
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 use crate::dn::{Dn, common_name};
 use crate::filter::filled;

@@ -1,14 +1,11 @@
 //! Random forms, cookies and client credentials: each value is read as it was sent, whatever surrounds it.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
 use axum::body::Body;
 use axum::extract::FromRequest as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use http::header::{AUTHORIZATION, COOKIE};
-use kit::{JSON_WORDS, fuzz};
+use only1mcp_test_support::fuzz::{JSON_WORDS, fuzz};
 use serde_json::Value;
 
 use crate::http_request::HttpRequest;

@@ -14,9 +14,6 @@ mod cookies;
 mod crypto;
 mod delivery;
 mod dispatch;
-#[cfg(test)]
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod fuzz_kit;
 mod gateway;
 mod http;
 mod inspection;

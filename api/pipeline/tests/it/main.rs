@@ -1,7 +1,6 @@
 //! Tests of the pipeline with a small protocol that is not MCP.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
-mod node;
 mod protocol;
 mod skipped_steps;
 mod steps;

@@ -15,9 +15,8 @@ use only1mcp_pipeline::{
     Admitted, Answer, AnswerFormat, Call, CallInspection, Failure, InterimFormat, Masked, NotAdmitted,
     Protocol, SendPermit, Withheld,
 };
+use only1mcp_pipeline_test_support::node::{ITEM, Node, caller, upstream};
 use tokio::time::{Duration, sleep};
-
-use crate::node::{ITEM, Node, caller, upstream};
 
 /// One call, and the upstream's script for it.
 #[derive(Default)]

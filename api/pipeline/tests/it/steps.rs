@@ -11,9 +11,9 @@ use only1mcp_domain::price::{Meter, Metering, UsageSource};
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::ReportedUsage;
 use only1mcp_pipeline::{Checks, NotReleased, Origin};
+use only1mcp_pipeline_test_support::node::{ITEM, Node, SEAL_TIMEOUT, caller, tenant};
 use tokio::time::{Duration, timeout};
 
-use crate::node::{ITEM, Node, SEAL_TIMEOUT, caller, tenant};
 use crate::protocol::Lines;
 
 fn replying(reply: &'static str) -> Lines {

@@ -1,12 +1,9 @@
 //! Random `X-Forwarded-For` and PROXY headers: nothing that a client sends changes the address that its proxy reports.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use axum::http::{HeaderMap, HeaderValue};
-use kit::{Rng, fuzz};
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 use ppp::v2;
 
 use crate::proxies::{TrustedProxies, parse_network};

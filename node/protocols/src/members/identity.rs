@@ -118,8 +118,9 @@ impl Identity {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_test_support::golden::golden;
+
     use super::*;
-    use crate::golden_file::golden;
 
     #[test]
     fn identity_file_format_is_stable() {

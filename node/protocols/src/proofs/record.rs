@@ -135,9 +135,9 @@ mod tests {
     use only1mcp_domain::audit::merkle::TreeHead;
     use only1mcp_domain::ids::Digest;
     use only1mcp_proofs::{NoteSignature, Origin, SigningKey};
+    use only1mcp_test_support::golden::golden;
 
     use super::*;
-    use crate::golden_file::golden;
 
     #[test]
     fn checkpoints_file_format_is_stable() {

@@ -88,8 +88,9 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_test_support::golden::golden;
+
     use super::*;
-    use crate::golden_file::golden;
 
     /// A witness must never lose what it has signed.
     #[test]

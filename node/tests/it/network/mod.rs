@@ -4,11 +4,10 @@
 mod addresses;
 mod client;
 mod countries;
-#[path = "../../../../api/protection/network/tests/it/country_database.rs"]
-mod country_database;
 mod proxies;
 mod rules;
 
+use only1mcp_test_support::country_database;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;

@@ -15,6 +15,7 @@ const CODE_PREFIXES: [&str; 4] = ["code = ", "code: ", "failed(", "Fault::new("]
 fn sources() -> Vec<String> {
     let is_test = |name: &String| {
         name.contains("/tests/")
+            || name.contains("/test-support/")
             || name.contains("/benches/")
             || name.ends_with("tests.rs")
             || name.ends_with("build.rs")

@@ -1,11 +1,11 @@
 //! Logins, sinks and a checker whose servers only Squid can find. For HTTP, nginx demands a client certificate.
 
+use only1mcp_ldap_test_support::slapd::{self, Slapd};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 
 use super::office::{Office, Script, has};
-use super::slapd::{self, Slapd};
 use crate::cluster::Cluster;
 use crate::http;
 use crate::outbound::peers::{Nginx, PROXY_PASSWORD, Squid};

@@ -1,10 +1,10 @@
 //! The company's own providers: SAML, a directory, OpenID Connect, plain OAuth 2, and the tokens of agents.
 
+use only1mcp_ldap_test_support::slapd::{self, Slapd};
 use serde_json::{Value, json};
 
 use super::office::{Office, Script, has};
 use super::provisioning;
-use super::slapd::{self, Slapd};
 use crate::cluster::eventually;
 use crate::http;
 use crate::tokens::Provider;

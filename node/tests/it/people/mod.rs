@@ -6,7 +6,4 @@ mod company;
 mod office;
 mod own;
 mod provisioning;
-#[path = "../../../../api/identity/ldap/tests/it/slapd.rs"]
-#[expect(dead_code, reason = "shared with the tests of LDAP, which need more of it")]
-mod slapd;
 mod specification;

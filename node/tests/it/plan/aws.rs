@@ -1,11 +1,11 @@
 //! What the maintenance in `operations/aws.md` does to planned nodes whose keys are in KMS. `terraform.rs` runs its commands.
 
+use only1mcp_keys_test_support::moto::{Moto, REGION};
 use serde_json::Value;
 
 use super::Planned;
 use super::site::Site;
 use crate::cluster::eventually;
-use crate::moto::{Moto, REGION};
 use crate::runbooks::documented;
 
 const TOPOLOGY: &str = "

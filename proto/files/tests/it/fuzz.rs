@@ -1,11 +1,9 @@
 //! Files of records, changed at random: each is read or refused with places, and what was read can be written and read
 //! again.
 
-#[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
 use only1mcp_files::{SecretPlaceholder, read, to_yaml};
 use only1mcp_proto::admin::Record;
+use only1mcp_test_support::fuzz;
 
 use crate::world::{Known, faults, records};
 
@@ -96,7 +94,7 @@ fn fuzz_files_are_read_or_refused_with_places() {
     assert_eq!(records(SAMPLES[0]).len(), 3);
     let corpus = corpus();
     let (mut taken, mut refused) = (0, 0);
-    kit::fuzz(1_500, |rng| {
+    fuzz::fuzz(1_500, |rng| {
         let sample = rng.pick(&corpus);
         let text = rng.mutated(&sample, &WORDS);
         match read("f.yaml", &text, "acme", &Known) {

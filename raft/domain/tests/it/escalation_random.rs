@@ -8,12 +8,12 @@ use only1mcp_domain::command::{Actor, Command};
 use only1mcp_domain::decide::{Action, CompiledPolicy, Request};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 use crate::apply_world::*;
 use crate::escalation::*;
 use crate::escalation_keys::{rotate, using};
 use crate::escalation_oracle::*;
-use crate::fuzz_kit::{Rng, fuzz};
 use crate::logins::{provider, put};
 
 const PEOPLE: [&str; 3] = ["lena", "dana", "noor"];

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::{Action, Arguments, ConditionResults, KeptArguments, Reason, Request};
 use only1mcp_domain::model::{ArgumentCondition, DenySubject, Glob, Pattern, Permission};
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 use serde::de::IgnoredAny;
 
-use crate::fuzz_kit::{Rng, fuzz};
 use crate::oracle_arguments::{check, read};
 use crate::oracle_calls::{random_argument_condition, random_arguments};
 use crate::oracle_records::deny;

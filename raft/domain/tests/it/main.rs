@@ -52,7 +52,6 @@ mod flow;
 mod frameworks;
 mod free_text;
 mod fuzz_conditions;
-mod fuzz_kit;
 mod grant_usage;
 mod group_roles;
 mod hash;

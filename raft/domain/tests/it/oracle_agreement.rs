@@ -7,8 +7,8 @@ use only1mcp_domain::State;
 use only1mcp_domain::decide::{CompiledPolicy, Reason, Request, explain};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::Versioned;
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
-use crate::fuzz_kit::{Rng, fuzz};
 use crate::oracle::{Case, Expected, SEVERITY, in_oracle_form};
 use crate::oracle_requests::OwnedRequest;
 use crate::oracle_world::{TENANTS, World};

@@ -4,9 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::{ArgumentCondition, CallConditions, Environment, Glob, Pattern};
+use only1mcp_test_support::fuzz::Rng;
 use serde_json::Value;
 
-use crate::fuzz_kit::Rng;
 use crate::oracle_arguments::{PATTERNS, read};
 
 pub const SERVERS: [&str; 2] = ["desk", "shop"];

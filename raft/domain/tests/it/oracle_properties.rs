@@ -8,8 +8,8 @@ use only1mcp_domain::ids::{GrantId, RecordId, RoleId, RuleId, TenantId};
 use only1mcp_domain::model::{
     CallConditions, DenyRule, DenySubject, Environment, Glob, Permission, ToolRestriction,
 };
+use only1mcp_test_support::fuzz::Rng;
 
-use crate::fuzz_kit::Rng;
 use crate::oracle::in_oracle_form;
 use crate::oracle_agreement::REQUESTS_PER_WORLD;
 use crate::oracle_records::{role, upstream};

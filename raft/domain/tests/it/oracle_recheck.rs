@@ -12,9 +12,9 @@ use only1mcp_domain::model::{
     Constraints, DenyRule, DenySubject, Environment, Grant, Principal, Role, Tenant, Upstream,
 };
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 use crate::apply_world::*;
-use crate::fuzz_kit::{Rng, fuzz};
 use crate::logins::{at_level, put};
 use crate::oracle_calls::random_calls;
 use crate::oracle_requests::OwnedRequest;

@@ -4,9 +4,9 @@ use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Re
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_test_support::fuzz::Rng;
 use serde_json::Value;
 
-use crate::fuzz_kit::Rng;
 use crate::oracle_calls::ARGUMENTS;
 use crate::oracle_world::{
     ITEMS, PRINCIPALS, PROJECTS, RESTRICTIONS, TENANTS, TestZones, instant, permission, server,

@@ -12,8 +12,8 @@ use only1mcp_domain::model::{
 };
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+use only1mcp_test_support::fuzz::Rng;
 
-use crate::fuzz_kit::Rng;
 use crate::oracle_calls::{SERVERS, random_calls};
 use crate::oracle_records::{deny, grant, key, principal, role, tenant, upstream};
 use crate::oracle_rule_records::{mask, project, restriction};

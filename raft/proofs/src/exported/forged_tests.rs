@@ -2,12 +2,7 @@
 //! `FORMAT.md` alone, must refuse each forgery with the same code, and accept the valid files.
 
 use std::io::Cursor;
-use std::path::PathBuf;
 
-use crate::{
-    Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, ExportSigner, ExportStatement, Note, NoteSignature,
-    Origin, PROOF_FORMAT, Pinned, Receipt, SignerHistory, SigningKey, VerifierKey, Witness,
-};
 use only1mcp_domain::audit::merkle::{self, Complete, Nodes, TreeHead, leaf};
 use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventResource, OriginStatement,
@@ -16,11 +11,16 @@ use only1mcp_domain::audit::{
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_test_support::peers::peer;
 
 use super::format::{ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 use super::tests::event;
 use super::tests::verify_in_steps;
 use super::{VerifyOptions, verify};
+use crate::{
+    Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, ExportSigner, ExportStatement, Note, NoteSignature,
+    Origin, PROOF_FORMAT, Pinned, Receipt, SignerHistory, SigningKey, VerifierKey, Witness,
+};
 
 pub(super) const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
 const EVENTS: u64 = 12;
@@ -547,17 +547,6 @@ fn unpinned_exporters(world: &World) -> Vec<Case> {
     ]
 }
 
-/// Returns the path of the Python interpreter that `cargo xtask test` installs.
-fn python() -> PathBuf {
-    let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(directory) => PathBuf::from(directory),
-        None => PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../.peers"),
-    };
-    let path = kit.join("bin/mcp-python");
-    assert!(path.exists(), "{} is not there: run `cargo xtask test`, which installs it", path.display());
-    path
-}
-
 #[test]
 fn both_verifiers_refuse_forgeries_and_accept_valid_files() {
     let world = World::new(|_, event| event);
@@ -599,7 +588,8 @@ fn both_verifiers_refuse_forgeries_and_accept_valid_files() {
     }
     let list = write("list".into(), &many);
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/verify/verify.py");
-    let output = std::process::Command::new(python()).args([script, "many", &list]).output().unwrap();
+    let output =
+        std::process::Command::new(peer("mcp-python")).args([script, "many", &list]).output().unwrap();
     let answer = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{answer}{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(answer.lines().count(), cases.len());

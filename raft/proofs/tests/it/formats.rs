@@ -19,9 +19,8 @@ use only1mcp_proofs::{
     Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, ExportSigner, ExportStatement, KeyType, Note,
     NoteSignature, Origin, PROOF_FORMAT, Pinned, Receipt, SigningKey, VerifierKey,
 };
+use only1mcp_test_support::golden::golden;
 use sha3::{Digest as _, Sha3_256};
-
-use crate::golden_file::golden;
 
 const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 2 };
 const WITNESS: &str = "witness.example/w1";

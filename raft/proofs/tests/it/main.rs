@@ -9,6 +9,4 @@
 )]
 
 mod formats;
-#[path = "../../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod unsigned;

@@ -7,13 +7,14 @@ use only1mcp_keys::{
     KeyContext, KeyError, KeyFile, KeyProvider, KeyRing, KeysConfig, ProviderKind, Purpose, TenantKeys,
     source,
 };
+use only1mcp_keys_test_support::moto::{Moto, REGION};
+use only1mcp_keys_test_support::softhsm;
+use only1mcp_keys_test_support::vault_server::Vault;
 use only1mcp_storage::{DataDirectory, Key32};
 use serde_json::{Value, json};
 
-use crate::moto::{Moto, REGION};
 use crate::pkcs11::in_process_with_token;
-use crate::vault_server::Vault;
-use crate::{config, context, other_contexts, owner, service, softhsm};
+use crate::{config, context, other_contexts, owner, service};
 
 async fn wraps_and_rotates(provider: &dyn KeyProvider) {
     let (context, made) = (context(), provider.generate(&context()).await.unwrap());

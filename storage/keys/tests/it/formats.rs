@@ -11,8 +11,8 @@ use only1mcp_keys::{
     table_context, unwrap_subject, wrap_subject,
 };
 use only1mcp_storage::{DataDirectory, Key32};
+use only1mcp_test_support::golden::{golden, read_golden};
 
-use crate::golden_file::{golden, read_golden};
 use crate::owner;
 
 fn key(byte: u8) -> Key32 {

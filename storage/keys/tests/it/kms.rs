@@ -2,9 +2,9 @@
 //! requests.
 
 use only1mcp_keys::{KeyContext, KeyError, KeyProvider as _, KeyRing, NewKey, Purpose, RingError};
+use only1mcp_keys_test_support::moto::{Fault, Moto, Proxy, REGION, provider};
 use only1mcp_storage::DataDirectory;
 
-use crate::moto::{Fault, Moto, Proxy, REGION, provider};
 use crate::{context, other_contexts, owner};
 
 /// Checks that an error contains neither the key nor the secret that signs requests.

@@ -11,21 +11,16 @@
 
 mod contract;
 mod formats;
-#[path = "../../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod key_file;
 mod key_file_copy;
 mod kms;
-mod moto;
 mod new_keys;
 mod pkcs11;
 mod profile;
 mod recovery;
 mod regions;
 mod ring;
-mod softhsm;
 mod vault;
-mod vault_server;
 
 use only1mcp_keys::{KeyContext, KeysConfig, Owner, Purpose, ServiceKeys};
 

@@ -1,10 +1,10 @@
 //! Tests of creating KMS keys: KMS does not know the key yet, its answer was lost, or it refused.
 
 use only1mcp_keys::{AwsKms, KeyProvider as _, KeyRing};
+use only1mcp_keys_test_support::moto::{Fault, Moto, Proxy, REGION, SETTLES_IN, provider};
 use only1mcp_storage::{DataDirectory, Key32};
 use tempfile::TempDir;
 
-use crate::moto::{Fault, Moto, Proxy, REGION, SETTLES_IN, provider};
 use crate::owner;
 
 const SETTLES_MS: u64 = SETTLES_IN.as_millis() as u64;

@@ -6,10 +6,10 @@ use std::process::Command;
 use cryptoki::context::Pkcs11;
 use cryptoki::session::UserType;
 use only1mcp_keys::KeyProvider as _;
+use only1mcp_keys_test_support::softhsm::{LIBRARY, PIN, create_token, keys_section};
+use only1mcp_test_support::peers::peer_file;
 use serde_json::json;
 
-use crate::softhsm::{LIBRARY, PIN, create_token, keys_section};
-use crate::vault_server::peer;
 use crate::{context, service};
 
 /// SoftHSM and the AWS SDK read the environment, so this runs `test` again in a child process, where it returns the
@@ -60,7 +60,7 @@ async fn extended_token_reconnects_and_tries_a_wrong_pin_once() {
     }
 
     // This handle shares the library's state with the provider.
-    let library = Pkcs11::new(peer(LIBRARY)).unwrap();
+    let library = Pkcs11::new(peer_file(LIBRARY)).unwrap();
     let slot = library.get_slots_with_initialized_token().unwrap()[0];
     library.open_rw_session(slot).unwrap().logout().unwrap();
     assert_eq!(open().await.unwrap(), made.plain);

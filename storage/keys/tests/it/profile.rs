@@ -7,9 +7,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use only1mcp_keys::{AwsAccess, AwsKms, AwsKmsOptions, KeyProvider as _, KmsRegion};
+use only1mcp_keys_test_support::moto::{Moto, REGION};
 
 use crate::context;
-use crate::moto::{Moto, REGION};
 
 /// The timeout of a call to KMS, which is shorter than the credential process takes.
 const ATTEMPT: Duration = Duration::from_secs(2);

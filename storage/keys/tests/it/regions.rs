@@ -3,10 +3,10 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_keys::{KeyProvider as _, KmsRegion, Purpose};
+use only1mcp_keys_test_support::moto::{Fault, Moto, Proxy, REGION, provider};
 use only1mcp_storage::Key32;
 
 use crate::context;
-use crate::moto::{Fault, Moto, Proxy, REGION, provider};
 
 const OTHER: &str = "eu-west-1";
 

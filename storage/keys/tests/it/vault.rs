@@ -7,9 +7,9 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use only1mcp_keys::{KeyError, KeyProvider as _, KeysConfig};
+use only1mcp_keys_test_support::vault_server::{ROOT_TOKEN, Vault};
 use serde_json::{Value, json};
 
-use crate::vault_server::{ROOT_TOKEN, Vault};
 use crate::{context, service};
 
 fn with(section: &Value, field: &str, value: Value) -> Value {

@@ -1,9 +1,6 @@
 //! Random requests of every method: JSON survives the conversion to protobuf and back.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{JSON_WORDS, Rng, fuzz};
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 use serde_json::{Map, Value, json};
 

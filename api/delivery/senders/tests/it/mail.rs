@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use only1mcp_outbound::Connector;
 use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment, Letter, Mail, SendError};
+use only1mcp_test_support::peers::peer;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -33,7 +34,7 @@ struct Mailbox {
 impl Mailbox {
     /// Returns it with its address.
     async fn start(scheme: &str, args: &[&str]) -> (Self, String) {
-        let mut process = Command::new(crate::peer("bin/identity-python"))
+        let mut process = Command::new(peer("identity-python"))
             .args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/mailbox.py"), "0"])
             .args(args)
             .stdout(Stdio::piped())

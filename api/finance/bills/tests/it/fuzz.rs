@@ -1,10 +1,7 @@
 //! Random amounts in random notations, and damaged files.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::fuzz;
 use only1mcp_bills::Bill;
+use only1mcp_test_support::fuzz::fuzz;
 
 use crate::read::november;
 

@@ -3,8 +3,8 @@
 use only1mcp_domain::hash::Sha3;
 use only1mcp_statements::FORMATS;
 use only1mcp_statements::StatementFormat::{Csv, Html, Pdf};
+use only1mcp_test_support::golden::golden;
 
-use crate::golden_file::golden;
 use crate::samples::{crowded, render, text, typical, unpriced, with_basis};
 
 /// A document that was handed out is verified by rendering it again, in every later version. The documents stay in

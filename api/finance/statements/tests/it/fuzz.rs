@@ -1,11 +1,8 @@
 //! Random templates: each is filled in or refused with its line, and no value becomes markup.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{Rng, fuzz};
 use only1mcp_statements::StatementFormat::Html;
 use only1mcp_statements::Template;
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 use crate::samples::{text, typical};
 

@@ -9,7 +9,5 @@
 
 mod documents;
 mod fuzz;
-#[path = "../../../../../proto/tests/it/golden_file.rs"]
-mod golden_file;
 mod samples;
 mod templates;

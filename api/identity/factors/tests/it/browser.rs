@@ -4,9 +4,8 @@ use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use only1mcp_factors::{Ceremony, PASSKEY_SCRIPT};
+use only1mcp_test_support::peers::{peer, peer_file};
 use serde_json::{Value, json};
-
-use crate::peer;
 
 pub struct Browser {
     process: Child,
@@ -17,9 +16,9 @@ pub struct Browser {
 impl Browser {
     pub fn start() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let mut process = Command::new(peer("bin/node"))
+        let mut process = Command::new(peer("node"))
             .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/browser.mjs"))
-            .args([peer("browser/node_modules/playwright-core"), peer("bin/chromium")])
+            .args([peer_file("browser/node_modules/playwright-core"), peer("chromium")])
             .arg(PASSKEY_SCRIPT)
             .env("HOME", home.path())
             .stdin(Stdio::piped())

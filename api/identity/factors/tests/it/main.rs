@@ -12,12 +12,3 @@ mod codes;
 mod passkeys;
 mod passwords;
 mod stored;
-
-/// The path of something in the kit of peers.
-fn peer(name: &str) -> std::path::PathBuf {
-    let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../.peers");
-    let kit = std::env::var_os("ONLY1MCP_PEERS").unwrap_or_else(|| beside.into());
-    let path = std::path::Path::new(&kit).join(name);
-    assert!(path.exists(), "{} is not there: run `cargo xtask test`, which installs it", path.display());
-    path.canonicalize().unwrap()
-}

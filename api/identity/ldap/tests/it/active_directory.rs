@@ -1,13 +1,9 @@
 //! OpenLDAP with the attributes of Active Directory stands in for it. It does not know the chain rule.
 
 use only1mcp_ldap::LdapError;
+use only1mcp_ldap_test_support::slapd::{Slapd, person};
 
 use crate::settings::directory;
-use crate::slapd::{Slapd, person};
-
-#[path = "../../src/filter.rs"]
-#[expect(dead_code, reason = "the rest is tested through the server")]
-mod filter;
 
 const ROOT: &str = "dn:\nsupportedCapabilities: 1.2.840.113556.1.4.800\ncurrentTime: 19700101000000.0Z\n";
 /// That time, as Windows counts.
@@ -47,12 +43,4 @@ async fn guids_and_disabled_and_expired_accounts_are_read() {
         slapd.set(&alice, attribute, &[value.to_string()]).await;
         assert_eq!(directory.find("alice").await.err(), is_gone.then_some(LdapError::Unknown), "{value}");
     }
-}
-
-#[test]
-fn the_chain_rule_takes_the_place_of_member() {
-    let chained = filter::chained("(&(objectClass=group)(member={dn}))").unwrap();
-    assert_eq!(chained, "(&(objectClass=group)(member:1.2.840.113556.1.4.1941:={dn}))");
-    assert_eq!(filter::chained(&chained), Some(chained));
-    assert_eq!(filter::chained("(uniquemember={dn})"), None);
 }

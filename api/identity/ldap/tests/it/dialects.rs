@@ -1,9 +1,9 @@
 //! What other servers send, imitated with OpenLDAP's schema, limits and overlays.
 
 use only1mcp_ldap::{Account, Directory, LdapError, Problems};
+use only1mcp_ldap_test_support::slapd::{BASE, PASSWORD, Slapd, group, person};
 
 use crate::settings::directory;
-use crate::slapd::{BASE, PASSWORD, Slapd, group, person};
 
 /// Starts a server with more global configuration.
 async fn start_with(global: &str) -> Slapd {

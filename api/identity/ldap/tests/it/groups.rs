@@ -1,9 +1,9 @@
 //! All groups or a refusal, on both sides of each limit.
 
 use only1mcp_ldap::{Directory, LdapError, Problems};
+use only1mcp_ldap_test_support::slapd::{GROUP_SEARCH_FILTER, PEOPLE, Slapd, group, person};
 
 use crate::settings::directory;
-use crate::slapd::{GROUP_SEARCH_FILTER, PEOPLE, Slapd, group, person};
 
 async fn assert_refused(directory: &Directory<'_>, name: &str, words: &str) {
     let outcome = directory.find(name).await;

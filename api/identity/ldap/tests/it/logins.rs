@@ -1,9 +1,9 @@
 //! Who may log in, and who counts as gone.
 
 use only1mcp_ldap::{Directory, LdapError, Problems};
+use only1mcp_ldap_test_support::slapd::{PASSWORD, PEOPLE, Slapd, group, person};
 
 use crate::settings::directory;
-use crate::slapd::{PASSWORD, PEOPLE, Slapd, group, person};
 
 fn sendable<T: Send>(future: T) -> T {
     future

@@ -13,4 +13,3 @@ mod groups;
 mod logins;
 mod scripted;
 mod settings;
-mod slapd;

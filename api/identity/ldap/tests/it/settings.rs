@@ -1,8 +1,7 @@
 //! A wrong setting is named, and a directory that cannot be asked is never taken for a person who has left.
 
 use only1mcp_ldap::{Directory, LdapError};
-
-use crate::slapd::{self, PASSWORD, Slapd};
+use only1mcp_ldap_test_support::slapd::{self, PASSWORD, Slapd};
 
 pub fn directory(slapd: &Slapd) -> Directory<'_> {
     Directory {

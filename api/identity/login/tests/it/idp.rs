@@ -13,12 +13,12 @@ use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Principal, Provider};
 use only1mcp_identity::Fetch;
 use only1mcp_login::LoginPort as _;
+use only1mcp_saml_test_support::xmlsec::encoded;
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use url::Url;
 
 use crate::browser::Browser;
-use crate::peer::encoded;
 use crate::world::{Client, Page, SITE, World};
 
 pub const IDP: &str = "https://sso.example";

@@ -32,18 +32,6 @@ mod test_login;
 mod upstream_accounts;
 mod upstream_pkce;
 mod world;
-#[path = "../../../saml/tests/it/xmlsec.rs"]
-#[expect(dead_code, reason = "shared with the tests of SAML, which need more of it")]
-mod xmlsec;
-
-/// What the shared SAML templates import.
-mod peer {
-    pub const REQUEST: &str = "_request-1";
-
-    pub fn encoded(bytes: impl AsRef<[u8]>) -> String {
-        base64::Engine::encode(&base64::engine::general_purpose::STANDARD, bytes)
-    }
-}
 
 /// Where the shared records find their time.
 mod apply_world {

@@ -2,10 +2,10 @@
 
 use axum::body::Body;
 use http::{Request, StatusCode};
+use only1mcp_saml_test_support::xmlsec::encoded;
 use serde_json::{Value, json};
 
 use crate::idp::Setup;
-use crate::peer::encoded;
 use crate::world::{Client, ISSUER, SITE, World};
 
 #[tokio::test]

@@ -4,11 +4,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::Provider;
+use only1mcp_saml_test_support::xmlsec::{
+    DSIG, NOW_MS, OWN, PROVIDER, REQUEST, URN, assertion, encoded, response, signature, succeed,
+};
 
 use crate::browser::Browser;
-use crate::peer::{REQUEST, encoded};
 use crate::world::{ISSUER, SITE, World};
-use crate::xmlsec::{DSIG, NOW_MS, OWN, PROVIDER, URN, assertion, response, signature, succeed};
 
 pub fn provider(binding: &str) -> Provider {
     Provider {

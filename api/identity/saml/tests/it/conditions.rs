@@ -1,9 +1,9 @@
 //! What a signed assertion may and must say, for requested and for IdP-initiated logins.
 
 use only1mcp_saml::{SamlError, UNSOLICITED_AGE_MS_MAX};
+use only1mcp_saml_test_support::xmlsec::*;
 
 use crate::peer::{REQUEST, assert_refused, element, encoded};
-use crate::xmlsec::*;
 
 const EXPIRY: &str = "2030-01-01T01:00:00Z";
 const DESTINATION: &str = "Destination='https://gateway.example/back'";

@@ -2,9 +2,9 @@
 
 use aws_lc_rs::rsa::{self, OaepPublicEncryptingKey, PrivateDecryptingKey};
 use only1mcp_saml::{Service, ServiceKey};
+use only1mcp_saml_test_support::xmlsec::*;
 
 use crate::peer::{REQUEST, assert_refused, element, encoded};
-use crate::xmlsec::*;
 
 const ENC: &str = "http://www.w3.org/2001/04/xmlenc#";
 const ENC11: &str = "http://www.w3.org/2009/xmlenc11#";

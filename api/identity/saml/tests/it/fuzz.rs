@@ -1,13 +1,12 @@
 //! Random changes to signed responses. Two libraries parse the XML, and our code must keep their readings together.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::fuzz;
 use only1mcp_saml::Service;
+use only1mcp_saml_test_support::xmlsec::{
+    NOW_MS, PROVIDER, assertion, response, service, signature, template,
+};
+use only1mcp_test_support::fuzz::fuzz;
 
 use crate::peer::{REQUEST, encoded};
-use crate::xmlsec::{NOW_MS, PROVIDER, assertion, response, service, signature, template};
 
 const WORDS: &[&str] = &[
     "<",

@@ -15,7 +15,6 @@ mod peer;
 mod requests;
 mod responses;
 mod signatures;
-mod xmlsec;
 
 /// One provider serves all, because starting it takes longer than they do.
 #[test]

@@ -4,8 +4,9 @@ use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use base64::Engine as _;
 use only1mcp_saml::{Assertion, IdentityProvider, LoginRequest, SamlError, Service};
+pub use only1mcp_saml_test_support::xmlsec::{REQUEST, encoded};
+use only1mcp_test_support::peers::peer;
 use serde_json::{Value, json};
 
 pub const SERVICE: Service<'_> = Service {
@@ -13,7 +14,6 @@ pub const SERVICE: Service<'_> = Service {
     consumer_url: "https://gateway.example/back",
     key: None,
 };
-pub const REQUEST: &str = "_request-1";
 
 pub struct Peer {
     pub metadata: String,
@@ -31,11 +31,10 @@ pub struct Peer {
 impl Peer {
     pub fn start() -> Self {
         let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-        let kit =
-            std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../../.peers"), PathBuf::from);
         let directory = tempfile::tempdir().unwrap();
-        let metadata = Service { key: crate::xmlsec::service().key, ..SERVICE }.metadata().unwrap();
-        let mut child = Command::new(kit.join("bin/identity-python"))
+        let metadata =
+            Service { key: only1mcp_saml_test_support::xmlsec::service().key, ..SERVICE }.metadata().unwrap();
+        let mut child = Command::new(peer("identity-python"))
             .arg(package.join("tests/it/provider.py"))
             .args(["pipe", directory.path().to_str().unwrap(), &metadata])
             .stdin(Stdio::piped())
@@ -88,10 +87,6 @@ impl Drop for Peer {
 pub fn redirect(request: Result<LoginRequest, SamlError>) -> String {
     let Ok(LoginRequest::Redirect(url)) = request else { panic!("no redirect: {request:?}") };
     url
-}
-
-pub fn encoded(xml: impl AsRef<[u8]>) -> String {
-    base64::engine::general_purpose::STANDARD.encode(xml)
 }
 
 /// The first element of this name, with its tags.

@@ -2,10 +2,10 @@
 
 use aws_lc_rs::signature::{RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey};
 use only1mcp_saml::{IdentityProvider, LoginRequest, Problems, Service, reduce_metadata};
+use only1mcp_saml_test_support::xmlsec::*;
 use saml_rs::binding::base64_decode;
 
 use crate::peer::{REQUEST, element, redirect};
-use crate::xmlsec::*;
 
 fn wanting_signatures(binding: &str) -> String {
     PROVIDER.metadata(binding).replace("<IDPSSODescriptor", "<IDPSSODescriptor WantAuthnRequestsSigned='1'")

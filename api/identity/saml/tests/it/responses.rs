@@ -46,7 +46,7 @@ pub fn what_the_provider_does_wrong_is_named(peer: &mut Peer) {
     assert_eq!((&*status.codes[1], &*status.message), ("RequestDenied", "alice may not"));
     // pysaml2 finds the key in the service's metadata, and can only encrypt with Triple DES.
     let xml = peer.respond(json!({ "encrypt_assertion": true, "encrypt_cert_assertion": null }));
-    let keyed = only1mcp_saml::Service { key: crate::xmlsec::service().key, ..SERVICE };
+    let keyed = only1mcp_saml::Service { key: only1mcp_saml_test_support::xmlsec::service().key, ..SERVICE };
     assert!(xml.contains("tripledes-cbc"));
     assert_refused(peer.provider.verify(&keyed, &encoded(xml), REQUEST, peer.now_ms), "choose AES");
     let other = only1mcp_saml::Service { entity_id: "https://other.example", ..SERVICE };

@@ -3,10 +3,10 @@
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{RSA_PSS_SHA256, RsaKeyPair};
 use bergshamra::c14n::{C14nMode, canonicalize};
+use only1mcp_saml_test_support::xmlsec::*;
 use rcgen::{PKCS_ECDSA_P256_SHA256, PKCS_ECDSA_P384_SHA384, PKCS_ECDSA_P521_SHA512};
 
 use crate::peer::{REQUEST, assert_refused, element, encoded};
-use crate::xmlsec::*;
 
 #[test]
 fn every_canonicalization_works_and_comments_never_truncate() {

@@ -1,9 +1,6 @@
 //! Random filters and patches.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{JSON_WORDS, Rng, fuzz};
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde_json::{Value, json};
 
 use crate::memory::{ENTERPRISE, Memory, column};

@@ -1,21 +1,18 @@
 //! scim2-cli checks the service, since our own tests share our reading of the RFCs.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use http::{HeaderMap, Method, StatusCode, Uri};
 use only1mcp_scim::{Request, refusal, serve};
+use only1mcp_test_support::peers::peer;
 
 use crate::memory::Memory;
 
 #[tokio::test]
 async fn extended_scim2_cli_finds_no_fault() {
-    let own = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
-    let peer = std::env::var_os("ONLY1MCP_PEERS").map_or(own, PathBuf::from).join("bin/scim2");
-    assert!(peer.exists(), "{} is not there: run `cargo xtask test`, which installs it", peer.display());
-
+    let peer = peer("scim2");
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/scim/v2", listener.local_addr().unwrap());
     let (store, base) = (Arc::new(Memory::default()), url.clone());

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use only1mcp_test_support::fuzz::{JSON_WORDS, fuzz};
 use serde::Deserializer as _;
 use serde::de::{MapAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::{BadMessage, Message, RawObject, too_deep};
-use crate::fuzz_kit::{JSON_WORDS, fuzz};
 use crate::protocol::headers;
 
 const ENVELOPES: [&str; 4] = [

@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use tokio::io::AsyncReadExt as _;
 
 use super::id_scanner::IdScanner;
 use super::lines::{Lines, OutputLine};
 use super::sse::{SseEvent, SseParser, TooLarge};
-use crate::fuzz_kit::{JSON_WORDS, Rng, fuzz};
 
 const EVENT_WORDS: &[&str] = &[
     "data:", "\ndata: ", "data", "\nid:", "\nretry:", "\nevent:", "message", ":", " ", "7", "+", "é", "\n",

@@ -14,6 +14,7 @@ use only1mcp_domain::model::{
     Checker, CheckerType, Glob, InspectionAction, InspectionRule, NotChecked, Place,
 };
 use only1mcp_domain::state::Versioned;
+use only1mcp_test_support::peers::{peer, peer_file};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
@@ -148,9 +149,9 @@ fn sent_arguments(upstream: &Scripted) -> serde_json::Value {
 #[tokio::test]
 async fn extended_presidio_masks_arguments_and_results() {
     let package = env!("CARGO_MANIFEST_DIR");
-    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../../.peers"));
-    let mut presidio = Command::new(format!("{kit}/bin/presidio-python"))
-        .args([format!("{package}/tests/it/presidio.py"), format!("{kit}/spacy/model")])
+    let mut presidio = Command::new(peer("presidio-python"))
+        .arg(format!("{package}/tests/it/presidio.py"))
+        .arg(peer_file("spacy/model"))
         .stdout(Stdio::piped())
         .kill_on_drop(true)
         .spawn()

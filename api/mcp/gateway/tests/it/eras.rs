@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_test_support::peers::{peer, peer_file};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -15,12 +16,7 @@ use crate::world::{World, http, upstream};
 
 fn servers(way: &str) -> (String, Vec<String>) {
     let package = env!("CARGO_MANIFEST_DIR");
-    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../../.peers"));
-    let node = format!("{kit}/bin/node");
-    assert!(
-        std::fs::exists(&node).unwrap(),
-        "{node} is not there: run `cargo xtask test`, which installs it"
-    );
+    let [kit, node] = [peer_file(""), peer("node")].map(|path| path.display().to_string());
     (node, vec![format!("{package}/tests/it/servers.mjs"), kit, way.to_owned()])
 }
 

@@ -1,15 +1,12 @@
 //! Random documents, arguments and responses.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
 use std::io::Read as _;
 
 use flate2::Compression;
 use flate2::read::GzEncoder;
 use http::{HeaderMap, StatusCode};
-use kit::{JSON_WORDS, Rng, fuzz};
 use only1mcp_openapi::{Api, Response};
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde_json::Value;
 
 const BASE: &str = "http://api.test/v1";

@@ -2,5 +2,3 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
 mod content;
-#[path = "../../../../pipeline/tests/it/node.rs"]
-mod node;

@@ -1,12 +1,9 @@
 //! Random content with random responses of both protocols.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{JSON_WORDS, Rng, fuzz};
 use only1mcp_checkers::Checked;
 use only1mcp_domain::model::CheckerType;
 use only1mcp_domain::model::InspectionAction::Mask;
+use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 

@@ -1,12 +1,9 @@
 //! Random content for the JSON walker and the detectors, and random schemas.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{JSON_WORDS, fuzz};
 use only1mcp_detectors::{DetectorSet, mask};
 use only1mcp_domain::model::{Detector, Place};
 use only1mcp_inspection::{Part, Schema, Verdict, rewrite};
+use only1mcp_test_support::fuzz::{JSON_WORDS, fuzz};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use only1mcp_domain::model::NetworkRule;
 use only1mcp_network::{Countries, CountriesError, Country};
+use only1mcp_test_support::country_database::bytes;
 
-use crate::country_database::bytes;
 use crate::site::{Site, rule};
 
 const NETWORKS: [(&str, &str, &str); 4] = [

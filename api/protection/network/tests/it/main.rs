@@ -11,6 +11,5 @@
 
 mod addresses;
 mod countries;
-mod country_database;
 mod rules;
 mod site;

@@ -1,11 +1,8 @@
 //! Random queries for the two tokenizers that run without the SQL engine: this crate's, and that of audit events.
 
-#[path = "../../../../../raft/domain/tests/it/fuzz_kit.rs"]
-mod kit;
-
-use kit::{Rng, fuzz};
 use only1mcp_dashboards::{parameter_names, table_names};
 use only1mcp_domain::free_text::sql_shape;
+use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 const WORDS: &[&str] =
     &["'", "\"", "`", "\\", "--", "/*", "*/", "\n", "$", "$$", "$x", " from x ", "é", "😀", "1"];

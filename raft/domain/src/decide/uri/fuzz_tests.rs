@@ -1,8 +1,8 @@
 //! Random URIs, compared with what simple file servers would open for them.
 
+use only1mcp_test_support::fuzz::fuzz;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::fuzz_kit::fuzz;
 use super::{ambiguity, normalize_uri};
 use crate::limits;
 use crate::model::Glob;

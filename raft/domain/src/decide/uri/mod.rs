@@ -8,9 +8,6 @@ mod ambiguity;
 mod canonical;
 mod escapes;
 #[cfg(test)]
-#[path = "../../../tests/it/fuzz_kit.rs"]
-mod fuzz_kit;
-#[cfg(test)]
 mod fuzz_tests;
 mod matching;
 mod parts;

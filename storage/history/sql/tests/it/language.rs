@@ -2,9 +2,9 @@
 
 use only1mcp_tables::protocol::FailureKind;
 use only1mcp_tables::{TABLES, Type};
+use only1mcp_test_support::specified_queries::QUERIES;
 
 use crate::node::{MEMORY_BYTES, Node, ROW_BYTES_MAX};
-use crate::specification::QUERIES;
 
 fn assert_fails(node: &Node, query: &str, kind: FailureKind, text: &str) {
     let failure = node.try_query(query, &[]).map(|answer| answer.rows.len()).expect_err(query);

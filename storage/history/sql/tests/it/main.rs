@@ -16,5 +16,4 @@ mod language;
 mod node;
 mod postgres;
 mod sample;
-mod specification;
 mod summaries;

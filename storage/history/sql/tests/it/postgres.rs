@@ -2,13 +2,14 @@
 //! single-user mode, without a socket.
 
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use only1mcp_tables::{AUDIT_LOG, CALLS, COST_RECORDS, GRANTS, Type};
+use only1mcp_test_support::peers::peer;
+use only1mcp_test_support::specified_queries::QUERIES;
 
 use crate::node::{Answer, Node};
-use crate::specification::QUERIES;
 
 const NOBODY: u32 = 65_534;
 
@@ -131,10 +132,4 @@ pub fn run_postgres(statements: &[String]) -> String {
     );
     let single = ["--single", "-F", "-D", "data", "-c", "exit_on_error=on", "-c", "jit=off", "postgres"];
     run("postgres", &single, std::fs::File::open(script).unwrap().into())
-}
-
-fn peer(name: &str) -> PathBuf {
-    let default = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
-    let path = std::env::var_os("ONLY1MCP_PEERS").map_or_else(default, PathBuf::from).join("bin").join(name);
-    path.canonicalize().unwrap_or_else(|_| panic!("{} is missing: run `cargo xtask test`", path.display()))
 }

@@ -2,11 +2,11 @@
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::{DAY_MS, TimestampMs};
+use only1mcp_test_support::specified_queries;
 use only1mcp_totals::round_down;
 
 use crate::node::Node;
 use crate::sample::NOW_MS;
-use crate::specification;
 
 #[test]
 fn summaries_give_the_result_of_the_records() {
@@ -29,7 +29,7 @@ fn summaries_give_the_result_of_the_records() {
         "SELECT count(*) FROM cost_records WHERE date_trunc('month', timestamp) = '2026-12-01'",
         "SELECT (SELECT sum(total_cost) FROM cost_records WHERE now() - INTERVAL '9 days' < timestamp) * 2",
     ];
-    for query in dashboards.map(specification::query).into_iter().chain(others) {
+    for query in dashboards.map(specified_queries::query).into_iter().chain(others) {
         node.uses_summaries = true;
         let summarized = node.query(query);
         node.uses_summaries = false;
@@ -47,7 +47,7 @@ fn dashboards_read_only_the_combinations_that_they_need() {
     node.records.retain(|record| (yesterday..yesterday + DAY_MS).contains(&record.log_time.0));
     let by_team = "SELECT team, sum(total_cost) FROM cost_records GROUP BY 1";
     let dashboards = ["total_spend_mtd", "spend_by_department", "trend_analysis", "model_usage"];
-    for query in dashboards.map(specification::query).into_iter().chain([by_team]) {
+    for query in dashboards.map(specified_queries::query).into_iter().chain([by_team]) {
         let rows = node.query(query).rows_received();
         assert!((1..=13).contains(&rows), "{query}: {rows} rows");
     }

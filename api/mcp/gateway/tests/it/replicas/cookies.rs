@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Stdio;
 
+use only1mcp_test_support::peers::peer;
 use serde_json::json;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
@@ -37,9 +38,7 @@ async fn extended_sessions_tasks_and_rounds_work_behind_haproxy() {
     for (number, server) in servers.iter().enumerate() {
         config += &format!(" server s{number} {} cookie s{number}\n", server.addr);
     }
-    let package = env!("CARGO_MANIFEST_DIR");
-    let kit = std::env::var("ONLY1MCP_PEERS").unwrap_or_else(|_| format!("{package}/../../../.peers"));
-    let mut haproxy = Command::new(format!("{kit}/bin/haproxy"))
+    let mut haproxy = Command::new(peer("haproxy"))
         .args(["-db", "-f", "/dev/stdin"])
         .stdin(Stdio::piped())
         .kill_on_drop(true)

@@ -21,9 +21,8 @@ use only1mcp_pipeline::ports::{Refused, ReportedUsage};
 use only1mcp_pipeline::{
     Admitted, ArgumentChanges, Call, Failure, FindProtected, OpenStream, Pipeline, Protocol,
 };
+use only1mcp_pipeline_test_support::node::{ITEM, Node, caller, tenant, upstream};
 use serde_json::{Value, json};
-
-use crate::node::{ITEM, Node, caller, tenant, upstream};
 
 pub const MASKED: &str = "[masked:pattern.1]";
 

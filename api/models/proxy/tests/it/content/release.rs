@@ -17,10 +17,10 @@ use only1mcp_domain::model::{
 use only1mcp_domain::state::{Cluster, Versioned};
 use only1mcp_models::content::{EventFormat, WholeFormat, WholeMessage, check_masks};
 use only1mcp_pipeline::held::Held;
+use only1mcp_pipeline_test_support::node::{ITEM, Node, tenant};
 use serde_json::json;
 
 use super::calls::*;
-use crate::node::{ITEM, Node, tenant};
 
 #[tokio::test(start_paused = true)]
 async fn without_rules_chunks_pass_uncopied_after_the_seal() {

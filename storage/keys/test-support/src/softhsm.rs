@@ -3,9 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use only1mcp_test_support::peers::{peer, peer_file};
 use serde_json::{Value, json};
-
-use crate::vault_server::peer;
 
 pub const LIBRARY: &str = "softhsm2/usr/lib/softhsm/libsofthsm2.so";
 pub const PIN: &str = "sample-pin-4711";
@@ -16,7 +15,7 @@ pub fn create_token(directory: &Path) -> String {
     std::fs::create_dir_all(&tokens).unwrap();
     std::fs::write(&config, format!("directories.tokendir = {}\n", tokens.display())).unwrap();
     std::fs::write(directory.join("pin"), format!("{PIN}\n")).unwrap();
-    let made = Command::new(peer("bin/softhsm2-util"))
+    let made = Command::new(peer("softhsm2-util"))
         .args([
             "--init-token",
             "--free",
@@ -28,7 +27,7 @@ pub fn create_token(directory: &Path) -> String {
             "sample-so",
             "--module",
         ])
-        .arg(peer(LIBRARY))
+        .arg(peer_file(LIBRARY))
         .env("SOFTHSM2_CONF", &config)
         .output()
         .unwrap();
@@ -38,5 +37,5 @@ pub fn create_token(directory: &Path) -> String {
 
 /// Returns a section `keys:` for the token in `directory`.
 pub fn keys_section(directory: &Path) -> Value {
-    json!({"pkcs11": {"library": peer(LIBRARY), "token": "sample", "pin_file": directory.join("pin"), "key": "only1mcp"}})
+    json!({"pkcs11": {"library": peer_file(LIBRARY), "token": "sample", "pin_file": directory.join("pin"), "key": "only1mcp"}})
 }

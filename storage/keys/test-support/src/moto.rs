@@ -1,6 +1,5 @@
 //! A simulated KMS endpoint (moto), and a proxy in front of it that simulates failures of KMS.
 
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +7,7 @@ use std::time::Duration;
 use aws_sdk_kms::Client;
 use aws_sdk_kms::config::{BehaviorVersion, Credentials, Region};
 use only1mcp_keys::{AwsKms, AwsKmsOptions, KmsRegion};
+use only1mcp_test_support::peers::peer;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -21,23 +21,6 @@ pub struct Moto {
     pub port: u16,
 }
 
-fn starter() -> PathBuf {
-    let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(directory) => PathBuf::from(directory),
-        // The directory is searched upwards, because tests of other packages use this file too.
-        None => {
-            let directories = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-            directories
-                .map(|directory| directory.join(".peers"))
-                .find(|kit| kit.exists())
-                .expect("`.peers` is not there")
-        }
-    };
-    let path = kit.join("bin").join("moto-server");
-    assert!(path.exists(), "{} is not there: run `cargo xtask test`, which installs it", path.display());
-    path
-}
-
 impl Moto {
     pub async fn start() -> Self {
         // Held until the server has it, so that no other test is given the port meanwhile.
@@ -45,7 +28,7 @@ impl Moto {
         held.set_reuseaddr(true).unwrap();
         held.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let port = held.local_addr().unwrap().port();
-        let child = Command::new(starter())
+        let child = Command::new(peer("moto-server"))
             .args(["-H", "127.0.0.1", "-p", &port.to_string()])
             .stdout(Stdio::null())
             .stderr(Stdio::null())

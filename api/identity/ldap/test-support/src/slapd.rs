@@ -1,4 +1,4 @@
-//! Starts OpenLDAP's server on loopback with a small company in it. Tests of other packages include this file.
+//! Starts OpenLDAP's server on loopback with a small company in it.
 //!
 //! `alice` is in `engineering`, which is in `staff`; `bob` is in no group. Mail addresses are `NAME@acme.example`.
 
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use ldap3::controls::RawControl;
 use ldap3::{Ldap, LdapConnAsync, Mod, dn_escape};
+use only1mcp_test_support::peers::{peer, peer_file};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
 pub const BASE: &str = "dc=acme,dc=example";
@@ -72,7 +73,7 @@ impl Slapd {
             let free = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
             let [first, second] = free.map(|listener| listener.local_addr().unwrap());
             let (ldap, ldaps) = (format!("ldap://{first}"), format!("ldaps://{second}"));
-            let mut command = Command::new(kit().join("bin/slapd"));
+            let mut command = Command::new(peer("slapd"));
             command.args(["-d", "none", "-h", &format!("{ldap} {ldaps}"), "-f"]).arg(file("slapd.conf"));
             let mut process =
                 Process(command.stderr(fs::File::create(file("log")).unwrap()).spawn().unwrap());
@@ -166,19 +167,11 @@ pub fn new_authority() -> CertifiedIssuer<'static, KeyPair> {
     CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
 }
 
-fn kit() -> PathBuf {
-    let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    let above = || package.ancestors().map(|directory| directory.join(".peers")).find(|kit| kit.is_dir());
-    let kit = std::env::var_os("ONLY1MCP_PEERS").map(PathBuf::from).or_else(above);
-    kit.filter(|kit| kit.join("bin/slapd").exists())
-        .expect("the peer slapd is not there: run `cargo xtask test`, which installs it")
-}
-
 /// As Active Directory does, it takes a bind without a password, and gives long answers only in pages. Only the bind
 /// account reads, and only over TLS.
 fn configuration(directory: &str) -> String {
     let find = |places: &[&str]| {
-        let roots = [kit().join("slapd"), PathBuf::from("/")];
+        let roots = [peer_file("slapd"), PathBuf::from("/")];
         let mut all = roots.iter().flat_map(|root| places.iter().map(|place| root.join(place)));
         all.find(|place| place.is_dir())
             .expect("slapd's schemas or modules are missing")

@@ -2,6 +2,8 @@
 //!
 //! Source: "MaxMind DB File Format Specification", version 2.0.
 
+#![allow(clippy::cast_possible_truncation, reason = "the database is tiny")]
+
 use std::net::IpAddr;
 
 #[derive(Clone, Copy)]

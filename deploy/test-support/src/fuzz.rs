@@ -2,7 +2,6 @@
 //! `ONLY1MCP_FUZZ_SECONDS`, as many as that time allows. `ONLY1MCP_FUZZ_FROM` names the first one. Targets run on
 //! the test's thread, whose stack has 2 MiB like those of a node's runtimes.
 
-#![allow(dead_code, reason = "the tests of several packages each use a part")]
 #![allow(clippy::cast_possible_truncation, reason = "any part of a random number will do")]
 
 /// Insertions for JSON text.
@@ -32,6 +31,7 @@ const REPETITIONS: &[usize] = &[15, 62, 126, 1_000, 20_000];
 pub struct Rng(pub u64);
 
 impl Rng {
+    #[expect(clippy::should_implement_trait, reason = "the numbers never end")]
     pub fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = self.0;

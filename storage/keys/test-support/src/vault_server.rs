@@ -1,29 +1,13 @@
 //! A real Vault in development mode, with KV version 2 at `secret/`, transit at `transit/` and AppRole logins.
-#![allow(dead_code, reason = "several test binaries use parts of this file")]
-
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use only1mcp_test_support::peers::{peer, repository};
 use serde_json::{Value, json};
 
 pub const ROOT_TOKEN: &str = "sample-root-token";
-
-/// Returns the nearest `path` above this package.
-fn in_repository(path: &str) -> PathBuf {
-    let mut found = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().map(|directory| directory.join(path));
-    found.find(|path| path.exists()).expect(path)
-}
-
-/// Returns a file of an extended peer.
-pub fn peer(path: &str) -> PathBuf {
-    let path =
-        std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| in_repository(".peers"), PathBuf::from).join(path);
-    assert!(path.exists(), "{} is missing: the extended tests of `cargo xtask` install it", path.display());
-    path
-}
 
 /// Killed when dropped.
 pub struct Vault {
@@ -46,7 +30,7 @@ impl Vault {
         let home = tempfile::tempdir().unwrap();
         let (listen, log) =
             (TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap(), home.path().join("log"));
-        let child = Command::new(peer("bin/vault"))
+        let child = Command::new(peer("vault"))
             .args(["server", "-dev", "-dev-no-store-token", "-dev-root-token-id", ROOT_TOKEN])
             .arg(format!("-dev-listen-address={listen}"))
             .env("HOME", home.path())
@@ -105,7 +89,8 @@ impl Vault {
 
     /// Creates the keys and the policy of the manual. Returns a section `keys:` that uses them.
     pub fn keys_section(&self) -> Value {
-        let page = std::fs::read_to_string(in_repository("deploy/manual/security/key-services.md")).unwrap();
+        let page =
+            std::fs::read_to_string(repository().join("deploy/manual/security/key-services.md")).unwrap();
         let policy = page.split_once("```hcl").unwrap().1.split_once("```").unwrap().0;
         for key in ["only1mcp", "only1mcp-tenant-acme"] {
             self.root("POST", &format!("transit/keys/{key}"), json!({}));

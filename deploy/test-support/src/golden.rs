@@ -1,4 +1,4 @@
-//! Golden files, which hold stored forms in `tests/it/golden` of the package that includes this file.
+//! Golden files, which hold stored forms in `tests/it/golden` of the package under test.
 //!
 //! `UPDATE_GOLDEN=1` writes missing files and never replaces one. A form with more fields gets a file with the next
 //! number, and the old form must stay readable: every test decodes the stored bytes with the present code.
@@ -22,7 +22,9 @@ pub fn unhex(text: &str) -> Vec<u8> {
 /// Returns the content of a golden file. With `UPDATE_GOLDEN=1`, a missing file is first created from `written`. Files
 /// with the extension `.hex` hold bytes, all others plain text.
 pub fn read_golden(name: impl AsRef<Path>, written: &[u8]) -> Vec<u8> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/golden").join(name);
+    // The test runner sets it. At compile time it would name this crate.
+    let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());
+    let path = package.join("tests/it/golden").join(name);
     let is_hex = path.extension().is_some_and(|extension| extension == "hex");
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !path.exists() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();

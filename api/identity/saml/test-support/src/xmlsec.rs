@@ -1,15 +1,15 @@
 //! A provider whose responses are templates that xmlsec1 signs and encrypts, for forms that pysaml2 cannot produce.
 
 use std::fs;
-use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::LazyLock;
 
+use base64::Engine as _;
 use only1mcp_saml::{Assertion, IdentityProvider, SamlError, Service, ServiceKey};
+use only1mcp_test_support::peers::peer;
 use rcgen::{CertificateParams, KeyPair, PKCS_RSA_SHA256, SignatureAlgorithm};
 
-use crate::peer::{REQUEST, encoded};
-
+pub const REQUEST: &str = "_request-1";
 pub const URN: &str = "urn:oasis:names:tc:SAML:2.0:";
 pub const DSIG: &str = "http://www.w3.org/2000/09/xmldsig#";
 pub const EXCLUSIVE: &str = "http://www.w3.org/2001/10/xml-exc-c14n#";
@@ -68,16 +68,13 @@ impl Keys {
         {
             fs::write(directory.path().join(name), text).unwrap();
         }
-        let default = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../.peers");
-        Command::new(
-            std::env::var_os("ONLY1MCP_PEERS").map_or_else(default, PathBuf::from).join("bin/xmlsec1"),
-        )
-        .current_dir(&directory)
-        .args(arguments.split(' '))
-        .args(["Response", "Assertion", "AuthnRequest"].iter().flat_map(|name| ["--id-attr:ID", name]))
-        .arg("input")
-        .output()
-        .expect("the peer xmlsec1 is missing: run `cargo xtask test`, which installs it")
+        Command::new(peer("xmlsec1"))
+            .current_dir(&directory)
+            .args(arguments.split(' '))
+            .args(["Response", "Assertion", "AuthnRequest"].iter().flat_map(|name| ["--id-attr:ID", name]))
+            .arg("input")
+            .output()
+            .expect("the peer xmlsec1 is missing: run `cargo xtask test`, which installs it")
     }
 }
 
@@ -139,4 +136,8 @@ pub fn verify(xml: &str) -> Result<Assertion, SamlError> {
 pub fn assert_accepted(xml: &str) {
     let outcome = verify(xml).map(|person| (person.name_id, person.attributes["groups"].clone()));
     assert_eq!(outcome, Ok(("alice@acme.example".to_owned(), vec!["engineering".to_owned()])), "{xml}");
+}
+
+pub fn encoded(xml: impl AsRef<[u8]>) -> String {
+    base64::engine::general_purpose::STANDARD.encode(xml)
 }
