@@ -133,5 +133,4 @@ fn step(value: Option<u64>, operation: &Operation) -> Option<Option<u64>> {
 }
 
 #[cfg(test)]
-#[path = "search_tests.rs"]
 mod tests;

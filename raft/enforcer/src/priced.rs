@@ -332,5 +332,4 @@ pub(crate) fn tags_bytes(tags: &Tags) -> usize {
 }
 
 #[cfg(test)]
-#[path = "priced_tests.rs"]
 mod tests;

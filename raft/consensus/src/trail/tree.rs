@@ -311,5 +311,4 @@ pub async fn run(weak: WeakHandle) {
 }
 
 #[cfg(test)]
-#[path = "tree_tests.rs"]
 mod tests;

@@ -110,5 +110,4 @@ pub(super) fn chain(path: &Arc<RolePath>) -> String {
 }
 
 #[cfg(test)]
-#[path = "explain_tests.rs"]
 mod tests;

@@ -295,5 +295,4 @@ fn window_failures(window: &TimeWindow, facts: &Facts<'_>) -> Failures {
 }
 
 #[cfg(test)]
-#[path = "guard_tests.rs"]
 mod tests;

@@ -242,5 +242,4 @@ fn broken(steps: &[PathStep]) -> InheritancePath {
 }
 
 #[cfg(test)]
-#[path = "roles_tests.rs"]
 mod tests;

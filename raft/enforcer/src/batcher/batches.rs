@@ -425,5 +425,4 @@ impl InFlight {
 }
 
 #[cfg(test)]
-#[path = "batches_tests.rs"]
 mod tests;

@@ -13,23 +13,16 @@
 )]
 
 #[cfg(feature = "bench-peers")]
-#[path = "peer/casbin.rs"]
 mod casbin;
 #[cfg(feature = "bench-peers")]
-#[path = "peer/cedar.rs"]
 mod cedar;
-#[path = "parts/changes.rs"]
 mod changes;
-#[path = "parts/conditions.rs"]
 mod conditions;
 #[cfg(feature = "bench-peers")]
-#[path = "peer/facts.rs"]
 mod facts;
-#[path = "parts/measured.rs"]
 mod measured;
-#[path = "../tests/it/oracle_records.rs"]
+#[path = "../../tests/it/oracle_records.rs"]
 mod records;
-#[path = "parts/world.rs"]
 mod world;
 
 use std::time::{Duration, Instant};
