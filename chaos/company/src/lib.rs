@@ -15,6 +15,7 @@ mod cluster;
 mod company;
 mod fill;
 mod growth;
+pub mod history;
 mod records;
 mod refusals;
 mod replacement;

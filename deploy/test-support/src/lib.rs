@@ -1,4 +1,4 @@
-//! Helpers for the tests of any crate: fuzzing, golden files, the paths of peers, and sample data.
+//! Helpers for the tests of any crate: fuzzing, golden files, the paths of peers, child processes, and sample data.
 //!
 //! It has no dependencies, so that it never delays a test's build. Helpers that need a crate of the product are in a
 //! `test-support` directory beside that crate.
@@ -15,4 +15,6 @@ pub mod country_database;
 pub mod fuzz;
 pub mod golden;
 pub mod peers;
+pub mod process;
 pub mod specified_queries;
+pub mod table;

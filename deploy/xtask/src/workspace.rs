@@ -61,10 +61,12 @@ pub fn metadata(root: &Path) -> Result<Value> {
 }
 
 /// One buildable target of a package of this workspace.
+#[derive(Clone)]
 pub struct Target {
     pub package: String,
     pub name: String,
     pub kind: String,
+    pub source: PathBuf,
 }
 
 /// Lists all targets of the workspace's packages, as `cargo metadata` reports them.
@@ -78,6 +80,7 @@ pub fn targets() -> Result<Vec<Target>> {
                     package: text_of(package, "name"),
                     name: text_of(target, "name"),
                     kind: kind.as_str().unwrap_or_default().to_owned(),
+                    source: text_of(target, "src_path").into(),
                 });
             }
         }

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use only1mcp_company::history::server::Server;
+use only1mcp_node::dev::mcp_client::McpClient;
 use serde_json::json;
 
-use super::common::{Guard, Latencies, pick_ports};
-use super::mcp_client::McpClient;
-use super::server::Server;
+use crate::common::{Guard, Latencies, pick_ports};
 
 pub struct Caller {
     key: String,

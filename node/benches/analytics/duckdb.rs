@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use only1mcp_company::history::server::Server;
 use only1mcp_company::{Site, TENANT};
 
-use super::common::{Guard, pick_ports, program};
-use super::server::Server;
+use crate::common::{Guard, pick_ports, program};
 
 pub struct Lake {
     url: String,

@@ -3,10 +3,9 @@
 use std::time::Instant;
 
 use only1mcp_company::TENANT;
+use only1mcp_company::history::server::Server;
 use only1mcp_test_support::specified_queries;
 use serde_json::Value;
-
-use super::server::Server;
 
 const REPETITIONS: usize = 5;
 /// A slow question is repeated less often.
@@ -63,7 +62,7 @@ pub fn time_all(server: &Server<'_>) -> Vec<Timing> {
     timings.extend(SCANS.iter().map(|scan| time(scan.name, || sql(server, scan.query))));
     for name in DASHBOARD_QUERIES {
         // The company has no projects, so the dashboard of one project covers all calls.
-        let query = specification::query(name).replace("= $project_id", "IS NULL");
+        let query = specified_queries::query(name).replace("= $project_id", "IS NULL");
         timings.push(time(name, || sql(server, &query)));
     }
     timings

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use crate::load::{Client, Target};
+use crate::common::load::{Client, Target};
 
 /// The number of workers. Each has a connection to every node, and makes the calls of its share of the users.
 const WORKERS: usize = 16;

@@ -1,8 +1,8 @@
 //! Measures the CPU time of a call in pairs, with and without a feature, and the confidence interval of the ratio.
 
-use crate::cluster::Cluster;
 use crate::common::Args;
-use crate::load::{self, Target};
+use crate::common::cluster::Cluster;
+use crate::common::load::{self, Target};
 
 /// The number of pairs. Changes in the machine's speed affect both measurements of a pair alike.
 pub const PAIRS: usize = 12;

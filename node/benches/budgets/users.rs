@@ -10,8 +10,8 @@ use only1mcp_proto::model;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, sleep};
 
-use crate::cluster::Cluster;
-use crate::load::{Client, Target};
+use crate::common::cluster::Cluster;
+use crate::common::load::{Client, Target};
 
 /// The number of principals that are created at one time.
 const WORKERS: usize = 32;

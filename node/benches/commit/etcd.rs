@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use super::etcd_api::Client;
 use crate::common::{Guard, pick_ports, program};
-use crate::etcd_api::Client;
 
 pub struct Etcd {
     members: Vec<Guard>,

@@ -19,8 +19,8 @@ use only1mcp_storage::{FileJournal, FileRaftLog, FileSegments, JournalOptions, R
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 
-use crate::plain_tcp::{self, PlainTcp, name};
-use crate::records::{entry, form, registration, token, upstream};
+use super::plain_tcp::{self, PlainTcp, name};
+use super::records::{entry, form, registration, token, upstream};
 
 pub struct Members {
     handles: Vec<Handle>,

@@ -11,7 +11,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_node::host::{HostClock, HostEntropy};
 
-use crate::plain_tcp::name;
+use super::plain_tcp::name;
 
 pub fn now() -> TimestampMs {
     TimestampMs(HostClock.now_ms())

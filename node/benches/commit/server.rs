@@ -18,10 +18,10 @@ use tonic::server::UnaryService;
 use tonic::{Request, Response, Status};
 use tonic_prost::ProstCodec;
 
+use super::etcd_api::{PUT, PutRequest, PutResponse};
+use super::members::Members;
+use super::records::{root, root_key, upstream_id};
 use crate::common::Guard;
-use crate::etcd_api::{PUT, PutRequest, PutResponse};
-use crate::members::Members;
-use crate::records::{root, root_key, upstream_id};
 
 const ADMIT_WITHIN: Duration = Duration::from_secs(10);
 
@@ -29,7 +29,7 @@ const ADMIT_WITHIN: Duration = Duration::from_secs(10);
 pub fn start(directory: &Path) -> (Guard, String) {
     let me = std::env::current_exe().unwrap();
     let mut command = Command::new(me);
-    command.arg("--serve").arg(directory).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command.args(["commit", "--serve"]).arg(directory).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut process = Guard::start(&mut command);
     let mut line = String::new();
     BufReader::new(process.child().stdout.take().unwrap()).read_line(&mut line).unwrap();

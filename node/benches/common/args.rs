@@ -18,7 +18,6 @@ pub struct Args {
     /// The time before the measurement of each row.
     pub warm_up: Duration,
     /// The values of the benchmark's own flags.
-    #[allow(dead_code, reason = "not every benchmark has flags of its own")]
     pub own: BTreeMap<String, String>,
 }
 
@@ -26,8 +25,8 @@ impl Args {
     /// Reads the command line. Anything but the common flags and `flags` ends the program.
     pub fn parse(about: &str, flags: &[Flag]) -> Self {
         let (mut measured, mut own) = (Duration::from_secs(5), BTreeMap::new());
-        // Cargo passes `--bench` to every benchmark.
-        let mut words = std::env::args().skip(1).filter(|word| word != "--bench");
+        // The first argument names the benchmark, and cargo adds `--bench`.
+        let mut words = std::env::args().skip(2).filter(|word| word != "--bench");
         while let Some(word) = words.next() {
             match word.as_str() {
                 "--quick" => measured = Duration::from_millis(500),

@@ -1,11 +1,16 @@
-//! Code that the benchmarks share: flags, latencies, processes with their CPU time and memory, and the printed table.
+//! Code that the benchmarks share: flags, latencies, a cluster with an upstream and its load, and the printed table.
 
 mod args;
+pub mod cluster;
+pub mod echo;
+mod kernel;
 mod latency;
-pub mod process;
-mod table;
+pub mod load;
+pub mod nginx;
+mod paths;
 
 pub use args::Args;
 pub use latency::Latencies;
-pub use process::{Guard, cpu, memory_mib, pick_ports, program, temp_dir};
-pub use table::Table;
+pub use only1mcp_test_support::process::{Guard, cpu, memory_mib, pick_ports, status_mib};
+pub use only1mcp_test_support::table::Table;
+pub use paths::{program, temp_dir};

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::common::load::{Client, Target};
 use crate::common::{Guard, pick_ports};
-use crate::load::{Client, Target};
 
 const READY: Duration = Duration::from_secs(120);
 /// The bearer token of every request, so that the other gateway can authenticate calls as ours does.

@@ -1,7 +1,7 @@
 //! Compares two gateways round by round. Adjacent rounds share most of a busy machine's noise, so their ratio is steadier
 //! than that of two medians.
 
-use crate::rows::Row;
+use super::rows::Row;
 
 pub const HEAD: [&str; 4] = ["clients", "calls/s", "p50", "CPU/call"];
 

@@ -19,10 +19,9 @@ use serde_json::json;
 use tokio::net::TcpListener;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use crate::cluster::{Cluster, Encryption};
-use crate::common::{Args, Table};
-use crate::echo;
-use crate::load::{self, Client, Target};
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::load::{self, Client, Target};
+use crate::common::{Args, Table, echo};
 
 const UPSTREAM_DELAY: Duration = Duration::from_millis(50);
 
@@ -81,7 +80,7 @@ pub async fn measure(directory: &Path, echo: SocketAddr, clients: &[usize], args
 /// Starts one node with limits, and with a session for each client.
 pub async fn start(directory: &Path, echo: SocketAddr, clients: usize, args: &Args) -> Cluster {
     let cluster =
-        Cluster::start_with(crate::program(args), directory, 1, echo, clients, Encryption::On).await;
+        Cluster::start_with(super::program(args), directory, 1, echo, clients, Encryption::On).await;
     cluster.set_limits();
     cluster
 }

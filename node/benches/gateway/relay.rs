@@ -25,7 +25,7 @@ impl Relay {
     pub fn start(directory: &Path, upstream: SocketAddr) -> Self {
         let mut process = Guard::start(
             Command::new(std::env::current_exe().unwrap())
-                .args([FLAG, &upstream.to_string()])
+                .args(["gateway", FLAG, &upstream.to_string()])
                 .arg(directory.join("relay"))
                 .stdin(Stdio::null())
                 .stdout(Stdio::piped()),

@@ -1,7 +1,7 @@
 //! The main table: one row for each route and number of clients.
 
+use crate::common::load::Sample;
 use crate::common::{Args, Table};
-use crate::load::Sample;
 
 /// The name of the rows of the gateway in `--beside`.
 pub const BESIDE: &str = "beside";

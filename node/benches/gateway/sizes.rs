@@ -3,16 +3,16 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use crate::cluster::{Cluster, Encryption};
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::load::{self, Client, LIST, Target};
+use crate::common::nginx::Nginx;
 use crate::common::{Args, Table, memory_mib};
-use crate::load::{self, Client, LIST, Target};
-use crate::nginx::Nginx;
 
 const UPSTREAMS: usize = 50;
 const AT_WORK: usize = 1_000;
 
 pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize, args: &Args) -> Table {
-    let cluster = Cluster::start_with(crate::program(args), directory, 1, echo, 1, Encryption::On).await;
+    let cluster = Cluster::start_with(super::program(args), directory, 1, echo, 1, Encryption::On).await;
     cluster.set_limits();
     cluster.ctl(&["tenant", "update", "acme", "--quota", "max_connections=unlimited"]);
     cluster.ctl(&["upstream", "remove", "demo"]);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use super::perf::{self, Measure, Recording};
+use crate::common::load::{self, Target};
 use crate::common::{Args, Table};
-use crate::load::{self, Target};
-use crate::perf::{self, Measure, Recording};
 
 const STAGES: [&str; 9] =
     ["HTTP in", "decide", "journal", "propose", "apply", STORE, "upstream", "answer", OTHER];

@@ -8,12 +8,10 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use only1mcp_company::history::figures::Figures;
+use only1mcp_company::history::filled::History;
+use only1mcp_company::history::server::Server;
 use only1mcp_company::{Site, Workload};
-
-use super::common::temp_dir;
-use super::figures::Figures;
-use super::filled::History;
-use super::server::Server;
 
 const SCHEDULE: &str = "backup: { to: backups, keys_file: backup-keys.yaml, interval_minutes: 1, \
                         key_table: { to: key-table, recovery: public.pem } }\n";
@@ -23,9 +21,8 @@ const AGE: &str = "only1mcp_backup_recovery_point_age_seconds";
 const KILL_AT_AGE_SECONDS: f64 = 58.0;
 const WRITE_PAUSE: Duration = Duration::from_millis(500);
 
-pub fn run(program: &Path, cache: Option<&Path>, workload: Workload, days: u64) -> Figures {
-    let directory = temp_dir();
-    let History { site, filled, .. } = History::prepare(directory.path(), cache, workload, days);
+pub fn run(program: &Path, directory: &Path, cache: Option<&Path>, workload: Workload, days: u64) -> Figures {
+    let History { site, filled, .. } = History::prepare(directory, cache, workload, days);
     let mut figures = Figures::default();
     let mut add = |name: &str, value: f64| figures.add(name, "", Ok(value));
     let start = |number| Server::start(program, &site, number, &filled.operator_key).unwrap();

@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use self::samples::{Generator, Sample};
-use crate::cluster::Cluster;
-use crate::load::Client;
-use crate::{RECOMMENDED, echo};
+use super::RECOMMENDED;
+use crate::common::cluster::Cluster;
+use crate::common::echo;
+use crate::common::load::Client;
 
 /// Larger files are generated, and no agent reads them whole.
 const FILE_BYTES_MAX: usize = 256 << 10;

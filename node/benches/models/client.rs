@@ -9,8 +9,8 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
 
-use crate::provider::{INPUT_TOKENS, MARK, OUTPUT_TOKENS, Pace, Script};
-use crate::route::{Route, Server};
+use super::provider::{INPUT_TOKENS, MARK, OUTPUT_TOKENS, Pace, Script};
+use super::route::{Route, Server};
 
 const DEADLINE: Duration = Duration::from_secs(180);
 

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
+use super::namespace::LoopbackOnly;
+use super::prompt::MODEL;
 use crate::common::{Guard, pick_ports, program};
-use crate::namespace::LoopbackOnly;
-use crate::prompt::MODEL;
 
 pub const KEY: &str = "sk-only-for-this-benchmark-on-loopback";
 /// The first start compiles its modules.

@@ -8,12 +8,11 @@ use futures_util::stream::{self, StreamExt as _};
 use only1mcp_domain::hash::Sha3;
 use tokio::time::sleep;
 
-use crate::client::Client;
-use crate::common::process::status_mib;
-use crate::common::{Latencies, Table, cpu};
-use crate::prompt::messages_of;
-use crate::provider::{Pace, Provider, Script};
-use crate::route::{Route, Server};
+use super::client::Client;
+use super::prompt::messages_of;
+use super::provider::{Pace, Provider, Script};
+use super::route::{Route, Server};
+use crate::common::{Latencies, Table, cpu, status_mib};
 
 const ROUNDS: usize = 5;
 /// Lets a proxy finish what it does after an answer, which counts as its CPU time.

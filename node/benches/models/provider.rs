@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
-use crate::prompt::MODEL;
+use super::prompt::MODEL;
 
 /// The usage that every answer reports.
 pub const INPUT_TOKENS: u64 = 25_000;

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, Encryption};
-use crate::common::Guard;
-use crate::namespace::LoopbackOnly;
-use crate::nginx::Nginx;
-use crate::prompt::MODEL;
-use crate::{echo, litellm};
+use super::litellm;
+use super::namespace::LoopbackOnly;
+use super::prompt::MODEL;
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::nginx::Nginx;
+use crate::common::{Guard, echo};
 
 const UNBUFFERED: &str =
     "proxy_buffering off; proxy_request_buffering off; client_max_body_size 0; proxy_read_timeout 600s;";

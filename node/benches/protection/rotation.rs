@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::Cluster;
-use crate::common::{Args, Latencies};
-use crate::load;
+use crate::common::cluster::Cluster;
+use crate::common::{Args, Latencies, load};
 
 const FILLERS: usize = 32;
 const CALLERS: usize = 4;

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep, sleep_until, timeout_at};
 
-use crate::cluster::Cluster;
-use crate::load::{Client, Target};
+use crate::common::cluster::Cluster;
+use crate::common::load::{Client, Target};
 
 const TENANT: usize = 1;
 const LIFTED: [&str; 4] =

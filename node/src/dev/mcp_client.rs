@@ -1,4 +1,5 @@
-//! A small MCP client over Streamable HTTP, for the tour, which prints its requests and answers unchanged.
+//! A small MCP client over Streamable HTTP, for the tour, which prints its requests and answers unchanged, and for
+//! benchmarks.
 
 use anyhow::Context as _;
 use bytes::Bytes;

@@ -8,7 +8,7 @@ mod files;
 mod fill;
 mod fill_controls;
 mod login_links;
-mod mcp_client;
+pub mod mcp_client;
 mod plan;
 mod ports;
 mod sample;

@@ -42,7 +42,7 @@ pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
     // The debug build of `cargo xtask test` is fast enough to generate the load.
     for (benchmark, flags) in WORKLOADS {
         Cmd::new(workspace::cargo())
-            .args(["test", "--workspace", "--locked", "--bench", benchmark, "--"])
+            .args(["test", "--workspace", "--locked", "--bench", "node", "--", benchmark])
             .args(flags.split(' '))
             .args([&binary])
             .env("ONLY1MCP_PEERS", peers::directory()?)

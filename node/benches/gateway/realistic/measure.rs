@@ -10,8 +10,8 @@ use super::report;
 use super::route::{Round, Route, Setup};
 use super::upstream::{self, Documents};
 use crate::common::{Args, temp_dir};
-use crate::perf::{Measure, Recording};
-use crate::production::certificate;
+use crate::gateway::perf::{Measure, Recording};
+use crate::gateway::production::certificate;
 
 #[derive(Clone, Copy)]
 struct Row {
@@ -57,7 +57,7 @@ impl Plan {
             Vec::from_iter(args.own.get("--before").map(|path| ("before".to_owned(), path.clone())));
         match args.own.get("--programs") {
             Some(list) => builds.extend(list.split(',').map(|path| (path.to_owned(), path.to_owned()))),
-            None => builds.push(("1 node".to_owned(), crate::program(args).to_owned())),
+            None => builds.push(("1 node".to_owned(), crate::gateway::program(args).to_owned())),
         }
         Ok(Self { args: args.clone(), rows, builds, clients, rounds: rounds.max(1) })
     }

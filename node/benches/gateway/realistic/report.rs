@@ -2,7 +2,7 @@
 
 use super::route::Round;
 use crate::common::{Latencies, Table};
-use crate::paired::median_and_range;
+use crate::gateway::paired::median_and_range;
 
 pub const LEGEND: &str = "Figures cover all rounds. Ratios are of CPU time: the median of the paired rounds, and their range.\n\
     The digests are SHA3-256 of the same arguments and results, timed in the benchmark.";

@@ -12,11 +12,10 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsConnector;
 
 use super::upstream::{Document, Documents, PASSWORD, TOOL};
-use crate::cluster::{Cluster, Encryption};
-use crate::common::{Args, Latencies, cpu};
-use crate::echo;
-use crate::load::{Client, Target};
-use crate::nginx::Nginx;
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::load::{Client, Target};
+use crate::common::nginx::Nginx;
+use crate::common::{Args, Latencies, cpu, echo};
 
 /// Each round logs in again, because tokens expire, and opens new sessions.
 const SESSIONS_MAX: usize = 100_000;

@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
 use super::content::Generator;
-use crate::echo::HELLO;
+use crate::common::echo::HELLO;
 
 pub const TOOL: &str = "read";
 pub const PASSWORD: &str = "Vq7mK2xR9tLw4Zp8";

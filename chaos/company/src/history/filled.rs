@@ -4,10 +4,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
-use only1mcp_company::{Filled, Site, Workload, fill};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_test_support::process::{cpu, pick_ports};
 
-use super::common::{cpu, pick_ports};
+use crate::{Filled, Site, Workload, fill};
 
 /// Written last, so that an interrupted fill is not reused.
 const SUMMARY_FILE: &str = "filled.json";

@@ -4,22 +4,8 @@
 //! `cargo xtask bench gateway -- --help` has the flags. Clients, echo server and gateway share the cores of this
 //! machine, so the ratios mean more than the absolute numbers.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    reason = "a benchmark may fail loudly, and measures real time"
-)]
-
 mod beside;
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
 mod disk;
-mod echo;
-mod load;
-mod nginx;
 mod paired;
 mod perf;
 mod production;
@@ -34,13 +20,13 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use beside::Beside;
-use cluster::{BINARY, Cluster, Encryption};
-use common::process::status_mib;
-use common::{Args, Table, memory_mib, temp_dir};
-use load::Target;
-use nginx::Nginx;
 use relay::Relay;
 use rows::{BESIDE, Row, median, print};
+
+use crate::common::cluster::{BINARY, Cluster, Encryption};
+use crate::common::load::Target;
+use crate::common::nginx::Nginx;
+use crate::common::{Args, Table, echo, load, memory_mib, status_mib, temp_dir};
 
 /// Ends the name of a row of the build of `--before`.
 const BEFORE: &str = ", before";
@@ -76,8 +62,8 @@ const FLAGS: [(&str, &str, &str); 13] = [
 ];
 
 #[tokio::main]
-async fn main() -> ExitCode {
-    if let [_, flag, upstream, file] = &std::env::args().collect::<Vec<_>>()[..]
+pub async fn main() -> ExitCode {
+    if let [_, _, flag, upstream, file] = &std::env::args().collect::<Vec<_>>()[..]
         && flag == relay::FLAG
     {
         relay::serve(upstream, Path::new(file)).unwrap();

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use only1mcp_company::Site;
 use only1mcp_node::config::NodeConfig;
+use only1mcp_test_support::process::Guard;
 use serde_json::Value;
 
-use super::common::Guard;
+use crate::Site;
 
 /// The longest that a step may take.
 const STEP_SECONDS: u64 = 3_600;

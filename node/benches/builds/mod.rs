@@ -4,25 +4,6 @@
 //! `cargo xtask bench builds -- --programs FILE,FILE`. Each build runs one node, and the builds take turns, so that a
 //! busy machine disturbs them alike.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
-
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -31,9 +12,9 @@ use futures_util::future::join_all;
 use tempfile::TempDir;
 use tokio::task::block_in_place;
 
-use cluster::{BINARY, Cluster, Encryption};
-use common::{Args, Table, temp_dir};
-use load::{Client, PING, Target};
+use crate::common::cluster::{BINARY, Cluster, Encryption};
+use crate::common::load::{Client, PING, Target};
+use crate::common::{Args, Table, echo, load, temp_dir};
 
 const FLAGS: [(&str, &str, &str); 2] = [
     ("--programs", "LIST", "absolute paths of the builds; ratios are relative to the first (this build)"),
@@ -52,7 +33,7 @@ struct Build {
 }
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse("bench builds: CPU time per request and backup time of several builds", &FLAGS);
     tokio::select! {
         () = compare(&args) => {}

@@ -5,35 +5,19 @@
 //! mean more than the absolute numbers. `bench allowances` measures local allowances alone, and how many calls one allowance
 //! serves.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    reason = "a benchmark may fail loudly, and measures real time"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
 mod paced_load;
-mod paired;
+pub mod paired;
 mod redis;
 mod users;
 
 use std::path::Path;
 use std::time::Duration;
 
-use cluster::Cluster;
-use common::{Args, Table, memory_mib, temp_dir};
 use paired::{PAIRS, Paired};
 use redis::Redis;
+
+use crate::common::cluster::Cluster;
+use crate::common::{Args, Table, echo, memory_mib, temp_dir};
 
 const CLIENTS: usize = 32;
 const LIMITED: &str = "acme";
@@ -47,7 +31,7 @@ const CALLS_PER_SECOND: u32 = 200;
 const USER_PAIRS: usize = 3;
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis", &[]);
     let directory = temp_dir();
     tokio::select! {

@@ -2,39 +2,22 @@
 //!
 //! `cargo xtask bench pack [--calls N]`. The real binary serves a filled data directory, and is measured through `ctl`.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../history/filled.rs"]
-mod filled;
-#[path = "../history/server.rs"]
-mod server;
-
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use common::process::status_mib;
-use common::{Args, Table, temp_dir};
-use filled::History;
+use only1mcp_company::history::filled::History;
+use only1mcp_company::history::server::Server;
 use only1mcp_company::{TENANT, Workload};
-use server::Server;
+
+use crate::common::{Args, Table, status_mib, temp_dir};
 
 const CALLS_PER_SESSION: usize = 25;
 /// The history ends yesterday.
 const PERIOD: &str = "last-year..this-month";
 const MIB: f64 = 1_048_576.0;
 
-fn main() {
+pub fn main() {
     let args = Args::parse(
         "bench pack: time and peak memory of a year's evidence pack, and of its verification",
         &[

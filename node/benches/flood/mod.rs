@@ -2,35 +2,16 @@
 //!
 //! `cargo xtask bench flood [-- --rate N | --seconds N | --quick]`. It needs Linux, where all of 127.0.0.0/8 is local.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
 mod flooder;
-#[path = "../gateway/load.rs"]
-mod load;
 
 use std::path::Path;
 
+use flooder::Outcomes;
 use tokio::time::{Duration, Instant, sleep};
 
-use cluster::Cluster;
-use common::{Args, Latencies, Table, temp_dir};
-use flooder::Outcomes;
-use load::{Client, Target};
+use crate::common::cluster::Cluster;
+use crate::common::load::{Client, Target};
+use crate::common::{Args, Latencies, Table, echo, temp_dir};
 
 const RATE_DEFAULT: u32 = 5_000;
 const RATE_MAX: u32 = 50_000;
@@ -53,7 +34,7 @@ network_rules:
 ";
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse(
         "bench flood: how much a flood from one address slows a logged-in client at another",
         &[("--rate", "N", "the flood's attempts per second (5000; at most 50000)")],

@@ -2,26 +2,7 @@
 //!
 //! `cargo xtask bench inspection [-- --before FILE | --calls FILE | --files DIR | --seconds N | --quick]`.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
 mod files;
-#[path = "../gateway/load.rs"]
-mod load;
 
 use std::path::Path;
 use std::process::Command;
@@ -29,9 +10,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use cluster::{BINARY, Cluster, Encryption};
-use common::{Args, Table, cpu, temp_dir};
-use load::{Client, Target};
+use crate::common::cluster::{BINARY, Cluster, Encryption};
+use crate::common::load::{Client, Target};
+use crate::common::{Args, Table, cpu, echo, temp_dir};
 
 const RECOMMENDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../api/admin/client/recommended-rules.yaml");
 const CLIENTS: usize = 16;
@@ -53,7 +34,7 @@ enum Rules {
 }
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse(
         "bench inspection: what inspection rules add to the CPU time of a 1 KB call",
         &[

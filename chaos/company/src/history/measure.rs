@@ -4,16 +4,15 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use only1mcp_company::{Filled, RARE_PERSON, Site, TENANT, Workload};
 use only1mcp_domain::time::{DAY_MS, HOUR_MS};
 use only1mcp_keys::KeyFile;
+use only1mcp_test_support::process::{cpu, status_mib};
 use serde_json::Value;
 
-use super::common::process::status_mib;
-use super::common::{cpu, temp_dir};
 use super::figures::Figures;
 use super::filled::History;
 use super::server::Server;
+use crate::{Filled, RARE_PERSON, Site, TENANT, Workload};
 
 /// The smallest history has this many days, so that its monthly report covers as much as the others'.
 pub const MONTH_DAYS: usize = 30;
@@ -22,10 +21,9 @@ const FLAT: &str = "ratio at most 1.5";
 const SETTLE: Duration = Duration::from_secs(3);
 const MIB: f64 = 1_048_576.0;
 
-/// Fills a directory with `days` of history, and measures `program` on it.
-pub fn run(program: &Path, cache: Option<&Path>, workload: Workload, days: u64) -> Figures {
-    let directory = temp_dir();
-    let History { site, filled, cpu_seconds } = History::prepare(directory.path(), cache, workload, days);
+/// Fills `directory` with `days` of history, and measures `program` on it.
+pub fn run(program: &Path, directory: &Path, cache: Option<&Path>, workload: Workload, days: u64) -> Figures {
+    let History { site, filled, cpu_seconds } = History::prepare(directory, cache, workload, days);
     let mut figures = Figures::default();
     figures.add("days", "", Ok(days as f64));
     figures.add("calls", "", Ok(filled.calls as f64));

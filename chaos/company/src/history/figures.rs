@@ -1,6 +1,6 @@
 //! The figures of each size, and the table that compares them. Goals are printed and not judged.
 
-use super::common::Table;
+use only1mcp_test_support::table::Table;
 
 struct Figure {
     name: String,

@@ -1,7 +1,8 @@
 //! Starts and ends other processes, and reads their CPU time and memory from the kernel.
 
+#![allow(clippy::disallowed_types, reason = "a process ends in real time")]
+
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
@@ -27,7 +28,6 @@ impl Guard {
     }
 
     /// Returns the process, for access to its standard streams.
-    #[allow(dead_code, reason = "not every benchmark reads what its processes say")]
     pub fn child(&mut self) -> &mut Child {
         &mut self.0
     }
@@ -82,18 +82,4 @@ pub fn pick_ports(count: u16) -> u16 {
         .step_by(usize::from(count))
         .find(|first| (*first..first + count).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok()))
         .unwrap_or_else(|| panic!("no {count} free ports in a row from {from}"))
-}
-
-/// Creates a temporary directory on the disk of the build directory. `/tmp` may be in memory, where fsync costs nothing.
-pub fn temp_dir() -> tempfile::TempDir {
-    tempfile::Builder::new().prefix("bench-").tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
-}
-
-/// Returns the path of a program to compare with: the one that `cargo xtask bench` found, or without xtask the one in
-/// `PATH`.
-pub fn program(name: &str) -> PathBuf {
-    match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(peers) => Path::new(&peers).join("bin").join(name),
-        None => PathBuf::from(name),
-    }
 }

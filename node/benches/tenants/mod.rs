@@ -2,33 +2,14 @@
 //!
 //! `cargo xtask bench tenants [-- --seconds N | --quick]`. Both tenants share all three nodes.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
 mod abuse;
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
-
-use tokio::time::{Duration, Instant, sleep};
 
 use abuse::{Abuse, Abuser};
-use cluster::{Cluster, Encryption};
-use common::{Args, Latencies, Table, temp_dir};
-use load::{Client, Target};
+use tokio::time::{Duration, Instant, sleep};
+
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::load::{Client, Target};
+use crate::common::{Args, Latencies, Table, cluster, echo, temp_dir};
 
 const NEIGHBOUR_CLIENTS: usize = 3;
 const NEIGHBOUR_PAUSE: Duration = Duration::from_millis(10);
@@ -36,7 +17,7 @@ const NEIGHBOUR_PAUSE: Duration = Duration::from_millis(10);
 const PAIRS: usize = 3;
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse(
         "bench tenants: how much a tenant at ten times its quotas slows another",
         &[("--program", "FILE", "measure this build of only1mcp"), ("--only", "QUOTA", "this row alone")],

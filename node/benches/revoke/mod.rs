@@ -2,38 +2,19 @@
 //!
 //! `cargo xtask bench revoke [-- --rounds N]`. The nodes serve calls meanwhile, and take turns in getting the write.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
 mod operator;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
+use operator::Operator;
 use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 
-use cluster::{Cluster, Encryption};
-use common::{Args, Latencies, Table, temp_dir};
-use load::{Client, Target};
-use operator::Operator;
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::load::{Client, Target};
+use crate::common::{Args, Latencies, Table, cluster, echo, temp_dir};
 
 const ROUNDS: usize = 600;
 const QUICK_ROUNDS: usize = 12;
@@ -44,7 +25,7 @@ const PRINCIPAL: &str = "viewer";
 const ROLE: &str = "caller";
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse(
         "bench revoke: how long `revoke --wait` takes on three nodes",
         &[

@@ -3,16 +3,6 @@
 //! `cargo xtask bench commit [-- --seconds N --rounds N]`. The same client sends the same gRPC call to both leaders.
 //! Both write to the same disk and sync before they answer. Members use plain TCP among themselves.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    reason = "a benchmark may fail loudly, and measures real time"
-)]
-
-#[path = "../common/mod.rs"]
-mod common;
 mod etcd;
 mod etcd_api;
 mod members;
@@ -23,8 +13,9 @@ mod server;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use common::{Args, Latencies, Table, cpu, memory_mib, temp_dir};
 use etcd_api::Client;
+
+use crate::common::{Args, Latencies, Table, cpu, memory_mib, temp_dir};
 
 const FLAGS: [(&str, &str, &str); 1] =
     [("--rounds", "N", "measure both N times, in turns, and show the pair with the median ratio (1)")];
@@ -51,8 +42,8 @@ impl Row {
 }
 
 #[tokio::main]
-async fn main() {
-    let mut words = std::env::args().skip(1);
+pub async fn main() {
+    let mut words = std::env::args().skip(2);
     if words.next().as_deref() == Some("--serve") {
         let directory = words.next().unwrap();
         return server::serve(Path::new(&directory)).await;

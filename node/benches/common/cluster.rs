@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::common::{Guard, pick_ports};
-use crate::load::{Client, Target};
+use super::load::{Client, Target};
+use super::{Guard, pick_ports};
 
 pub const BINARY: &str = env!("CARGO_BIN_EXE_only1mcp");
 const READY: Duration = Duration::from_secs(60);
@@ -28,12 +28,10 @@ pub struct Cluster {
 #[derive(Clone, Copy, Debug)]
 pub enum Encryption {
     On,
-    #[allow(dead_code, reason = "not every benchmark compares")]
     Off,
 }
 
 impl Cluster {
-    #[allow(dead_code, reason = "not every benchmark measures this build alone")]
     pub async fn start(directory: &Path, nodes: u16, upstream: SocketAddr, clients: usize) -> Self {
         Self::start_with(BINARY, directory, nodes, upstream, clients, Encryption::On).await
     }
@@ -89,7 +87,6 @@ impl Cluster {
     }
 
     /// Starts the only node again, without `dev`, and with more settings: each a section, a name and a value.
-    #[allow(dead_code, reason = "not every benchmark asks")]
     pub async fn restart_with(mut self, more: &[(&str, &str, Value)]) -> Self {
         let config = self.first_config();
         drop(self.process);
@@ -140,7 +137,6 @@ impl Cluster {
     }
 
     /// Runs a command of the product other than `ctl`.
-    #[allow(dead_code, reason = "not every benchmark has one")]
     pub fn run_command(&self, args: &[&str]) {
         let output = Command::new(&self.program).args(args).stdin(Stdio::null()).output().unwrap();
         assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
@@ -153,7 +149,6 @@ impl Cluster {
 
     /// Makes each call hold on three accounts that have room for the whole run: calls a minute, calls at once, and a
     /// budget a day for each principal.
-    #[allow(dead_code, reason = "not every benchmark asks")]
     pub fn set_limits(&self) {
         let tenant = self.about["tenants"][0]["id"].as_str().unwrap();
         for quota in ["max_requests_per_minute=100000000", "max_concurrent_requests=100000"] {
@@ -164,7 +159,6 @@ impl Cluster {
     }
 
     /// Switches the tenant's seal mode, and returns once receipts of every node name it.
-    #[allow(dead_code, reason = "not every benchmark asks")]
     pub async fn seal_mode(&self, mode: &str) {
         let tenant = self.about["tenants"][0]["id"].as_str().unwrap();
         self.ctl(&["tenant", "update", tenant, "--seal-mode", mode]);
@@ -203,7 +197,6 @@ impl Cluster {
     }
 
     /// Returns the value of a metric without labels on the first node.
-    #[allow(dead_code, reason = "not every benchmark looks at the log")]
     pub async fn metric(&self, name: &str) -> f64 {
         let text = metrics(self.addresses[0], self.about["root_key"].as_str().unwrap()).await;
         let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
@@ -211,7 +204,6 @@ impl Cluster {
     }
 
     /// Returns how many admissions were committed so far and their total time in seconds, from the nodes' own metrics.
-    #[allow(dead_code, reason = "not every benchmark asks")]
     pub async fn commits(&self) -> (f64, f64) {
         let mut total = (0.0, 0.0);
         for address in &self.addresses {

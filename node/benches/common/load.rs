@@ -1,8 +1,5 @@
 //! Load from MCP clients. Each has one keep-alive connection and makes one call at a time.
 
-#[path = "kernel.rs"]
-mod kernel;
-
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -17,8 +14,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use self::kernel::Kernel;
-use crate::common::{Args, Latencies, cpu};
+use super::kernel::Kernel;
+use super::{Args, Latencies, cpu};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 /// The text that every call sends and gets back.
@@ -56,7 +53,6 @@ impl Target {
     }
 
     /// Exchanges the API key of a client of `acme` for an access token, with the client credentials grant.
-    #[allow(dead_code, reason = "not every benchmark logs in")]
     pub async fn login_token(&self) -> String {
         let key = self.key.as_deref().unwrap();
         let form = format!("grant_type=client_credentials&client_id=bench&client_secret={key}");
@@ -74,20 +70,17 @@ pub struct Sample {
     /// The CPU time that the servers used during the run.
     pub cpu: Duration,
     /// What the kernel counted of the servers during the run.
-    #[allow(dead_code, reason = "not every benchmark prints it")]
     pub kernel: Kernel,
     pub failed: usize,
     pub first_failure: Option<String>,
 }
 
 impl Sample {
-    #[allow(dead_code, reason = "not every benchmark asks")]
     #[expect(clippy::cast_precision_loss, reason = "counts of calls are far below 2^53")]
     pub fn calls(&self) -> f64 {
         self.latencies.count() as f64
     }
 
-    #[allow(dead_code, reason = "not every benchmark asks")]
     pub fn cpu_us_per_call(&self) -> f64 {
         self.cpu.as_secs_f64() * 1e6 / self.calls()
     }
@@ -117,7 +110,6 @@ impl Client {
     }
 
     /// Uses another identity and MCP session for later calls, on the same connection.
-    #[allow(dead_code, reason = "not every benchmark has more sessions than connections")]
     pub fn act_as(&mut self, target: &Target) {
         self.target = target.clone();
     }

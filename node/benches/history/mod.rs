@@ -4,34 +4,19 @@
 //! `cargo xtask bench history [--calls N,N]`. Each size gets a data directory that `only1mcp-company` fills through
 //! `apply`, at the same number of calls a day. The real binary then serves it, and is measured through `ctl`.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../common/mod.rs"]
-mod common;
-mod figures;
-mod filled;
-mod measure;
 mod recovery;
-mod server;
 
 use std::path::{Path, PathBuf};
 
-use common::Args;
-use figures::Figures;
-use measure::MONTH_DAYS;
 use only1mcp_company::Workload;
+use only1mcp_company::history::figures::{self, Figures};
+use only1mcp_company::history::measure::{self, MONTH_DAYS};
+
+use crate::common::{Args, temp_dir};
 
 const CALLS_PER_SESSION: usize = 25;
 
-fn main() {
+pub fn main() {
     let args = Args::parse(
         "bench history: disk, memory, restart, join, queries, verification and backups by the length of the history",
         &[
@@ -77,7 +62,8 @@ fn main() {
     };
     let all: Vec<Figures> = sizes
         .iter()
-        .map(|calls| run(&program, cache, workload, (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64))
+        .map(|calls| (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64)
+        .map(|days| run(&program, temp_dir().path(), cache, workload, days))
         .collect();
     println!(
         "{} people, {} upstreams, {} calls a day; one node, files in the page cache\n",

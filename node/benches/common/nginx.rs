@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::common::{Guard, pick_ports, program};
+use super::{Guard, pick_ports, program};
 
 pub struct Nginx {
     pub address: SocketAddr,

@@ -3,34 +3,19 @@
 //! `cargo xtask bench console [--calls N]`. It follows links from the start page, and times one URL for each route and
 //! set of query parameters. Parts of a page that load later are timed as rows of their own.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../common/mod.rs"]
-mod common;
 mod crawl;
-#[path = "../history/filled.rs"]
-mod filled;
-#[path = "../history/server.rs"]
-mod server;
 mod upstreams;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use common::{Args, Latencies, Table, cpu, temp_dir};
 use crawl::Crawl;
-use filled::History;
+use only1mcp_company::history::filled::History;
+use only1mcp_company::history::server::Server;
 use only1mcp_company::{Site, TENANT, Workload};
 use serde_json::{Value, json};
-use server::Server;
+
+use crate::common::{Args, Latencies, Table, cpu, temp_dir};
 
 const DAYS: usize = 30;
 const CALLS_PER_SESSION: usize = 25;
@@ -46,7 +31,7 @@ const BACKGROUND_DELAY: Duration = Duration::from_secs(65);
 const IDLE_WINDOW: Duration = Duration::from_secs(10);
 const IDLE_WAIT_MAX: Duration = Duration::from_secs(3_600);
 
-fn main() {
+pub fn main() {
     let args = Args::parse(
         "bench console: the response time of every page, with 5,000 people and 100,000 grants",
         &[

@@ -4,32 +4,11 @@
 //! `cargo xtask bench protection [-- --seconds N --stored-mib N | --quick]`. Both clusters run all the time, and get
 //! calls in turn.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    clippy::cast_precision_loss,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
-#[path = "../budgets/paired.rs"]
-mod paired;
 mod rotation;
 
-use cluster::{Cluster, Encryption};
-use common::{Args, temp_dir};
-use paired::{PAIRS, Paired};
+use crate::budgets::paired::{PAIRS, Paired};
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::{Args, cluster, echo, temp_dir};
 
 const FLAGS: [(&str, &str, &str); 1] =
     [("--stored-mib", "N", "the audit trail to fill before the key is rotated (1024)")];
@@ -39,7 +18,7 @@ const STORED_MIB_MAX: u64 = 10 * STORED_MIB;
 const STORED_MIB_QUICK: u64 = 8;
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args =
         Args::parse("bench protection: CPU time of a call with encryption at rest, and without", &FLAGS);
     let directory = temp_dir();

@@ -4,40 +4,21 @@
 //! `cargo xtask bench models [-- --programs FILE,FILE | --rows LIST | --peers LIST]`. LiteLLM and the row `memory`
 //! need Linux with user namespaces.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
 mod client;
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
 mod litellm;
-#[path = "../gateway/load.rs"]
-mod load;
 mod measure;
 mod namespace;
-#[path = "../gateway/nginx.rs"]
-mod nginx;
 mod prompt;
 mod provider;
 mod route;
 
 use std::time::Duration;
 
-use common::{Args, temp_dir};
 use namespace::LoopbackOnly;
 use provider::{Pace, Provider, Script};
 use route::Route;
+
+use crate::common::{Args, cluster, temp_dir};
 
 const ABOUT: &str = "bench models: streamed chat completions through a node, nginx and LiteLLM's proxy.\n\
                      In each row, each of them runs for half of --seconds.";
@@ -59,7 +40,7 @@ const TIMED_ROWS: [(&str, Pace, usize, u64); 5] = [
     ("burst-10x", Pace::Burst, 10, 0),
 ];
 
-fn main() {
+pub fn main() {
     let args = Args::parse(ABOUT, &FLAGS);
     let rows = selected(&args, "--rows", TIMED_ROWS.iter().map(|row| row.0).chain(["memory"]).collect());
     let peers = selected(&args, "--peers", vec!["nginx", "litellm", "none"]);

@@ -2,25 +2,6 @@
 //!
 //! `cargo xtask bench rehearse`. The change alters every decision on record, which is the most work.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
-#[path = "../gateway/cluster.rs"]
-mod cluster;
-#[path = "../common/mod.rs"]
-mod common;
-#[path = "../gateway/echo.rs"]
-mod echo;
-#[path = "../gateway/load.rs"]
-mod load;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -28,9 +9,9 @@ use futures_util::future::join_all;
 use tokio::task::block_in_place;
 use tokio::time::{Duration, Instant, sleep};
 
-use cluster::Cluster;
-use common::{Args, Latencies, Table, temp_dir};
-use load::{Client, Target};
+use crate::common::cluster::Cluster;
+use crate::common::load::{Client, Target};
+use crate::common::{Args, Latencies, Table, echo, temp_dir};
 
 const NODES: u16 = 3;
 /// So many clients make so many calls each, to fill the trail.
@@ -40,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 const CHANGE: &str = "denies: [{id: no-echo, tools: bench__echo, subject: everyone}]\n";
 
 #[tokio::main]
-async fn main() {
+pub async fn main() {
     let args = Args::parse("bench rehearse: calls on three nodes, with and without a rehearsal", &[]);
     let directory = temp_dir();
     tokio::select! {

@@ -4,41 +4,24 @@
 //! `cargo xtask bench analytics [--calls N]`. Queries are timed through `ctl sql`, so each time includes its start
 //! and a TLS handshake.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::disallowed_types,
-    dead_code,
-    unused_imports,
-    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
-)]
-
 mod calls;
-#[path = "../common/mod.rs"]
-mod common;
 mod duckdb;
-#[path = "../history/filled.rs"]
-mod filled;
-#[path = "../../src/dev/mcp_client.rs"]
-mod mcp_client;
 mod queries;
-#[path = "../history/server.rs"]
-mod server;
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use common::{Args, Table, temp_dir};
-use filled::History;
-use only1mcp_company::{TENANT, Workload};
+use only1mcp_company::Workload;
+use only1mcp_company::history::filled::History;
+use only1mcp_company::history::server::Server;
 use queries::{EMPTY_QUERY, SCANS, Timing};
-use server::Server;
+
+use crate::common::{Args, Table, temp_dir};
 
 const DAYS: usize = 30;
 const CALLS_PER_SESSION: usize = 25;
 
-fn main() {
+pub fn main() {
     let args = Args::parse(
         "bench analytics: dashboard queries, full scans beside DuckDB, and call latency during a scan",
         &[
