@@ -1,13 +1,10 @@
 //! Sends real files through a node under the recommended rules: as they are, and with a key planted in each.
 
-#[path = "../../../api/protection/detectors/tests/it/samples.rs"]
-mod samples;
-
 use std::path::{Path, PathBuf};
 
+use only1mcp_domain_test_support::secrets::{Generator, Sample};
 use serde_json::{Value, json};
 
-use self::samples::{Generator, Sample};
 use super::RECOMMENDED;
 use crate::common::cluster::Cluster;
 use crate::common::echo;

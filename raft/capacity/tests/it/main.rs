@@ -8,11 +8,5 @@
     reason = "tests may fail loudly"
 )]
 
-#[allow(dead_code, reason = "shared with the tests of the domain")]
-#[path = "../../../domain/tests/it/apply_records.rs"]
-mod apply_records;
-#[allow(dead_code, reason = "shared with the tests of the domain")]
-#[path = "../../../domain/tests/it/apply_world.rs"]
-mod apply_world;
 mod coverage;
 mod replicated;

@@ -8,8 +8,7 @@ use only1mcp_domain::ledger::{Account, AccountKey, Lent, LimitId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
 use only1mcp_domain::model::{ApiKey, ClusterSettings, Quota, ResourceQuotas, Tenant};
 use only1mcp_domain::time::TimestampMs;
-
-use crate::apply_world::*;
+use only1mcp_domain_test_support::apply_world::*;
 
 fn at_level(feature_level: u32) -> World {
     let mut world = World::with_acme();

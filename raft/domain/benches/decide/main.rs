@@ -21,8 +21,6 @@ mod conditions;
 #[cfg(feature = "bench-peers")]
 mod facts;
 mod measured;
-#[path = "../../tests/it/oracle_records.rs"]
-mod records;
 mod world;
 
 use std::time::{Duration, Instant};

@@ -5,9 +5,9 @@ use only1mcp_domain::decide::{Action, Decision, Request};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId, UpstreamId};
 use only1mcp_domain::model::{DenySubject, Glob, Permission, built_in_roles};
 use only1mcp_domain::state::Versioned;
+use only1mcp_domain_test_support::oracle_records;
 
 use crate::conditions::{self, Circumstances};
-use crate::records;
 
 pub const SIZES: &str = "5,000 persons with 100,000 grants, 500 upstreams with 10,000 tools, 100 denies";
 pub const PERSONS: usize = 5_000;
@@ -138,40 +138,42 @@ impl World {
         let (system, tenant) = (TenantId::system(), &self.tenant);
         let mut state = State::default();
         for id in [&system, tenant] {
-            state.tenants.insert(id.clone(), stored(records::tenant(id.as_str())));
+            state.tenants.insert(id.clone(), stored(oracle_records::tenant(id.as_str())));
         }
         for role in built_in_roles() {
             state.roles.insert((system.clone(), role.id.clone()), stored(role));
         }
         for n in 0..UPSTREAMS {
-            let upstream = records::upstream(tenant, &format!("up{n}"));
+            let upstream = oracle_records::upstream(tenant, &format!("up{n}"));
             state.upstreams.insert((tenant.clone(), upstream.id.clone()), stored(upstream));
         }
         for (n, Role { id, tools, pattern, parent }) in self.roles.iter().enumerate() {
             let execute = |text| Permission::ToolExecute(Glob::new(text).unwrap());
             let permissions = tools.iter().chain([pattern]).map(execute).collect();
-            let mut role = records::role(tenant, id.as_str(), permissions, parent.iter().cloned().collect());
+            let mut role =
+                oracle_records::role(tenant, id.as_str(), permissions, parent.iter().cloned().collect());
             if self.has_conditions {
                 role.constraints = conditions::of_roles(self.upstreams_of(n));
             }
             state.roles.insert((tenant.clone(), id.clone()), stored(role));
         }
         for (id, held) in &self.persons {
-            let mut person = records::principal(tenant, id.as_str());
+            let mut person = oracle_records::principal(tenant, id.as_str());
             person.projects = vec![conditions::project()];
             state.principals.insert((tenant.clone(), id.clone()), stored(person));
             for (n, role) in held.iter().enumerate() {
                 let role = self.roles[*role].id.as_str();
-                let mut grant = records::grant(tenant, &format!("{id}:{n}"), id.as_str(), role);
+                let mut grant = oracle_records::grant(tenant, &format!("{id}:{n}"), id.as_str(), role);
                 if self.has_conditions {
                     conditions::add_to_grant(&mut grant);
                 }
                 state.grants.insert((tenant.clone(), grant.id.clone()), stored(grant));
             }
-            state.api_keys.insert(key_id(id), stored(records::key(tenant, id.as_str(), key_id(id))));
+            state.api_keys.insert(key_id(id), stored(oracle_records::key(tenant, id.as_str(), key_id(id))));
         }
         for (n, (tool, role)) in self.denies.iter().enumerate() {
-            let mut deny = records::deny(tenant, &format!("deny-{n}"), tool, DenySubject::Role(role.clone()));
+            let mut deny =
+                oracle_records::deny(tenant, &format!("deny-{n}"), tool, DenySubject::Role(role.clone()));
             if self.has_conditions {
                 conditions::add_to_deny(&mut deny);
             }

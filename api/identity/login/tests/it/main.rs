@@ -22,9 +22,6 @@ mod openid;
 mod openid_sessions;
 mod passwords;
 mod provider_test;
-#[path = "../../../../../raft/domain/tests/it/apply_records.rs"]
-#[expect(dead_code, reason = "shared with the tests of the domain, which need more of it")]
-mod records;
 mod saml;
 mod scim;
 mod steps;
@@ -33,7 +30,4 @@ mod upstream_accounts;
 mod upstream_pkce;
 mod world;
 
-/// Where the shared records find their time.
-mod apply_world {
-    pub use crate::world::START_MS;
-}
+use only1mcp_domain_test_support::apply_records as records;

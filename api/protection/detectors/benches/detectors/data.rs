@@ -4,9 +4,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use only1mcp_domain::model::Detector;
+use only1mcp_domain_test_support::secrets::{ASSIGNMENTS, Generator, HEADERS, Sample};
 use serde_json::{Value, json};
-
-use crate::samples::{ASSIGNMENTS, Generator, HEADERS, Sample};
 
 /// How many secrets of each format are generated.
 const SAMPLE_ROUNDS: usize = 20;

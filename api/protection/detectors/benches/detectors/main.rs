@@ -11,8 +11,6 @@
 )]
 
 mod data;
-#[path = "../../tests/it/samples.rs"]
-mod samples;
 
 use std::hint::black_box;
 use std::path::PathBuf;
@@ -21,10 +19,10 @@ use std::time::{Duration, Instant};
 
 use only1mcp_detectors::{DetectorSet, Match};
 use only1mcp_domain::model::{Detector, Transport};
+use only1mcp_domain_test_support::secrets::{Generator, upstream};
 use serde_json::Value;
 
 use crate::data::{Data, Label, Labeled};
-use crate::samples::{Generator, upstream};
 
 const UPSTREAMS: usize = 20;
 const MEASURING_TIME: Duration = Duration::from_millis(500);

@@ -3,8 +3,8 @@
 use only1mcp_content::Base64;
 use only1mcp_detectors::DetectorSet;
 use only1mcp_domain::model::Detector;
+use only1mcp_domain_test_support::secrets::{ASSIGNMENTS, Generator, HEADERS};
 
-use crate::samples::{ASSIGNMENTS, Generator, HEADERS};
 use crate::{all_detectors, assert_clean, found};
 
 fn high_confidence() -> DetectorSet {

@@ -2,8 +2,8 @@
 
 use only1mcp_detectors::{DetectorSet, mask};
 use only1mcp_domain::model::Detector;
+use only1mcp_domain_test_support::secrets::{ASSIGNMENTS, Generator, HEADERS};
 
-use crate::samples::{ASSIGNMENTS, Generator, HEADERS};
 use crate::{all_detectors, assert_clean, found, shown};
 
 #[test]

@@ -2,9 +2,9 @@
 
 use only1mcp_content::Base64;
 use only1mcp_detectors::mask;
+use only1mcp_domain_test_support::secrets::Generator;
 use serde_json::json;
 
-use crate::samples::Generator;
 use crate::{all_detectors, assert_clean, found};
 
 const SSN: &str = "512-44-7093";

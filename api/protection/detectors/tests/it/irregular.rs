@@ -1,9 +1,9 @@
 //! Values whose labels are far away, or behind something irregular. All values are invented.
 
 use only1mcp_content::Base64;
+use only1mcp_domain_test_support::secrets::Generator;
 use serde_json::json;
 
-use crate::samples::Generator;
 use crate::{all_detectors, assert_clean};
 
 const SSN: (&str, &str, &str) = ("ssn", "512-44-7093", "610-22-8841");

@@ -2,9 +2,9 @@
 
 use only1mcp_detectors::{DetectorSet, JointSearch, Pattern};
 use only1mcp_domain::model::{Detector, Transport};
+use only1mcp_domain_test_support::secrets::{ASSIGNMENTS, Generator, upstream};
 
 use crate::found;
-use crate::samples::{ASSIGNMENTS, Generator, upstream};
 
 #[test]
 fn each_set_finds_what_it_finds_alone() {

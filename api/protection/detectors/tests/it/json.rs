@@ -1,11 +1,11 @@
 //! Finding and masking in JSON that is embedded in text.
 
 use only1mcp_detectors::{Match, mask};
+use only1mcp_domain_test_support::secrets::Generator;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::all_detectors;
-use crate::samples::Generator;
 
 fn masked(text: &str) -> String {
     mask(text, &all_detectors().find(text))

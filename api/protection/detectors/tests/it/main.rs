@@ -10,7 +10,6 @@ mod joint;
 mod json;
 mod patterns;
 mod personal;
-mod samples;
 mod secrets;
 
 use only1mcp_detectors::{DetectorSet, Match};

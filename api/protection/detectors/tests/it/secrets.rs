@@ -2,8 +2,8 @@
 
 use only1mcp_detectors::{DetectorSet, mask, unsearched_settings};
 use only1mcp_domain::model::{Detector, Transport};
+use only1mcp_domain_test_support::secrets::{Generator, Sample, upstream};
 
-use crate::samples::{Generator, Sample, upstream};
 use crate::{all_detectors, assert_clean, found};
 
 #[test]
