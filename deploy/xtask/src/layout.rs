@@ -1,5 +1,5 @@
 //! The layout rules, which no linter checks: the length of files, the directories and files at the top level,
-//! test settings in benchmarks, and the layers of crates.
+//! test settings in benchmarks, modules included by path, and the layers of crates.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -36,6 +36,7 @@ pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
         broken.extend(mechanisms::broken_rules(name, &bytes));
         broken.extend(conversions::broken_rules(name, &bytes));
         broken.extend(test_setting_in_benchmark(name, &bytes));
+        broken.extend(module_by_path(name, &bytes));
     }
     broken.extend(top_level.into_iter().filter_map(|(name, is_directory)| misplaced(name, is_directory)));
     Ok(broken)
@@ -53,6 +54,15 @@ fn too_long(name: &str, bytes: &[u8]) -> Option<String> {
 fn test_setting_in_benchmark(name: &str, bytes: &[u8]) -> Option<String> {
     (name.contains("/benches/") && String::from_utf8_lossy(bytes).contains("ONLY1MCP_TEST_"))
         .then(|| format!("{name} uses an ONLY1MCP_TEST_* variable, which release builds ignore"))
+}
+
+/// A file that is included by its path is compiled once for each user, and cargo does not know what it depends on.
+fn module_by_path(name: &str, bytes: &[u8]) -> Option<String> {
+    let text = std::str::from_utf8(bytes).ok().filter(|_| name.ends_with(".rs"))?;
+    let number = text.lines().position(|line| line.trim_start().starts_with("#[path"))? + 1;
+    Some(format!(
+        "{name}:{number} includes a module by its path; share test code through a `test-support` crate"
+    ))
 }
 
 fn misplaced(name: &str, is_directory: bool) -> Option<String> {
@@ -89,5 +99,15 @@ mod tests {
         assert!(misplaced("utils", true).is_some());
         assert!(misplaced("raft", false).is_some(), "a file must not have a directory's name");
         assert!(misplaced("notes.txt", false).is_some());
+    }
+
+    #[test]
+    fn module_included_by_path_is_refused() {
+        let source = b"mod a;\n    #[path = \"../b.rs\"]\nmod b;";
+        for name in ["node/tests/it/main.rs", "node/src/lib.rs", "chaos/benches/a.rs"] {
+            assert!(module_by_path(name, source).unwrap().starts_with(&format!("{name}:2 ")));
+        }
+        assert_eq!(module_by_path("deploy/manual/a.md", source), None);
+        assert_eq!(module_by_path("node/src/lib.rs", b"// Not `#[path]`.\nmod a;"), None);
     }
 }
