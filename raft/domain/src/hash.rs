@@ -1,5 +1,5 @@
 //! SHA3-256 and SHA-256 for other crates. Their crates are generic and inlined, so each is compiled with the settings of the crate
-//! that calls it, and is up to a hundred times slower in one that is not optimized for speed. These functions are
+//! that calls it, and is up to a hundred times slower in one that is not optimized. These functions are
 //! compiled here.
 
 use sha2::Sha256;

@@ -24,7 +24,7 @@ fn resolve(profile: &str) -> (Value, Vec<String>) {
         }
     }
     assert!(linked.len() > 100, "only {} crates were found", linked.len());
-    let unoptimized = linked.values().filter(|unit| unit["profile"]["opt_level"] == "0");
+    let unoptimized = linked.values().filter(|unit| unit["profile"]["opt_level"] != "2");
     let names = unoptimized.map(|unit| text_of(&unit["target"], "name")).collect();
     (graph["units"][root]["profile"].clone(), names)
 }
@@ -34,18 +34,9 @@ fn is_stripped(binary: &Value) -> bool {
 }
 
 #[test]
-fn release_is_stripped_and_leaves_only_startup_kms_and_sql_planning_code_unoptimized() {
-    let (binary, mut unoptimized) = resolve("release");
+fn release_is_stripped_and_fully_optimized() {
+    let (binary, unoptimized) = resolve("release");
     assert!(is_stripped(&binary), "{binary}");
-    let allowed = ["aws_config", "aws_runtime", "aws_sdk_", "aws_smithy_", "clap_"];
-    unoptimized.retain(|name| !allowed.iter().any(|prefix| name.starts_with(prefix)));
-    // None of these processes the rows of a query.
-    let sql = "arrow_csv arrow_ipc arrow_json bigdecimal chrono_tz csv csv_core datafusion datafusion_catalog \
-        datafusion_catalog_listing datafusion_datasource datafusion_datasource_arrow datafusion_datasource_csv \
-        datafusion_datasource_json datafusion_expr datafusion_functions_nested datafusion_functions_table \
-        datafusion_optimizer datafusion_physical_expr_adapter datafusion_physical_optimizer datafusion_pruning \
-        datafusion_session datafusion_sql flatbuffers lz4_flex sqlparser";
-    unoptimized.retain(|name| !sql.split(' ').any(|allowed| allowed == name));
     assert_eq!(unoptimized, [""; 0]);
 }
 
