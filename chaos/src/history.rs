@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use imbl::ordmap::DiffItem;
-use only1mcp_apply::dispatch::Apply as _;
+use only1mcp_apply::Apply as _;
 use only1mcp_domain::activity::{Batch, Record};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;

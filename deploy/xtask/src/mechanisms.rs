@@ -1,5 +1,5 @@
-//! Finds product code that reimplements atomic file writes, backoff or outbound connections. Clippy cannot ban these
-//! calls, because tests and tools use them freely.
+//! Finds product code that reimplements a shared mechanism, such as atomic file writes. Clippy cannot ban these
+//! forms, because tests and tools use them freely.
 
 /// The files that may rename: the mechanism itself; log rotation, which replaces no content; and the sandbox directory,
 /// whose files need not survive a crash.
@@ -9,6 +9,9 @@ const MAY_RENAME: [&str; 4] = [
     "api/protection/sandbox/src/packages/mirror.rs",
     "api/delivery/sinks/src/receiver/file.rs",
 ];
+/// These do not depend on the domain.
+const MAY_WRITE_HEX: [&str; 3] = ["api/identity/ldap/", "node/outbound/", "storage/history/sql/"];
+const TIME_UNITS: [&str; 3] = ["const DAY_MS: u64", "const HOUR_MS: u64", "const MINUTE_MS: u64"];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
 const CLIENTS: [&str; 4] = ["client::legacy", "hyper_rustls", "reqwest::", "load_native_certs"];
 const DELAYS: [&str; 5] = ["backoff", "delay", "interval", "pause", "wait"];
@@ -33,6 +36,12 @@ fn violation(name: &str, line: &str) -> Option<&'static str> {
     if CLIENTS.iter().any(|client| line.contains(client)) && !name.starts_with("node/outbound/") {
         return Some("builds a client; use only1mcp_outbound, which applies the proxy and trust settings");
     }
+    if line.contains(":02x}\"))") && !MAY_WRITE_HEX.iter().any(|directory| name.starts_with(directory)) {
+        return Some("encodes bytes by hand; use only1mcp_domain::hex");
+    }
+    if TIME_UNITS.iter().any(|unit| line.contains(unit)) && name != "raft/domain/src/time.rs" {
+        return Some("defines a unit of time; use only1mcp_domain::time");
+    }
     let mut doubled = DOUBLINGS.iter().filter_map(|doubling| line.split_once(doubling));
     doubled
         .any(|(operand, _)| DELAYS.iter().any(|delay| operand.ends_with(delay)))
@@ -50,6 +59,8 @@ mod tests {
             ("use hyper_util::client::legacy::Client;", "only1mcp_outbound"),
             ("file.persist(path)?;", "atomic_file"),
             ("pause = pause.saturating_mul(2).min(MAX);", "Backoff"),
+            (r#"id.iter().map(|byte| format!("{byte:02x}")).collect()"#, "only1mcp_domain::hex"),
+            ("const DAY_MS: u64 = 86_400_000;", "only1mcp_domain::time"),
             ("wait = (wait * 2).min(MAX);", "Backoff"),
         ] {
             let broken = broken_rules("node/src/a.rs", format!("\n{line}").as_bytes());

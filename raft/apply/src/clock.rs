@@ -60,11 +60,11 @@ fn advance_to(state: &mut State, time: TimestampMs) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use only1mcp_domain::ids::NodeId;
-    use only1mcp_domain::model::NodeRecord;
-    use only1mcp_domain::model::NodeRole;
+    use only1mcp_domain::model::{NodeRecord, NodeRole};
     use only1mcp_domain::state::Versioned;
+
+    use super::*;
 
     fn state(clocks: &[Option<u64>]) -> State {
         let mut state = State::default();

@@ -44,7 +44,7 @@ mod member;
 mod memory;
 mod open_calls;
 mod past;
-pub mod people;
+mod people;
 mod purge;
 mod recheck;
 mod records;

@@ -1,5 +1,5 @@
 //! All commands that change the replicated state, as data. The proposer computes salts, ids, key hashes and zone
-//! checks, and sends them as values. Each command is applied in the file of `apply/` that its section names.
+//! checks, and sends them as values. Each command is applied in the file of `raft/apply/src` that its section names.
 
 use std::net::IpAddr;
 
@@ -118,25 +118,25 @@ pub struct Origin {
 )]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Command {
-    // apply/cluster.rs
+    // cluster.rs
     FormCluster(FormCluster),
     SetSettings {
         settings: ClusterSettings,
         if_revision: Option<u64>,
     },
     CreateJoinToken(JoinToken),
-    // apply/epoch.rs
+    // epoch.rs
     BeginEpoch(Box<BeginEpoch>),
     NoteBackup(BackupNote),
-    // apply/backup.rs
+    // backup.rs
     RecordBackup(Box<crate::model::BackupReport>),
-    // apply/archive_key.rs
+    // archive_key.rs
     RotateArchiveKey {
         /// The number that the key gets, so that a repeated proposal adds nothing.
         number: u32,
         key: Secret32,
     },
-    // apply/member.rs
+    // member.rs
     RegisterNode(RegisterNode),
     /// Registers a node that the proposer has found at an address of its list of peers. It needs no token.
     AdmitListed {
@@ -175,10 +175,10 @@ pub enum Command {
         node: NodeId,
     },
 
-    // apply/clock_adjustment.rs; feature level 27
+    // clock_adjustment.rs; feature level 27
     AdjustClock(crate::model::ClockAdjustment),
 
-    // apply/activity.rs
+    // activity.rs
     OpenIncarnation {
         node: NodeId,
     },
@@ -188,20 +188,20 @@ pub enum Command {
         node: NodeId,
     },
 
-    // apply/records/
+    // records/
     /// Creates, changes or deletes one record.
     Record(RecordCommand),
     /// Several such changes: all of them, or none. Feature level 9.
     Change(Changes),
 
-    // apply/kinds/tenant.rs
+    // kinds/tenant.rs
     SetTenantStatus {
         tenant: TenantId,
         status: TenantStatus,
         if_revision: Option<u64>,
     },
 
-    // apply/kinds/api_key.rs
+    // kinds/api_key.rs
     /// The old key stays valid until `overlap_until`.
     RotateApiKey {
         old: ApiKeyId,
@@ -218,7 +218,7 @@ pub enum Command {
         key: ApiKey,
     },
 
-    // apply/people/
+    // people/
     /// Completes the login of a user who authenticated at an identity provider. Feature level 10.
     LogIn(Box<NewLogin>),
     RenewLogin(Box<Renewal>),
@@ -232,46 +232,46 @@ pub enum Command {
         principal: PrincipalId,
     },
 
-    // apply/kinds/tool_pin.rs and upstream_login.rs; feature level 14
+    // kinds/tool_pin.rs and upstream_login.rs; feature level 14
     RecordTools(ToolObservation),
     KeepTokens(Box<TokenChange>),
 
-    // apply/kinds/alert_instance.rs; feature level 15
+    // kinds/alert_instance.rs; feature level 15
     ReportAlertEvaluation(Box<crate::model::AlertEvaluation>),
 
-    // apply/kinds/schedule_state.rs; feature level 21
+    // kinds/schedule_state.rs; feature level 21
     RequestRun(crate::model::RunRequest),
     RecordRun(Box<crate::model::RunResult>),
 
-    // apply/kinds/check_result.rs; feature level 24
+    // kinds/check_result.rs; feature level 24
     RecordChecks(Box<crate::model::CheckReport>),
 
-    // apply/approvals/; feature level 17
+    // approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),
-    // apply/reviews/; feature level 24
+    // reviews/; feature level 24
     Review(crate::model::ReviewCommand),
-    // apply/force_close.rs
+    // force_close.rs
     /// Posts in full what is lent to a node that is thought lost: from one account, or (`None`) from all.
     ForceClose {
         node: NodeId,
         account: Option<AccountKey>,
     },
 
-    // apply/cost.rs
+    // cost.rs
     /// Takes back what a cost record posted, once for each record.
     CorrectCost(Box<CorrectCost>),
 
-    // apply/corrections.rs
+    // corrections.rs
     /// Refunds, reprices or restores cost records.
     CorrectCosts(Box<crate::cost::CorrectCosts>),
 
-    // apply/earlier_usage.rs
+    // earlier_usage.rs
     PostOpeningBalances(Box<crate::ledger::OpeningBalances>),
 
-    // apply/kinds/closed_month.rs
+    // kinds/closed_month.rs
     CloseMonth(Box<crate::model::CloseMonth>),
 
-    // apply/kinds/upstream.rs
+    // kinds/upstream.rs
     SetUpstreamEnabled {
         tenant: TenantId,
         upstream: UpstreamId,
@@ -288,11 +288,11 @@ pub enum Command {
         enabled: bool,
     },
 
-    // apply/homes.rs; feature level 36
+    // homes.rs; feature level 36
     ClaimHome(Box<crate::model::ClaimHome>),
     DeleteHomes(Box<crate::model::DeleteHomes>),
 
-    // apply/kinds/webhook.rs
+    // kinds/webhook.rs
     /// Disables a webhook because its receiver refuses deliveries. Sent by the holder of the webhook's job; `fence` is
     /// the `assigned_at` of its assignment. Feature level 8.
     DisableWebhook {
@@ -303,7 +303,7 @@ pub enum Command {
         revision: u64,
         why: String,
     },
-    // apply/singleton_job.rs
+    // singleton_job.rs
     /// Assigns a singleton job to a node. Sent by the leader; `after` is the fence that it saw.
     AssignJob {
         job: JobId,
@@ -312,7 +312,7 @@ pub enum Command {
     },
     AdvanceJob(JobProgress),
 
-    // apply/subject.rs
+    // subject.rs
     /// Keys for users that have none yet.
     AddSubjectKeys(Vec<SubjectKey>),
     /// Announces that a member has made the key of the next generation.
@@ -344,7 +344,7 @@ pub enum Command {
     /// Restores the keys of users in a cluster that was restored from a backup. They are kept apart from the backup.
     AdoptKeys(Box<AdoptKeys>),
 
-    // apply/retention.rs
+    // retention.rs
     /// Sets how many days each class of audit events is kept. Feature level 5.
     SetRetention {
         days: RetentionDays,
@@ -359,13 +359,13 @@ pub enum Command {
         drop: Box<PayloadDrop>,
     },
 
-    // apply/purge.rs
+    // purge.rs
     /// Begins to delete the data of a closed tenant. Feature level 25.
     PurgeTenant {
         tenant: TenantId,
     },
 
-    // apply/session.rs
+    // session.rs
     CloseMcpSession {
         tenant: TenantId,
         session: McpSessionId,
@@ -373,7 +373,7 @@ pub enum Command {
     },
 }
 
-/// Creates, changes or deletes one record. `apply/records/command.rs` says what each of these does.
+/// Creates, changes or deletes one record. `raft/apply/src/records/command.rs` says what each of these does.
 #[derive(Clone, PartialEq, Debug)]
 pub enum RecordCommand {
     CreateTenant(Box<Tenant>),

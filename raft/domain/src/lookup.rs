@@ -1,5 +1,5 @@
 //! Indexes that are derived from the records of the state. They are never stored: they are rebuilt from the records,
-//! and updated by the only code that writes them (`apply/records/store.rs`, `apply/store.rs`).
+//! and updated by the only code that writes them (`records/store.rs`, `state/indexed.rs`).
 
 mod decoys;
 mod departed;
@@ -30,7 +30,7 @@ pub struct Lookup {
     pub(crate) keys_of: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Keys that are used with tokens, by tenant and issuer.
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
-    /// Keys with a final date, by the principal who issued them, see `apply/escalation/temporary_keys.rs`.
+    /// Keys with a final date, by the principal who issued them, see `raft/apply/src/escalation/temporary_keys.rs`.
     pub temporary_keys_by: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Links of users to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
@@ -50,7 +50,7 @@ pub struct Lookup {
     pub(crate) domains: OrdMap<String, TenantId>,
     /// The number of records of each kind, by its name, and tenant.
     pub(crate) records_in: OrdMap<(&'static str, TenantId), u64>,
-    /// The bytes that the records of each tenant take, see `apply/storage.rs`.
+    /// The bytes that the records of each tenant take, see `raft/apply/src/storage.rs`.
     pub(crate) bytes_in: OrdMap<TenantId, u64>,
     /// The user that each key belongs to. Erased users have none.
     pub(crate) subject_of: OrdMap<SubjectKeyId, (TenantId, PrincipalId)>,

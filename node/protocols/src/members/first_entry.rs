@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use only1mcp_apply::dispatch::Apply as _;
+use only1mcp_apply::Apply as _;
 use only1mcp_config::NodeConfig;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, FormCluster, Secret32};

@@ -6,7 +6,7 @@ mod ask;
 mod decide;
 mod dependencies;
 mod expiry;
-pub mod grants;
+pub(crate) mod grants;
 mod step;
 
 pub use ask::offer_for;

@@ -8,7 +8,7 @@
 pub(super) mod credentials;
 pub(super) mod entitlement;
 mod exemptions;
-pub mod issuer;
+pub(crate) mod issuer;
 pub(super) mod offers;
 pub(super) mod own_rules;
 pub(super) mod records;

@@ -1,4 +1,4 @@
-//! Access reviews: which grants are reviewed, by whom, and how often. `apply/reviews/` runs their campaigns.
+//! Access reviews: which grants are reviewed, by whom, and how often. `reviews/` runs their campaigns.
 
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};

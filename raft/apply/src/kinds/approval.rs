@@ -1,4 +1,4 @@
-//! Approvals as records, and how they are found. Their steps are in `apply/approvals/`.
+//! Approvals as records, and how they are found. Their steps are in `approvals/`.
 
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Approval, ApprovalSubject, Permission};

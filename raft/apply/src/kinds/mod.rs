@@ -1,8 +1,8 @@
-//! The record kinds, one file each: name, wording, replay impact, validation, permission, limit and event description.
-//! The types are in `model`; the shared mechanism is in `apply/records/`.
+//! The record kinds, one file each: validation, permission, side effects and event description.
+//! The types are in the domain's `model`; the shared mechanism is in `records/`.
 
 mod access_offer;
-pub mod access_review;
+pub(crate) mod access_review;
 pub(crate) mod agreement;
 pub(crate) mod alert;
 pub(crate) mod alert_instance;

@@ -1,4 +1,4 @@
-//! The retention policy: the days of `apply/retention.rs` as a record, so that files and forms can set them.
+//! The retention policy: the days of `retention.rs` as a record, so that files and forms can set them.
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;

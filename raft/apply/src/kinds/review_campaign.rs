@@ -1,4 +1,4 @@
-//! The campaigns of access reviews, as records. Only `apply/reviews/` writes them.
+//! The campaigns of access reviews, as records. Only `reviews/` writes them.
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;

@@ -2,9 +2,9 @@
 
 pub(super) mod administrators;
 pub(super) mod ending;
-pub mod expiry;
+pub(crate) mod expiry;
 mod extended_roles;
-pub mod groups;
+pub(crate) mod groups;
 pub(super) mod leftovers;
 pub(super) mod login;
 pub(super) mod own_key;

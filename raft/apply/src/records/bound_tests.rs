@@ -11,7 +11,7 @@ use only1mcp_domain::price::{ExchangeRate, Metering, PriceEntry};
 use only1mcp_domain::records::RecordUsage;
 use only1mcp_domain::state::{Cluster, State, Versioned};
 
-use crate::records::check_capacity;
+use crate::records::{Kind, check_capacity};
 
 fn at_level(feature_level: u32) -> State {
     let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };

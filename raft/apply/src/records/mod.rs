@@ -1,8 +1,8 @@
 //! The mechanism shared by all record kinds: it checks authority and limits, and stores, versions, describes and
-//! deletes records. The rules of each kind are in `apply/kinds/`.
+//! deletes records. The rules of each kind are in `kinds/`.
 //!
-//! Start at `kind.rs` (the rules that a kind defines), then `write.rs` (create, update and delete). `model/record.rs`
-//! lists all kinds.
+//! Start at `kind.rs` (the rules that a kind defines), then `write.rs` (create, update and delete). The domain's
+//! `model/record.rs` lists all kinds.
 
 #[cfg(test)]
 mod bound_tests;

@@ -5,7 +5,7 @@
 pub(super) mod calendar;
 mod lifecycle;
 mod outcome;
-pub mod scope;
+pub(crate) mod scope;
 mod step;
 
 pub(super) use lifecycle::{Before, advance, follow_grants};

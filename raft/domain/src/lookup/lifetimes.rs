@@ -1,4 +1,4 @@
-//! Orders records by the time at which they end, so that `apply/records/sweep.rs` finds the next one without a scan.
+//! Orders records by the time at which they end, so that `raft/apply/src/records/sweep.rs` finds the next one without a scan.
 
 use imbl::OrdSet;
 

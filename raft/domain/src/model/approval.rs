@@ -5,8 +5,7 @@ use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantI
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{Confidential, ExposingCall, Glob, KindGroup, KindInfo, ReplayImpact};
-use crate::records::record::Keyed as _;
-use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
+use crate::records::{CountBound, Keyed as _, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// Who may decide. If no role or principal is named, anyone with `RoleAssign`.

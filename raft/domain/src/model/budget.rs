@@ -5,8 +5,7 @@ use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
 use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
-use crate::records::record::Keyed as _;
-use crate::records::{CountBound, Record, sum, texts};
+use crate::records::{CountBound, Keyed as _, Record, sum, texts};
 use crate::time::TimestampMs;
 
 /// The quantity that a limit counts.

@@ -3,8 +3,7 @@
 use crate::ids::{ApiKeyId, CallId, PrincipalId, RecordId, TenantId};
 use crate::lookup::Lookup;
 use crate::model::{FlowLabel, FlowLabels, KindGroup, KindInfo, ReplayImpact, calls_bytes};
-use crate::records::record::Keyed as _;
-use crate::records::{CountBound, Record, sum, texts};
+use crate::records::{CountBound, Keyed as _, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 

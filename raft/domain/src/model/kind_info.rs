@@ -1,5 +1,5 @@
-//! What files, the console and policy replay know about a record kind. Each kind declares it once, as `INFO` in its file
-//! in `apply/kinds/`.
+//! What files, the console and policy replay know about a record kind. Each kind declares it once, as `INFO` beside
+//! its type.
 
 /// The declaration of a record kind. Only `name` is stored and hashed; the rest may change without a feature level.
 /// Lists of fields are separated by spaces.

@@ -6,8 +6,7 @@ use crate::ids::{PrincipalId, ProjectId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{KindGroup, KindInfo, Personal, ReplayImpact};
-use crate::records::record::Keyed as _;
-use crate::records::{CountBound, Record, sum, texts};
+use crate::records::{CountBound, Keyed as _, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
 

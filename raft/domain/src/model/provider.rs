@@ -11,7 +11,7 @@ use crate::records::references::{Reference, to_principals, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
-/// An identity provider. `apply/kinds/provider/protocol.rs` lists the fields of each type.
+/// An identity provider. `provider_fields.rs` lists the fields of each type.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Provider {
     pub tenant: TenantId,

@@ -7,9 +7,8 @@ use crate::ids::{GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lifetime, Lookup, set_member};
 use crate::model::{KindGroup, KindInfo, ReplayImpact, named};
-use crate::records::record::Keyed as _;
 use crate::records::references::{Reference, to_principals};
-use crate::records::{CountBound, Record, sum, texts};
+use crate::records::{CountBound, Keyed as _, Record, sum, texts};
 use crate::time::TimestampMs;
 
 // `apply` causes these events, so no proposer signs them. Released verifiers accept that for actions under `admin.`.

@@ -25,7 +25,7 @@ pub struct Role {
     pub created_by: String,
 }
 
-/// Returns the specification's built-in roles, as adjusted by the design ("Access rules in short").
+/// Returns the built-in roles.
 pub fn built_in_roles() -> Vec<Role> {
     let role = |id: &str, name: &str, description: &str, permissions: Vec<Permission>| {
         let id = RoleId::new(id).ok()?;

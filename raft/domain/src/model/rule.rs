@@ -6,9 +6,8 @@ use crate::ids::{PrincipalId, RoleId, RuleId, TenantId};
 use crate::limits;
 use crate::lookup::{Lifetime, Lookup};
 use crate::model::{Approvers, CallConditions, Glob, KindGroup, KindInfo, ReplayImpact};
-use crate::records::record::Keyed as _;
 use crate::records::references::{Reference, to_approvers, to_principals, to_roles};
-use crate::records::{CountBound, Record, conditions_bytes, sum, texts};
+use crate::records::{CountBound, Keyed as _, Record, conditions_bytes, sum, texts};
 use crate::time::TimestampMs;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

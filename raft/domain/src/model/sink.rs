@@ -10,7 +10,7 @@ use crate::records::references::{Reference, to_filtered};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::{State, Versioned};
 
-/// `apply/kinds/sink/types.rs` lists the fields of each type.
+/// `sink_fields.rs` lists the fields of each type.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Sink {
     pub tenant: TenantId,

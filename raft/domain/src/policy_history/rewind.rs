@@ -2,8 +2,7 @@
 
 use crate::ids::{Revision, TenantId};
 use crate::model::{AnyRecord, PreviousRecord, Rewind};
-use crate::records::key::Key as _;
-use crate::records::{KindVisitor, Record, visit_kind};
+use crate::records::{Key as _, KindVisitor, Record, visit_kind};
 use crate::state::{State, Versioned};
 
 impl Rewind {

@@ -7,7 +7,7 @@ use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::lookup::of_tenant;
 use crate::model::{AccessReview, Grant, Principal, PrincipalKind, RecordName, ReviewCampaign};
 use crate::query::holdings::is_past;
-use crate::records::record::Keyed as _;
+use crate::records::Keyed as _;
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
 

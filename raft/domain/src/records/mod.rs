@@ -1,9 +1,9 @@
 //! How records of any kind are stored, indexed and read. `model/record.rs` lists the kinds, and each implements
 //! [`Record`] beside its type.
 
-pub mod key;
+mod key;
 mod read;
-pub mod record;
+mod record;
 pub(crate) mod references;
 mod size;
 mod store;

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::{self, Lookup, set_member};
 use crate::model::{Approvers, Principal, Role};
-use crate::records::Record;
-use crate::records::key::Key as _;
+use crate::records::{Key as _, Record};
 use crate::state::State;
 
 /// The tenant of a referenced record, and `KIND ID`.

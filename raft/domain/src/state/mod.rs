@@ -100,7 +100,7 @@ pub struct State {
     pub raised: OrdMap<(TenantId, MeteringId), Amounts>,
     pub month_usage: MonthUsage,
     /// The cost records that were corrected, by tenant, audit index and part, with the time at which each was posted.
-    /// The time is 0 for corrections below feature level 19. Batches share one mark: see `apply/corrections.rs`.
+    /// The time is 0 for corrections below feature level 19. Batches share one mark: see `raft/apply/src/corrections.rs`.
     pub corrected: OrdMap<(TenantId, AuditIndex, u32), TimestampMs>,
     pub webhooks: OrdMap<(TenantId, WebhookId), Versioned<Webhook>>,
     /// Records of the kinds without a table of their own.
