@@ -134,7 +134,7 @@ mod tests {
         // Later kinds follow these.
         assert!(groups().join(" ").starts_with(
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
-             exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogs sinks alerts \
+             exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
              projects masks access_offers attributions statement_policies schedules dashboards inspection_rules \
              inspection_exemptions checkers network_rules tool_labels decoys recording_rules frameworks retention_policies incidents \
              data_declarations agreements evidence_documents access_reviews processing_activities model_aliases"

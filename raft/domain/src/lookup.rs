@@ -49,7 +49,7 @@ pub struct Lookup {
     /// Tenants by custom domain.
     pub(crate) domains: OrdMap<String, TenantId>,
     /// The number of records of each kind, by its name, and tenant.
-    pub(crate) records_in: OrdMap<(&'static str, TenantId), u64>,
+    pub records_in: OrdMap<(&'static str, TenantId), u64>,
     /// The bytes that the records of each tenant take, see `raft/apply/src/storage.rs`.
     pub(crate) bytes_in: OrdMap<TenantId, u64>,
     /// The user that each key belongs to. Erased users have none.

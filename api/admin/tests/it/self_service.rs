@@ -176,7 +176,7 @@ async fn upstreams_and_servers_are_shown_only_to_those_who_see_their_tools() {
         "upstreams:
   - {id: wiki, transport: {http: 'https://wiki.example/mcp'}, oauth: {flow: login, address: 'https://mcp.example'}}
 virtual_servers: [{id: docs, upstream: wiki}]
-catalogs: [{address: 'https://mcp.example'}]",
+catalogues: [{address: 'https://mcp.example'}]",
     )
     .await;
     world.make_principal("acme", "eve").await;

@@ -65,7 +65,7 @@ impl<'a> Server<'a> {
         self.get_as(self.key, path)
     }
 
-    /// Like [`Server::get`], with another key. It follows one redirect.
+    /// Like `Server::get`, with another key. It follows one redirect.
     pub fn get_as(&self, key: &str, path: &str) -> Option<String> {
         let mut response = self.respond(key, path)?;
         let mut headers = response.lines().take_while(|line| !line.is_empty());

@@ -8,7 +8,7 @@ use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
 use only1mcp_domain::model::*;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::price::{ExchangeRate, Metering, PriceEntry};
-use only1mcp_domain::records::RecordUsage;
+use only1mcp_domain::records::{Record as _, RecordUsage};
 use only1mcp_domain::state::{Cluster, State, Versioned};
 
 use crate::records::{Kind, check_capacity};

@@ -1,4 +1,4 @@
-//! Deletes records some time after they have ended: see [`Kind::lifetime`]. Until then they can be listed and renewed.
+//! Deletes records some time after they have ended: see `Record::lifetime`. Until then they can be listed and renewed.
 //!
 //! A sweep leaves no event, because it changes no decision and no price. The events that wrote the record describe it.
 

@@ -79,7 +79,7 @@ impl Ledger {
         Some(true)
     }
 
-    pub(crate) fn set_account(&mut self, key: AccountKey, account: Account) {
+    pub fn set_account(&mut self, key: AccountKey, account: Account) {
         let end = account.end;
         if self.accounts.insert(key.clone(), account).is_none() {
             let count = self.in_tenant.get(&key.tenant).copied().unwrap_or(0);

@@ -171,7 +171,7 @@ impl Record for ApiKey {
         .read_only("A key is created for a person or service account, and can then be rotated or revoked.")
         .page("keys")
         .impact(ReplayImpact::Everything);
-    /// The limit is per principal; see [`check_capacity`].
+    /// The limit is per principal; see `check_capacity`.
     const BOUND: CountBound = (|_| usize::MAX, "api keys in one tenant");
 
     fn size_bytes(&self) -> usize {

@@ -49,7 +49,7 @@ impl Record for Grant {
         .columns("projects starts_at expires_at created_at created_by")
         .main("principal role starts_at expires_at projects")
         .impact(ReplayImpact::Scoped);
-    /// The limit is per principal; see [`Kind::check`].
+    /// The limit is per principal; `apply` checks it.
     const BOUND: CountBound = (|_| usize::MAX, "grants in one tenant");
 
     fn size_bytes(&self) -> usize {

@@ -19,7 +19,7 @@ impl State {
         })
     }
 
-    /// Returns the audit index before which records can only be corrected by [`CorrectCosts`]; 0 if there is none.
+    /// Returns the audit index before which records can only be corrected by `CorrectCosts`; 0 if there is none.
     pub fn batch_corrected_before(&self, tenant: &TenantId) -> AuditIndex {
         if self.feature_level() < limits::FEATURE_LEVEL_COST_BASIS {
             return AuditIndex(0);

@@ -60,7 +60,7 @@ pub fn operator() -> Actor {
     actor("system", "root", Some("key-root"), Via::ApiKey)
 }
 
-/// A principal that authenticated with the key from [`World::with_acme`].
+/// A principal that authenticated with the key from `World::with_acme`.
 pub fn by_key(tenant: &str, principal: &str) -> Actor {
     actor(tenant, principal, Some(&format!("key-{principal}")), Via::ApiKey)
 }
@@ -295,7 +295,7 @@ pub fn caller(tenant: &str, principal: &str) -> Caller {
     }
 }
 
-/// `dev` calls a tool of `files`, as the state of [`World::with_acme`] allows.
+/// `dev` calls a tool of `files`, as the state of `World::with_acme` allows.
 pub fn admission(revision: Revision) -> Admission {
     Admission {
         call: CallId([1; 16]),

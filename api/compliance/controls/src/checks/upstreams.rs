@@ -28,7 +28,7 @@ pub(crate) const DRIFT: Definition = Definition {
             id: "unpinned",
             status: NotMet,
             finding: "These upstreams are not pinned, so changes of their tools go unnoticed: {}.",
-            remedy: "Set `pin_tools: true` in the tenant's catalog record, and remove them from \
+            remedy: "Set `pin_tools: true` in the tenant's catalogue record, and remove them from \
                      `unpinned`.",
             find: |subject| {
                 mcp_upstreams(subject, |one| one.tenant == *subject.tenant && !subject.state.is_pinned(one))
@@ -38,7 +38,7 @@ pub(crate) const DRIFT: Definition = Definition {
             id: "shared_unpinned",
             status: NotMet,
             finding: "These shared upstreams are not pinned, so changes of their tools go unnoticed: {}.",
-            remedy: "An operator must pin them in the catalog record of `system`, or leave them out of \
+            remedy: "An operator must pin them in the catalogue record of `system`, or leave them out of \
                      the tenant's `shared_upstreams`.",
             find: |subject| {
                 mcp_upstreams(subject, |one| one.tenant != *subject.tenant && !subject.state.is_pinned(one))

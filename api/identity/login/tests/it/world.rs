@@ -27,8 +27,6 @@ use tower::ServiceExt as _;
 
 use crate::records;
 
-/// When the records of a new cluster were made.
-pub const START_MS: u64 = 1_700_000_000_000;
 pub const SITE: &str = "http://127.0.0.1:7100";
 pub const ISSUER: &str = "http://127.0.0.1:7100/t/system";
 pub const BACK: &str = "http://127.0.0.1:4711/back";
