@@ -64,6 +64,7 @@ fn hint(code: &str) -> Option<&'static str> {
         "NOT_READ" => "run the command again with its output in a file, and read that",
         "SQL_INVALID" => "`ctl sql --tables` describes the tables and their columns",
         "SQL_TIMEOUT" => "read a shorter period, or allow up to ten minutes with --timeout 10m",
+        "Unimplemented" => "the node's version lacks this request: upgrade the cluster first",
         "PAGE_TOKEN_STALE" => "the list took too long to read: run the command again",
         _ => return None,
     })
@@ -84,6 +85,7 @@ mod tests {
         let text = describe(&status);
         assert!(text.starts_with("error: the outcome is unknown (OUTCOME_UNKNOWN)"), "{text}");
         assert!(text.contains("command_id: abab") && text.contains("--command-id"), "{text}");
+        assert!(describe(&Status::unimplemented("")).contains("upgrade the cluster"));
         let not_found = |facts: &[(&str, &str)]| {
             let facts = facts.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
             let details = ErrorDetails::with_error_info(

@@ -115,6 +115,7 @@ async fn create_node(config: &NodeConfig, backup: &Backup, output: Output) -> an
     let timing = only1mcp_consensus::Timing::of_settings(settings);
     let mut identity = Identity::new(node, settings.cluster_name.clone(), timing, Vec::new());
     identity.belong_to(&config.name, &directory)?;
+    identity.raise_format(settings.feature_level);
     identity.write(&directory)?;
     stores::end(&directory)?;
     Box::pin(tenant_keys::warn_of_locked(config, &state)).await;

@@ -11,6 +11,7 @@ use only1mcp_node_protocols::encryption::unseal::{self, Unsealed};
 use only1mcp_node_protocols::erasure::GenerationStore;
 use only1mcp_node_protocols::listed::{certificate, seek};
 use only1mcp_node_protocols::listener::listen;
+use only1mcp_node_protocols::members::feature_level::StoredLevel;
 use only1mcp_node_protocols::members::identity::Identity;
 use only1mcp_node_protocols::members::{first_entry, form, join, leave, timing_change};
 use only1mcp_node_protocols::phase::Phase;
@@ -41,6 +42,7 @@ mod founding;
 
 const CONNECT_MS_MAX: u64 = 2_000;
 const ASKED_MAX: usize = 16;
+const LEVEL_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// A stalled disk must not delay the exit.
 const LAST_REPAIR_TIMEOUT: Duration = Duration::from_secs(2);
 const SEEKS: &str = "forms its cluster with the listed peers, and needs no `init`: see /health";
@@ -304,6 +306,8 @@ impl Node {
 
     async fn run_member(mut self, member: Member, ended: impl Future<Output = ()>) -> anyhow::Result<Next> {
         self.readiness.next_start().lock().personal = Arc::downgrade(&member.personal);
+        let mut stored_level = StoredLevel::default();
+        stored_level.update(&member.handle, &self.directory);
         self.readiness.set(Phase::Serving);
         tracing::info!(node = %member.handle.node(), "serving");
         let patience = Duration::from_millis(self.config.shutdown_ms);
@@ -330,8 +334,10 @@ impl Node {
         ));
         loop {
             tokio::select! {
+                () = tokio::time::sleep(LEVEL_CHECK_INTERVAL) => stored_level.update(&member.handle, &self.directory),
                 () = &mut ended => {
                     tracing::info!("shutting down");
+                    stored_level.update(&member.handle, &self.directory);
                     self.readiness.set(Phase::Draining);
                     return member.stop(Instant::now() + patience, &self.front).await.map(|()| Next::End);
                 }

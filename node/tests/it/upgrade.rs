@@ -1,8 +1,11 @@
 //! Two versions in one cluster. The older version is this binary with a lower highest feature level, which alone
 //! decides what a version can do.
 
+use only1mcp_storage::DataDirectory;
+use serde_json::Value;
+
 use crate::audit::assert_same_chain;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, eventually};
 use crate::joining::{prepare, token};
 use crate::load::Load;
 
@@ -52,6 +55,20 @@ async fn two_versions_serve_together_in_one_cluster() {
     let answers = load.end().await;
     assert_eq!(answers.refused, Vec::<String>::new());
     assert_same_chain(&cluster, &[1, 2, 3], &answers.receipts).await;
+
+    // Released versions read only format 1. They would discard the rows that they cannot decode.
+    cluster.keep_demo();
+    for number in 1..=3 {
+        restart_as(&mut cluster, number, &[]).await;
+    }
+    let format = |number: usize| {
+        let directory = DataDirectory::unlocked(cluster.path(&format!("node-{number}")));
+        serde_json::from_slice::<Value>(&directory.identity().unwrap().unwrap()).unwrap()["format"].clone()
+    };
+    assert_eq!([1, 2, 3].map(format), [1; 3]);
+    eventually("the level is raised", async || finish(&cluster).await > 1).await;
+    let newest = level(&cluster).await;
+    eventually("every directory names the level", async || [1, 2, 3].map(format) == [newest; 3]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

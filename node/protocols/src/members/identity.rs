@@ -3,11 +3,16 @@
 use anyhow::Context as _;
 use only1mcp_consensus::{Seed, Timing};
 use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_storage::DataDirectory;
 use serde::{Deserialize, Serialize};
 
+use super::feature_level::feature_level_max;
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Identity {
+    /// 1, or from feature level 36 the cluster's level. Older versions then stop here. They would otherwise take rows
+    /// that they cannot decode for damage, and discard them.
     pub format: u32,
     pub node: u64,
     /// The name in the node's certificate. Empty in directories that were made before this field existed.
@@ -56,13 +61,26 @@ impl Identity {
     pub fn read(directory: &DataDirectory) -> anyhow::Result<Option<Self>> {
         let Some(bytes) = directory.identity()? else { return Ok(None) };
         let identity: Self = serde_json::from_slice(&bytes).context("the identity file is not readable")?;
-        anyhow::ensure!(identity.format == FORMAT, "the identity file has format {}", identity.format);
+        let (level, known) = (identity.format, feature_level_max());
+        anyhow::ensure!(
+            level <= known,
+            "the cluster is at feature level {level}, and this version knows levels up to {known}: start a newer one"
+        );
         Ok(Some(identity))
     }
 
     pub fn write(&self, directory: &DataDirectory) -> anyhow::Result<()> {
         directory.write_identity(&serde_json::to_vec_pretty(self)?)?;
         Ok(())
+    }
+
+    /// Notes the cluster's feature level. Returns whether that changed the identity.
+    pub fn raise_format(&mut self, level: u32) -> bool {
+        let is_raised = level >= FEATURE_LEVEL_TRANSPARENCY && level > self.format;
+        if is_raised {
+            self.format = level;
+        }
+        is_raised
     }
 
     /// Binds the directory to the node of that name.
@@ -136,6 +154,20 @@ mod tests {
         let read = Identity::read(&directory).unwrap().unwrap();
         assert_eq!((read.node, read.timing(), read.promised_ms_max), (3, timing, 1_000));
         assert_eq!((read.seeds()[0].node, read.took_part), (NodeId(1), true));
+    }
+
+    #[test]
+    fn directory_of_a_newer_feature_level_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        let directory = DataDirectory::open(directory.path()).unwrap();
+        let timing = Timing { heartbeat_ms: 100, election_ms_min: 500, election_ms_max: 1_000 };
+        let mut identity = Identity::new(NodeId(2), "one".into(), timing, Vec::new());
+        assert!(!identity.raise_format(35), "a rollback must stay possible");
+        for (level, is_read) in [(feature_level_max(), true), (feature_level_max() + 1, false)] {
+            assert!(identity.raise_format(level));
+            identity.write(&directory).unwrap();
+            assert_eq!(Identity::read(&directory).is_ok(), is_read, "{level}");
+        }
     }
 
     #[test]
