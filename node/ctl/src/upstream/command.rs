@@ -37,7 +37,7 @@ pub(crate) enum Command {
     ///
     /// Without options, the process may read the system's files, its own installation and what its arguments name, write
     /// its own home directory, and connect to port 443. No option opens the node's keys, data, configuration or control
-    /// socket. The options replace all earlier ones.
+    /// socket. The options replace all earlier ones, except that --home and --pass-roots alone change nothing else.
     Sandbox(Box<SetSandboxArgs>),
     /// Deletes the home directories of an upstream with a command, and restarts its processes.
     ///

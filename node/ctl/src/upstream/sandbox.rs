@@ -56,7 +56,8 @@ pub(crate) struct SandboxArgs {
     /// Remove port 443, which launchers such as npx need to download a server.
     #[arg(long)]
     deny_https: bool,
-    /// Whose data its home directory holds. A new upstream's is private; a stored one keeps its setting.
+    /// Whose data its home directory holds. A new upstream's is private; a stored one keeps its setting. A change
+    /// moves no data.
     #[arg(long, value_name = "MODE")]
     home: Option<Home>,
     /// Let it ask clients for their roots. Those are paths on the client's machine, which it then opens on the node.
@@ -95,6 +96,19 @@ impl SandboxArgs {
     /// Returns `None` without any option, which leaves the choice to the node.
     pub(super) fn message_if_given(&self) -> Option<Box<m::Sandbox>> {
         (*self != Self::default()).then(|| Box::new(self.message()))
+    }
+
+    /// `--home` and `--pass-roots` alone keep the other settings.
+    fn applied_to(&self, stored: Option<&m::Sandbox>) -> m::Sandbox {
+        let new = self.message();
+        let is_partial = *self != Self::default()
+            && *self == Self { home: self.home, pass_roots: self.pass_roots, ..Self::default() };
+        match stored.filter(|_| is_partial) {
+            Some(old) => {
+                m::Sandbox { home: new.home, pass_roots: new.pass_roots || old.pass_roots, ..old.clone() }
+            }
+            None => new,
+        }
     }
 
     fn message(&self) -> m::Sandbox {
@@ -155,7 +169,7 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
         matches!(kind, Some(m::transport::Kind::Stdio(_))),
         "upstream {id} has no command, so it has no sandbox"
     );
-    let sandbox = args.sandbox.message();
+    let sandbox = args.sandbox.applied_to(upstream.sandbox.as_deref());
     require_support(session, &sandbox).await?;
     let mode = mode_name(&sandbox);
     upstream.sandbox = Some(Box::new(sandbox));
@@ -229,6 +243,17 @@ pub(super) fn to_json(upstream: &m::Upstream, record: &pb::UpstreamRecord) -> Op
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn home_alone_keeps_the_other_settings() {
+        let stored = m::Sandbox { connect_ports: vec![5432], pass_roots: true, ..Default::default() };
+        let args = SandboxArgs { home: Some(Home::Private), ..Default::default() };
+        let private = m::Sandbox { home: m::HomeMode::Private.into(), ..stored.clone() };
+        assert_eq!(args.applied_to(Some(&stored)), private);
+        for args in [SandboxArgs::default(), SandboxArgs { deny_https: true, ..args }] {
+            assert_eq!(args.applied_to(Some(&stored)), args.message());
+        }
+    }
 
     #[test]
     fn sandbox_options_need_their_feature_level() {
