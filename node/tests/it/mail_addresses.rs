@@ -87,8 +87,10 @@ pub async fn file_with_addresses_is_applied_once(cluster: &Cluster) {
     let file = cluster.path("people.json");
     let records = json!({
         "tenant": "acme",
-        "principals": [{"id": "li.wei@example.com"}],
-        "grants": [{"principal": "li.wei@example.com", "role": "viewer"}],
+        "principals": [{"id": "li.wei@example.com"}, {"id": "e1042", "email": "noor@example.com"}],
+        "grants": [
+            {"principal": "li.wei@example.com", "role": "viewer"}, {"principal": "noor@example.com", "role": "viewer"},
+        ],
     });
     std::fs::write(&file, records.to_string()).unwrap();
     let apply = format!("apply -f {} --wait", file.display());

@@ -185,6 +185,17 @@ impl Visitor for Resolver<'_> {
 
     fn definition(&mut self, principal: &mut m::Principal, only_if_missing: bool) {
         let is_person = principal.kind() != m::PrincipalKind::Service;
+        // Other records of the request may name a new person by the address, although the person has an id.
+        if let Ok(id) = PrincipalId::new(&principal.id)
+            && is_person
+            && !principal.id.contains('@')
+            && let Some(tenant) = self.tenant_for(&principal.tenant, &principal.email)
+            && self.may_look_up(&tenant)
+            && self.find(&tenant, &principal.email).is_empty()
+            && !(only_if_missing && self.view.state.principals.contains_key(&(tenant.clone(), id.clone())))
+        {
+            self.defined.entry((tenant, principal.email.to_lowercase())).or_insert(id);
+        }
         let Some(tenant) = self.tenant_for(&principal.tenant, &principal.id).filter(|_| is_person) else {
             return;
         };
