@@ -103,7 +103,7 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
     {
         writeln!(
             std::io::stderr(),
-            "note: budgets last used before version 0.33 stored no unit; their amounts are calls, tokens or units of 1e-12 USD"
+            "note: budgets last used before version 0.35 stored no unit; their amounts are calls, tokens or units of 1e-12 USD"
         )?;
     }
     Ok(())
