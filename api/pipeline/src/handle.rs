@@ -7,7 +7,7 @@ use only1mcp_domain::model::{InspectionRule, Mask, Place};
 use tokio::time::timeout;
 
 use crate::held::{Held, Interim};
-use crate::ports::{AdmittedCall, Refused};
+use crate::ports::{AdmittedCall, Refused, Remainder};
 use crate::{CallInspection, InterimFormat, Pipeline};
 
 /// The checks that apply to an admitted call. It can neither send nor complete the call. Cheap to clone.
@@ -19,6 +19,10 @@ pub struct CallHandle {
 impl CallHandle {
     pub fn call(&self) -> CallId {
         self.port.call()
+    }
+
+    pub fn remainder(&self) -> Option<Remainder> {
+        self.port.remainder()
     }
 
     pub fn masks(&self) -> &[Arc<Mask>] {

@@ -166,7 +166,7 @@ fn check_charge(call: &Call<'_>, oracle: &mut Oracle) -> Result<(), String> {
     };
     let (basis, held) = (cost.basis(), cost.held.0);
     let (is_right, kind) = match (basis, *outcome) {
-        (CostBasis::Reported, "cancelled") => (amount == billed, "abandoned stream charged exactly"),
+        (CostBasis::Estimated, "cancelled") => (amount >= billed, "abandoned call estimated"),
         (CostBasis::Reported, "withheld") => (amount == billed, "withheld answer charged exactly"),
         (CostBasis::Reported, _) => (amount == billed, "usage reported"),
         (_, "success") | (CostBasis::Unpriced, _) => (false, "usage not read"),

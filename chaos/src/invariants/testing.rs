@@ -191,6 +191,7 @@ pub fn charge(amount: i128) -> Entry {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })])
 }
 

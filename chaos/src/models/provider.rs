@@ -27,6 +27,9 @@ use super::records::PRIMARY;
 use crate::node::SimHost;
 use crate::shared::{Shared, locked};
 
+/// An answer that is not streamed is generated no faster than the gateway assumes.
+const TOKEN_MS: u64 = 10;
+
 /// How a request is to be answered. The agent sends it in a field that the gateway does not know.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Script {
@@ -103,11 +106,7 @@ impl Generation {
 
     async fn answer(self, host: &SimHost, provider: String) -> Response {
         let is_overloaded = self.script.failure == Some(Failure::Overloaded);
-        let tokens = match (is_overloaded, self.is_stream) {
-            (true, _) => Tokens::default(),
-            (false, true) => Tokens { output: 0, ..self.tokens },
-            (false, false) => self.tokens,
-        };
+        let mut tokens = if is_overloaded { Tokens::default() } else { Tokens { output: 0, ..self.tokens } };
         let bill =
             Bill { request: self.script.request.clone(), provider, arrived: Moment::now(host), tokens };
         let number = locked(&host.shared.models).bills.len();
@@ -118,7 +117,14 @@ impl Generation {
                 .into_response();
         }
         if !self.is_stream {
-            sleep(Duration::from_millis(self.script.chunks * self.script.chunk_ms)).await;
+            while tokens.output < self.tokens.output.min(self.script.chunks * self.script.chunk_ms / TOKEN_MS)
+            {
+                sleep(Duration::from_millis(TOKEN_MS)).await;
+                tokens.output += 1;
+                if let Some(bill) = locked(&host.shared.models).bills.get_mut(number) {
+                    bill.tokens = tokens;
+                }
+            }
             return (json, self.api.whole(tokens)).into_response();
         }
         // Unbounded, since socket buffers hold more than any of these answers.

@@ -7,7 +7,7 @@ fn model_calls_keep_the_promises() {
     must_meet(
         "--seeds 1 --scenario models",
         &[
-            "abandoned stream charged exactly",
+            "abandoned call estimated",
             "fallback billed",
             "stream ended by a stale node",
             "stream revoked",

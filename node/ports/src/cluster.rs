@@ -9,8 +9,9 @@ use only1mcp_cluster::Background;
 use only1mcp_cluster::OnSync;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError};
 use only1mcp_domain::State;
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::command::Entry;
-use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::ids::{NodeId, PromptId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::ClusterPort;
 use tokio::sync::{broadcast, watch};
@@ -48,6 +49,10 @@ impl ClusterPort for ConsensusPort {
 
     fn call_tokens(&self, call: only1mcp_domain::ids::CallId) -> Option<u64> {
         self.0.call_tokens(call)
+    }
+
+    fn prompt_size(&self, prompt: PromptId) -> Option<PromptSize> {
+        self.0.prompt_size(prompt)
     }
 
     fn propose(

@@ -13,7 +13,7 @@ const TENANT: [&str; 2] = ["--tenant", "acme"];
 /// The declared bound of a call. Units: bytes of its answer, each of which costs a dollar.
 const BOUND: i128 = 200;
 /// Above the bound, but within a node's allowance. Units: bytes.
-const WITHIN: usize = 400;
+const WITHIN: usize = 250;
 /// Above any allowance of a node. Units: bytes.
 const LONG: usize = 50_000;
 const PICO: i128 = 1_000_000_000_000;

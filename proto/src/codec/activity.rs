@@ -217,10 +217,7 @@ pub(super) fn admission_extras(admission: &Admission) -> log::Admission {
         approvals: write_list(approvals),
         conditional: write_list(conditional),
         observed: write_list(observed),
-        owner: admission
-            .owner
-            .as_deref()
-            .map(|owner| log::CostOwner { cost_center: owner.cost_center.clone(), team: owner.team.clone() }),
+        owner: admission.owner.as_deref().map(Into::into),
         findings: message_list::write(findings),
         flow: write_flow(*flow),
         recording: recording.as_deref().map(Into::into),
@@ -277,7 +274,7 @@ pub(super) fn with_admission_extras(admission: Admission, wire: log::Admission) 
         counts: message_list::read("Admission.counts", wire.counts)?,
         quote: wire.quote.map(TryInto::try_into).transpose()?.map(Box::new),
         tags: wire.tags,
-        owner: wire.owner.map(|owner| CostOwner { cost_center: owner.cost_center, team: owner.team }.into()),
+        owner: wire.owner.map(CostOwner::try_from).transpose()?.map(Into::into),
         ..admission
     })
 }
@@ -306,6 +303,7 @@ pub(super) fn completion_extras(completion: &Completion) -> log::Completion {
         findings: message_list::write(&completion.findings),
         data: completion.data.as_deref().map(Into::into),
         tokens: completion.tokens.as_ref().map(Into::into),
+        model: completion.model.as_deref().map(Into::into),
         ..log::Completion::default()
     }
 }
@@ -328,6 +326,7 @@ impl TryFrom<log::Completion> for Completion {
             tokens: None,
             findings: Vec::new(),
             data: None,
+            model: None,
         };
         with_completion_extras(completion, wire)
     }
@@ -341,6 +340,7 @@ pub(super) fn with_completion_extras(completion: Completion, wire: log::Completi
         data: wire.data.map(TryInto::try_into).transpose()?.map(Box::new),
         cost: wire.cost.map(TryInto::try_into).transpose()?.map(Box::new),
         tokens: wire.tokens.map(TryInto::try_into).transpose()?,
+        model: wire.model.map(TryInto::try_into).transpose()?.map(Box::new),
         ..completion
     })
 }

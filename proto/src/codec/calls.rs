@@ -131,6 +131,7 @@ fn read_completion(bytes: &[u8]) -> Option<Completion> {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     };
     if fields.0.is_empty() {
         return Some(completion);

@@ -1,7 +1,8 @@
 //! Costs of calls, cost records, corrections, and the usage of a month that prices and discounts depend on.
 
+use only1mcp_domain::activity::{ModelReport, PromptSize};
 use only1mcp_domain::command::CorrectCost;
-use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostOwner, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::DiscountId;
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::price::{Amounts, ServiceMode};
@@ -30,8 +31,11 @@ messages! {
         caller_tenant: text, principal: text, project: optional_text, cost_center, team, agent: optional_text,
         agent_session, kind: enumeration, item, upstream: text, provider, model, model_answered,
         metering: optional_text, lines: message_list, discounts: message_list, held: usd, at_hold, estimated,
-        delivered, composite, budget_models, month as month_ms: number, tags,
+        delivered, composite, budget_models, month as month_ms: number, tags, key: optional_text,
     } + service: ServiceMode { tier as service_tier, speed, geography }
+    CostOwner <=> log::CostOwner { cost_center, team, key: optional_text }
+    ModelReport <=> log::ModelReport { prompt: optional_message, unknown_fields }
+    PromptSize <=> log::PromptSize { id: raw, tokens, cached_until as cached_until_ms: number }
     PricedLine <=> log::PricedLine {
         meter: enumeration, units, price: optional_text, price_version, exchange_version, pico_usd as amount: usd,
     }

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, CallId, CommandId, DecisionId, Digest, DiscountId, GrantId, McpSessionId, MeteringId,
-    PriceId, PrincipalId, ProjectId, PublicKey, RecordId, RoleId, RuleId, SourceId, SubjectKeyId, TenantId,
-    UpstreamId, WebhookId,
+    PriceId, PrincipalId, ProjectId, PromptId, PublicKey, RecordId, RoleId, RuleId, SourceId, SubjectKeyId,
+    TenantId, UpstreamId, WebhookId,
 };
 use only1mcp_domain::model::Glob;
 use prost::Message;
@@ -165,7 +165,7 @@ macro_rules! raws {
     };
 }
 
-raws!(CallId, CommandId, DecisionId, Digest, PublicKey, McpSessionId, SubjectKeyId);
+raws!(CallId, CommandId, DecisionId, Digest, PublicKey, McpSessionId, PromptId, SubjectKeyId);
 
 pub(crate) fn raw<T: Raw>(what: &'static str, bytes: &[u8]) -> Decoded<T> {
     T::read(what, bytes)

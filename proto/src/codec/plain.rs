@@ -51,7 +51,7 @@ only1mcp_domain::for_all_kinds!(plain_records);
 messages! {
     Project <=> model::Project { tenant: text, id: text, environment: text, description }
     Attribution <=> model::Attribution {
-        tenant: text, id: text, cost_center, team, cost_center_attribute, team_attribute,
+        tenant: text, id: text, cost_center, team, cost_center_attribute, team_attribute, group,
     }
     EvidenceDocument <=> model::EvidenceDocument {
         tenant: text, id: text, title, controls, reference, sha256, issuer, expires_at_ms,
@@ -90,7 +90,7 @@ messages! {
         tenant: text, id: text, provider: text, names, groups, active, deleted, profile: message_or_empty,
     }
     ScimGroup <=> model::ScimGroup {
-        tenant: text, id: text, provider: text, name, external_id, created_at_ms, updated_at_ms,
+        tenant: text, id: text, provider: text, name, external_id, created_at_ms, updated_at_ms, former_names,
     }
     VirtualServer <=> model::VirtualServer {
         tenant: text, id: text, title, description, upstream, items, names, descriptions, tools_max, most_used,
@@ -195,6 +195,7 @@ impl model::PlainRecord {
                 | Kind::ReviewCampaign(_)
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
+                | Kind::BudgetOverride(_)
                 | Kind::Agreement(_)
                 | Kind::DataDeclaration(_)
                 | Kind::CheckResult(_)

@@ -1,8 +1,11 @@
-//! The stored form of a call's cost center and team, which feature level 21 adds, and of its agent (31) and session (33).
+//! The stored form of a call's cost center and team, which feature level 21 adds, and of its agent (31), session (33) and
+//! key (36).
 
-use only1mcp_domain::activity::{Admission, Completion, Record};
+use only1mcp_domain::activity::{Admission, Completion, ModelReport, PromptSize, Record};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::cost::{Cost, CostOwner};
+use only1mcp_domain::ids::{ApiKeyId, PromptId};
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{decode_records, encode_records};
 use only1mcp_test_support::golden::golden;
 
@@ -11,7 +14,7 @@ use crate::random::Gen;
 #[test]
 fn owner_of_a_call_keeps_its_bytes() {
     let mut g = Gen::full();
-    let owner = Some(CostOwner { cost_center: "4711".into(), team: "search".into() }.into());
+    let owner = Some(CostOwner { cost_center: "4711".into(), team: "search".into(), key: None }.into());
     let cost = Some(Box::new(Cost { team: "search".into(), ..g.cost() }));
     let records = [
         Record::Admission(Box::new(Admission { owner, ..g.admission() })),
@@ -42,5 +45,20 @@ fn agent_session_of_a_call_keeps_its_bytes() {
     let records =
         [Record::Admission(Box::new(admission)), Record::Completion(Completion { cost, ..g.completion() })];
     let stored = golden("record.agent_session.v1.hex", &encode_records(&records));
+    assert_eq!(decode_records(&stored).unwrap(), records);
+}
+
+#[test]
+fn key_and_prompt_size_of_a_call_keep_their_bytes() {
+    let (mut g, key) = (Gen::full(), ApiKeyId::new("k1").ok());
+    let owner = Some(CostOwner { key: key.clone(), ..CostOwner::default() }.into());
+    let cost = Some(Box::new(Cost { key, ..g.cost() }));
+    let prompt = Some(PromptSize { id: PromptId([7; 16]), tokens: 150_000, cached_until: TimestampMs(9) });
+    let model = Some(Box::new(ModelReport { prompt, unknown_fields: vec!["turbo".into()] }));
+    let records = [
+        Record::Admission(Box::new(Admission { owner, ..g.admission() })),
+        Record::Completion(Completion { cost, model, ..g.completion() }),
+    ];
+    let stored = golden("record.key_and_prompt.v1.hex", &encode_records(&records));
     assert_eq!(decode_records(&stored).unwrap(), records);
 }

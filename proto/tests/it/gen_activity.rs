@@ -92,6 +92,7 @@ impl Gen {
             tokens: None,
             findings: Vec::new(),
             data: None,
+            model: None,
         }
     }
 

@@ -196,6 +196,7 @@ impl Gen {
             tags: Tags::new(),
             agent: None,
             agent_session: String::new(),
+            key: None,
         }
     }
 

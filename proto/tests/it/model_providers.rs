@@ -18,7 +18,15 @@ fn model_provider_keeps_its_bytes() {
         output_tokens_max: g.number(),
     };
     let (apis, models) = (ModelApi::ALL.into(), vec![declared]);
-    let provider = ModelProvider { preset: ModelPreset::LlamaCpp, apis, api_version: g.text(), models };
+    let provider = ModelProvider {
+        preset: ModelPreset::LlamaCpp,
+        apis,
+        api_version: g.text(),
+        models,
+        default_service_tier: String::new(),
+        default_output_tokens: 0,
+        refused_fields: Vec::new(),
+    };
     let handling = Handling { models: Some(Box::new(provider)), ..Handling::default() };
     assert_stored("upstream_models", Upstream { handling, ..g.upstream() });
 }

@@ -244,6 +244,17 @@ fn overrun_model(change: &Change<'_>, completion: &Completion) -> Option<(String
         .map(|model| detail("overrun_model", model.to_owned()))
 }
 
+/// Returns what may explain why a model call used more than its hold.
+fn overrun_causes(change: &Change<'_>, completion: &Completion) -> Vec<(String, String)> {
+    if change.state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY {
+        return Vec::new();
+    }
+    let fields = completion.model.as_ref().map(|model| model.unknown_fields.join(" "));
+    let tier = completion.cost.as_ref().map(|cost| cost.service.tier.clone());
+    let named = [("unknown_fields", fields), ("service_tier", tier)].into_iter();
+    named.filter_map(|(name, text)| Some(detail(name, text.filter(|text| !text.is_empty())?))).collect()
+}
+
 /// The event of a call that used more than was held for it. `beyond_lent` is the part beyond all that its node was
 /// lent, where that is reported separately.
 pub(super) fn overrun(
@@ -266,6 +277,7 @@ pub(super) fn overrun(
             .into_iter()
             .chain(lent)
             .chain(overrun_model(change, completion))
+            .chain(overrun_causes(change, completion))
             .chain(current_amounts(change, key))
             .chain(account_details(change, key))
             .collect(),

@@ -21,6 +21,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::cost_retention::ensure_cost_record_kept;
 use crate::kinds::tenant::ensure_open;
+use crate::operator_limits::may_refund;
 use crate::validate::{Check, ensure, invalid, list_of, stated_reason};
 
 /// Invalidates all corrections that were computed before this entry.
@@ -96,6 +97,7 @@ fn post_charge(change: &mut Change<'_>, ChargeChange { charge, end }: &ChargeCha
     let measure = limit_of_account(change.state, &charge.account).map(|limit| limit.measure);
     if measure
         .is_some_and(|measure| measure == Measure::Calls || charge.measure.is_some_and(|was| was != measure))
+        || (charge.amount < 0 && !may_refund(change, &charge.account))
     {
         return None;
     }

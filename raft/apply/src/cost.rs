@@ -22,6 +22,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::cost_retention::ensure_cost_record_kept;
 use crate::kinds::tenant::ensure_open;
+use crate::operator_limits::may_refund;
 use crate::validate::{Check, at_most, ensure, invalid, list_of, stated_reason};
 
 /// How far a node's clock may be ahead at the end of a month.
@@ -225,6 +226,7 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
         ensure_positive(&format!("charges[{position}].amount"), *amount)?;
         let field = format!("charges[{position}].account");
         ensure(account.tenant == *tenant, &field, "is another tenant's")?;
+        ensure(may_refund(change, account), &field, "counts a limit that only operators can refund")?;
         // Amounts that cost records leave out cannot be corrected by one either.
         let counts = matches!(
             limit_of_account(change.state, account).map(|limit| limit.measure),

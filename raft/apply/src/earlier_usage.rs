@@ -120,7 +120,8 @@ pub(super) fn charge_unheld(change: &mut Change<'_>, node: NodeId, completion: &
         };
         if amount > 0 && completion.charges.iter().all(|charge| charge.account.limit != account.limit) {
             let charge = Charge { account, end: period.end, amount, held: false, beyond: 0 };
-            due.push((charge, budget.hard.then_some(budget.amount)));
+            let limit = budget.hard.then(|| state.amount_for(budget, &charge.account.subject));
+            due.push((charge, limit));
         }
     }
     due.truncate(limits::COST_CHARGES_MAX.saturating_sub(completion.charges.len()));

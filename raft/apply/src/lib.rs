@@ -43,6 +43,7 @@ mod ledger_defect;
 mod member;
 mod memory;
 mod open_calls;
+mod operator_limits;
 mod past;
 mod people;
 mod purge;

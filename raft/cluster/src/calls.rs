@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, DecisionId, Digest, NodeId, Revision};
 use only1mcp_domain::ledger::AccountKey;
@@ -55,6 +56,8 @@ pub struct ReportedUsage {
     pub service: Option<Box<ServiceMode>>,
     /// The parts of `amounts`, if a model provider reported several iterations.
     pub iterations: Vec<Amounts>,
+    /// Set if a model provider has counted a prompt that a later request may continue.
+    pub prompt: Option<PromptSize>,
 }
 
 impl ReportedUsage {

@@ -28,7 +28,7 @@ mod watchdog;
 pub use background::Background;
 pub use calls::{NodeRecall, Recalled, Receipt, Refused, ReportedUsage};
 pub use files::{ChunkedFile, SegmentPayloads, TotalsPort};
-pub use model_demand::{HeldLimits, ModelDemand, ToolLoop};
+pub use model_demand::{HeldLimits, ModelDemand, Remainder, ToolLoop};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, OnSync, ProposeError};

@@ -1,6 +1,9 @@
 //! What a request to a model may use, and the limits with which it is sent.
 
+use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::model::Measure;
 use only1mcp_domain::price::ServiceMode;
+use only1mcp_domain::time::TimestampMs;
 
 /// The bounds that a request states. Admission combines them with those of the model.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,6 +32,10 @@ pub struct ModelDemand {
     pub tool_loop: Option<ToolLoop>,
     /// Whether the provider may summarize the context before an iteration.
     pub compacts: bool,
+    /// The field that turns on a mode whose usage has no bound.
+    pub unbounded_mode: Option<&'static str>,
+    /// The fields that the gateway does not know, which may explain an overrun.
+    pub unknown_fields: Vec<String>,
 }
 
 /// How often the provider may run the model again, with the results of its own tools.
@@ -56,4 +63,14 @@ pub struct HeldLimits {
     pub is_lowered: bool,
     /// For each limit on the provider's tools, if that is less than the request allows.
     pub tool_calls: Option<u64>,
+}
+
+/// What was left of a limit when a request was admitted, apart from the holds of running calls.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Remainder {
+    pub limit: LimitId,
+    pub measure: Measure,
+    pub left: i128,
+    /// The end of its period.
+    pub end: TimestampMs,
 }

@@ -5,8 +5,9 @@ use std::sync::{Arc, Weak};
 
 use only1mcp_cluster::{AppliedNote, Background, Scrub};
 use only1mcp_domain::State;
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::audit::ChainedEvent;
-use only1mcp_domain::ids::{AuditIndex, NodeId};
+use only1mcp_domain::ids::{AuditIndex, NodeId, PromptId};
 use only1mcp_proofs::SigningKey;
 use only1mcp_proto::peer::peer_client::PeerClient;
 use openraft::async_runtime::WatchReceiver as _;
@@ -224,7 +225,12 @@ impl Handle {
 
     /// Returns the tokens of a model call that was settled recently; 0 if they were not reported.
     pub fn call_tokens(&self, call: only1mcp_domain::ids::CallId) -> Option<u64> {
-        self.shared.published.call_sizes.get(call)
+        self.shared.published.call_sizes.calls.get(&call)
+    }
+
+    /// Returns the input that a provider has recently counted for a prompt.
+    pub fn prompt_size(&self, prompt: PromptId) -> Option<PromptSize> {
+        self.shared.published.call_sizes.prompts.get(&prompt)
     }
 
     /// Returns audit events from `from` on, as stored here, in segments or rows: at most `limit` of them.

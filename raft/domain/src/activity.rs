@@ -9,7 +9,7 @@ use crate::data_access::DataAccess;
 use crate::decide::Reason;
 use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
-    PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
+    PrincipalId, ProjectId, PromptId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
 use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Ask, Charge};
@@ -312,6 +312,26 @@ pub struct Completion {
     pub findings: Vec<Finding>,
     /// As in the admission, with the subjects in the result. Feature level 24.
     pub data: Option<Box<DataAccess>>,
+    /// Feature level 36.
+    pub model: Option<Box<ModelReport>>,
+}
+
+/// What the end of a model call reports besides its cost.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ModelReport {
+    /// No state or event has it. Each node remembers it for a while, to bound the next request of the conversation.
+    pub prompt: Option<PromptSize>,
+    /// After an overrun: the fields of the request that the gateway does not know.
+    pub unknown_fields: Vec<String>,
+}
+
+/// The input that a provider has counted for a prompt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PromptSize {
+    pub id: PromptId,
+    pub tokens: u64,
+    /// Until when the provider is expected to have it in its cache.
+    pub cached_until: TimestampMs,
 }
 
 /// One or several refusals of the same tenant, principal and reason. Several of one second may be combined.

@@ -302,6 +302,9 @@ bytes_id!(
     /// Identifies one call through the gateway.
     CallId, 16);
 bytes_id!(
+    /// A keyed digest of a prompt, its caller and its model.
+    PromptId, 16);
+bytes_id!(
     /// Identifies one decision. A refused caller quotes it when asking why.
     DecisionId, 16);
 bytes_id!(

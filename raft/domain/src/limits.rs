@@ -125,6 +125,8 @@ pub const BUDGET_AMOUNT_MAX: i128 = 1_000_000_000 * 1_000_000_000_000;
 pub const SUBJECT_BYTES_MAX: usize = 160;
 /// Accounts one call may touch. A call that touches more is refused.
 pub const CALL_ACCOUNTS_MAX: usize = 64;
+/// The fastest that a model is assumed to generate, if nothing is known of its answer.
+pub const OUTPUT_TOKENS_PER_SECOND_MAX: u64 = 1_000;
 /// Other role paths that are tried for a call if the limit of the deciding one is used up.
 pub const PATHS_TRIED_MAX: usize = 16;
 /// Accounts one request for allowances may name, and one return.

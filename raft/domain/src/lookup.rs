@@ -72,6 +72,13 @@ pub struct Lookup {
     pub(crate) counting_budgets: OrdSet<(TenantId, BudgetId)>,
     /// Hard budgets by the cost center of their scope. Those with an account for each have the empty name.
     pub hard_budgets_by_cost_center: OrdSet<(TenantId, String, BudgetId)>,
+    /// Hard budgets that depend on teams, all under the empty text.
+    pub hard_team_budgets: OrdSet<(TenantId, String, BudgetId)>,
+    pub(crate) overrides_by_subject: OrdSet<(TenantId, String, RecordId)>,
+    /// (tenant, name or pattern of a group, budget or attribution that depends on it).
+    pub(crate) groups_in_use: OrdSet<(TenantId, String, String)>,
+    /// SCIM groups that have former names, by each of those and by their current one.
+    pub(crate) renamed_groups: OrdSet<(TenantId, String, RecordId)>,
     /// SCIM groups by their names in lower case.
     pub groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,

@@ -188,6 +188,7 @@ fn completion(call: CallId, holds: &[Hold]) -> Record {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 

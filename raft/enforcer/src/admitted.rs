@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use only1mcp_cluster::{HeldLimits, Receipt, Refused, ReportedUsage};
+use only1mcp_cluster::{HeldLimits, Receipt, Refused, Remainder, ReportedUsage};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
@@ -24,7 +24,7 @@ use crate::estimates::exhausts_limit;
 use crate::subjects::ReturnedSubjects;
 use crate::truncate::truncate;
 
-/// How long the response that exhausts a limit on tokens waits for its charge to be posted.
+/// How long a response waits for its completion, if the caller's next call depends on that.
 const POSTING_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// An admitted call. Dropping it without [`Admitted::complete`] records the call as canceled.
@@ -106,6 +106,11 @@ impl Admitted {
     pub fn held_limits(&self) -> HeldLimits {
         let held = self.held.lock();
         held.plan.priced.request.as_ref().map(|request| request.limits).unwrap_or_default()
+    }
+
+    /// For a request to a model: returns the hard limit of which least is left.
+    pub fn remainder(&self) -> Option<Remainder> {
+        self.held.lock().plan.priced.request.as_ref()?.remainder.clone()
     }
 
     pub fn uses_approval(&self) -> bool {
@@ -240,8 +245,9 @@ impl Admitted {
         let has_subjects = matches!(&record, Record::Completion(Completion { data: Some(data), .. })
             if data.subject_count() > 0 || !data.incomplete.is_empty());
         if self.admission.mode != SealMode::Completion && !has_subjects {
-            if self.exhausts_limit(&record) {
-                // The caller's next call must see that.
+            // The caller's next call must see the exhausted limit, or the size of the conversation.
+            if self.exhausts_limit(&record) || (used.prompt.is_some() && self.held_limits().output.is_some())
+            {
                 let progress = self.enforcer.intake.submit_required_and_follow(record);
                 let _ = Box::pin(timeout(POSTING_WAIT_MAX, progress.applied())).await;
                 return Ok(());
@@ -272,6 +278,15 @@ impl Admitted {
         held.plan.settle_model(&self.enforcer, &self.admission, used);
         let (charges, cost) = held.charge(&self.admission, used);
         let tokens = held.tokens();
+        let is_supported =
+            || self.enforcer.view().state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let model = held
+            .plan
+            .priced
+            .request
+            .as_ref()
+            .filter(|_| is_supported())
+            .and_then(|price| price.report(used, &charges));
         drop(held);
         let record = Record::Completion(Completion {
             call: self.admission.call,
@@ -290,6 +305,7 @@ impl Admitted {
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
             findings: self.findings.get().cloned().unwrap_or_default(),
             data: self.data_of_result(outcome, result_bytes > 0),
+            model,
         });
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.

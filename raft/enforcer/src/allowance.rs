@@ -48,7 +48,7 @@ impl Held {
         let adjusted = estimated.or_else(|| priced.settle_request(&admission.tenant, used));
         let used = adjusted.as_ref().unwrap_or(used);
         let mut charges = priced.taken(&used.amounts).charges(touched);
-        if priced.request.is_some() && !used.amounts.iter().any(|(meter, _)| meter.is_token()) {
+        if priced.request.is_some() && !used.amounts.iter().any(|(meter, _)| meter.is_input()) {
             // A rate limit may have held less than the bounds, and unknown usage is not an overrun.
             let on_tokens = |one: &&Touched| one.measure == Measure::Tokens;
             for charge in &mut charges {

@@ -145,5 +145,6 @@ pub(crate) fn empty_completion(admission: &Admission) -> Completion {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     }
 }

@@ -1,6 +1,7 @@
 //! Determines what a call needs before it is sent: the limits it touches, their periods, and the most it may take of
 //! each. It waits for nothing and changes nothing. INVARIANT: P1, P5
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use only1mcp_cluster::PersonalPort;
@@ -17,7 +18,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, PROVIDER_TOOL_PREFIX, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 
-use crate::call::{CallToAdmit, NotAdmitted};
+use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
 use crate::estimates::{Counting, Estimated, check_remainder};
 use crate::local_allowances::Need;
 use crate::model_calls::price_names;
@@ -48,7 +49,20 @@ pub(crate) struct Plan {
 impl Terms<'_> {
     /// Returns what `call` needs if it is allowed by the path of `evidence`.
     pub(crate) fn plan(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
-        self.plan_for(call, &evidence.path, self.owner(call))
+        let groups = self.groups(call);
+        self.plan_for(call, &evidence.path, self.owner(call, &groups), &groups)
+    }
+
+    fn has_current_route(&self, call: &CallToAdmit<'_>) -> bool {
+        self.view.routes.have(call.route) && self.view.routes.fit(self.state)
+    }
+
+    /// A caller from another tenant is in none of this one's groups. INVARIANT: P7
+    pub(crate) fn groups<'c>(&self, call: &CallToAdmit<'c>) -> Cow<'c, [String]> {
+        let CallFacts { tenant, caller_tenant, principal, .. } = call.facts;
+        let find =
+            || if caller_tenant == tenant { self.state.groups_of(tenant, principal) } else { Vec::new() };
+        if self.has_current_route(call) { call.route.groups.get_or_init(find).into() } else { find().into() }
     }
 
     pub(crate) fn plan_for(
@@ -56,21 +70,22 @@ impl Terms<'_> {
         call: &CallToAdmit<'_>,
         path: &Arc<RolePath>,
         owner: CostOwner,
+        groups: &[String],
     ) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
-        let find = || self.accounts(call, path, &owner.cost_center);
+        let find = || self.accounts(call, path, &owner, groups);
         // The account of a URI depends on the ledger, which routes do not follow. Definitions must not share the
         // accounts of a tool that has their name.
         let is_current = !is_free_item(call.item)
             && !call.estimated.is_some_and(Estimated::is_definitions)
             && call.provider_tools().is_empty()
-            && self.view.routes.have(call.route)
-            && self.view.routes.fit(state);
-        let Accounts { metering, limits: found, models, .. } =
-            match is_current.then(|| call.route.accounts.get_or_init(find)) {
-                Some(compiled) if compiled.are_for(path, &owner.cost_center) => compiled,
-                _ => &find(),
-            };
+            && self.has_current_route(call);
+        let Accounts { metering, limits: found, models, .. } = match is_current
+            .then(|| call.route.accounts.get_or_init(find))
+        {
+            Some(compiled) if compiled.are_for(path, &owner) && compiled.have_amounts_of(state) => compiled,
+            _ => &find(),
+        };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
         // Attributes that another tenant gives its users must not appear in this tenant's records.
         let own =
@@ -146,7 +161,9 @@ impl Terms<'_> {
         if touched.len() + counting.as_ref().map_or(0, |counting| counting.accounts.len())
             > limits::CALL_ACCOUNTS_MAX
         {
-            return Err(Reason::BrokenRule.into());
+            let detail =
+                format!("the call would count on more than {} budgets and limits", limits::CALL_ACCOUNTS_MAX);
+            return Err(NotAdmitted { detail: Some(detail), ..Reason::BrokenRule.into() });
         }
         let is_recorded =
             priced.quote.is_some() && self.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
@@ -163,7 +180,8 @@ impl Terms<'_> {
         &self,
         call: &CallToAdmit<'_>,
         path: &Arc<RolePath>,
-        cost_center: &str,
+        owner: &CostOwner,
+        groups: &[String],
     ) -> Accounts {
         let (state, facts) = (self.state, call.facts);
         let metering =
@@ -179,7 +197,8 @@ impl Terms<'_> {
                     item,
                     upstream: call.upstream,
                     model,
-                    cost_center,
+                    owner,
+                    groups,
                     path: path.as_ref(),
                 },
             )
@@ -194,11 +213,9 @@ impl Terms<'_> {
         let mut limits = limits_of(model);
         // A limit on a tool that the provider runs counts the whole request.
         for tool in call.provider_tools() {
-            for limit in limits_of_item(&format!("{}__{PROVIDER_TOOL_PREFIX}{tool}", call.upstream), model) {
-                if limits.iter().all(|known| known.account.limit != limit.account.limit) {
-                    limits.push(limit);
-                }
-            }
+            let mut more = limits_of_item(&format!("{}__{PROVIDER_TOOL_PREFIX}{tool}", call.upstream), model);
+            more.retain(|limit| limits.iter().all(|known| known.account.limit != limit.account.limit));
+            limits.extend(more);
         }
         let mut models = Vec::new();
         // Any declared model may serve the call, so it is held on the budgets of each. INVARIANT: P1
@@ -215,12 +232,12 @@ impl Terms<'_> {
                 }
             }
         }
-        Accounts { path: path.clone(), cost_center: cost_center.to_owned(), metering, limits, models }
+        Accounts { path: path.clone(), owner: owner.clone(), metering, limits, models }
     }
 
-    pub(crate) fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {
+    pub(crate) fn owner(&self, call: &CallToAdmit<'_>, groups: &[String]) -> CostOwner {
         let RouteKey { key, caller_tenant: tenant, principal, project, tenant: payer, .. } = call.route.key();
-        CostOwner::of(self.state, payer, Spender { tenant, principal, project, key }, || {
+        CostOwner::of(self.state, payer, Spender { tenant, principal, project, key, groups }, || {
             // Attributes are encrypted only in a tenant with its own key.
             if self.state.tenants.get(tenant)?.value.key.is_some()
                 && let Some(decrypted) = self.personal.attributes(self.state, tenant, principal)

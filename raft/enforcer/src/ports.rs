@@ -5,8 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{AppliedNote, Background, OnSync, PersonalPort, ProposeError};
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::command::Entry;
-use only1mcp_domain::ids::{CallId, NodeId};
+use only1mcp_domain::ids::{CallId, NodeId, PromptId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::{State, time::Zones};
 use tokio::sync::{broadcast, watch};
@@ -45,6 +46,10 @@ pub trait ClusterPort: Send + Sync + 'static {
     fn changes(&self) -> broadcast::Receiver<Arc<AppliedNote>>;
     /// The tokens of a model call that any node settled recently; 0 if they were not reported.
     fn call_tokens(&self, _call: CallId) -> Option<u64> {
+        None
+    }
+    /// The input that a provider has recently counted for a prompt, through any node.
+    fn prompt_size(&self, _prompt: PromptId) -> Option<PromptSize> {
         None
     }
     fn propose(

@@ -8,11 +8,13 @@ use only1mcp_domain::activity::{ItemKind, Refusal, trail};
 use only1mcp_domain::decide::{Denial, Reason, split_item};
 use only1mcp_domain::ids::DecisionId;
 use only1mcp_domain::inspection::Finding;
+use only1mcp_domain::ledger::{AccountKey, limit_of_account};
 use only1mcp_domain::limits::{
     EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_CONTENT, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE,
     FEATURE_LEVEL_PROTECTION,
 };
 use only1mcp_domain::model::{InspectionAction, Provider};
+use only1mcp_domain::time::TimestampMs;
 
 use crate::call::{CallFacts, NotAdmitted};
 use crate::enforcer::Enforcer;
@@ -84,6 +86,10 @@ impl Enforcer {
             let of = if account.subject.is_empty() { "" } else { " of " };
             format!("limit {}{of}{}", account.limit, account.subject)
         });
+        let left = limit
+            .as_ref()
+            .filter(|_| !never_fits)
+            .and_then(|(account, end)| self.describe_remainder(account, *end));
         // Allowances do not show which calls hold them on other nodes.
         let may_be_held = reason == Reason::BudgetUnavailable
             && !self.view().policy.model_providers(&facts.tenant).is_empty();
@@ -91,11 +97,23 @@ impl Enforcer {
             "running model calls hold their maximum cost until they end; lower their output limit, or raise this limit"
                 .to_owned()
         });
-        for detail_text in named.into_iter().chain(detail).chain(holds) {
+        for detail_text in named.into_iter().chain(left).chain(detail).chain(holds) {
             refused.message = format!("{} ({detail_text})", refused.message);
         }
         refused.limit = limit.filter(|_| !never_fits);
         refused
+    }
+
+    /// Says what is left of a limit, and when its next period begins.
+    fn describe_remainder(&self, account: &AccountKey, end: TimestampMs) -> Option<String> {
+        let state = self.parts.cluster.state();
+        let limit = limit_of_account(&state, account).filter(|_| !account.limit.counts_permits())?;
+        let posted = state.ledger.accounts.get(account).map_or(0, |found| found.posted);
+        let left = limit.measure.quantity(limit.amount.saturating_sub(posted).max(0));
+        Some(match i64::try_from(end.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()) {
+            Some(at) => format!("{left} left; resets at {at}"),
+            None => format!("{left} left; never resets"),
+        })
     }
 
     async fn write_durably(&self, refusal: Refusal) -> DecisionId {

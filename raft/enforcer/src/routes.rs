@@ -7,9 +7,10 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
+use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath, upstream_in};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
-use only1mcp_domain::ledger::TouchedLimit;
+use only1mcp_domain::ledger::{TouchedLimit, limit_of_account};
 use only1mcp_domain::model::Upstream;
 use only1mcp_domain::price::{Metering, PriceBook};
 use only1mcp_domain::standing::CallerId;
@@ -44,15 +45,17 @@ pub struct CompiledRoute {
     /// Whether a data declaration covers its item.
     pub(crate) is_declared: bool,
     pub upstream: OpenedUpstream,
+    /// The caller's groups, once a call was allowed.
+    pub(crate) groups: OnceLock<Vec<String>>,
     /// The accounts, once a call was allowed.
     pub(crate) accounts: OnceLock<Accounts>,
 }
 
-/// The accounts charged for calls of one cost center that one role path allows.
+/// The accounts charged for calls of one owner that one role path allows.
 #[derive(Debug)]
 pub(crate) struct Accounts {
     pub(crate) path: Arc<RolePath>,
-    pub(crate) cost_center: String,
+    pub(crate) owner: CostOwner,
     pub(crate) metering: Option<Arc<Metering>>,
     pub(crate) limits: Vec<TouchedLimit>,
     /// For each of `limits`, the one of several declared models that it counts. Empty with a single model.
@@ -61,8 +64,16 @@ pub(crate) struct Accounts {
 
 impl Accounts {
     /// Compares paths by value, because each decision allocates its own.
-    pub(crate) fn are_for(&self, path: &RolePath, cost_center: &str) -> bool {
-        *self.path == *path && self.cost_center == cost_center
+    pub(crate) fn are_for(&self, path: &RolePath, owner: &CostOwner) -> bool {
+        *self.path == *path && self.owner == *owner
+    }
+
+    /// Whether no override has changed an amount. One expires without a change of the records.
+    pub(crate) fn have_amounts_of(&self, state: &State) -> bool {
+        state.plain.budget_overrides.is_empty()
+            || self.limits.iter().all(|one| {
+                limit_of_account(state, &one.account).is_some_and(|now| now.amount == one.limit.amount)
+            })
     }
 }
 
@@ -124,6 +135,8 @@ impl Routes {
             && records.restrictions.ptr_eq(&state.restrictions)
             && records.budgets.ptr_eq(&state.budgets)
             && records.upstreams.ptr_eq(&state.upstreams)
+            && records.plain.budget_overrides.ptr_eq(&state.plain.budget_overrides)
+            && records.has_same_groups(state)
             && PriceBook::is_current(records, state)
     }
 
@@ -154,6 +167,7 @@ impl View {
             found,
             is_declared,
             upstream: known.upstreams.entry((tenant.clone(), upstream.clone())).or_default().clone(),
+            groups: OnceLock::new(),
             accounts: OnceLock::new(),
         });
         known.routes.insert(hash, route.clone());
@@ -169,13 +183,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accounts_are_reused_for_an_equal_path_and_cost_center_only() {
+    fn accounts_are_reused_for_an_equal_path_and_owner_only() {
         let path = |grant| RolePath { grant: GrantId::new(grant).unwrap(), roles: Vec::new() };
-        let (cost_center, limits) = ("research".to_owned(), Vec::new());
-        let accounts =
-            Accounts { path: Arc::new(path("a")), cost_center, metering: None, limits, models: Vec::new() };
-        assert!(accounts.are_for(&path("a"), "research"));
-        assert!(!accounts.are_for(&path("b"), "research"));
-        assert!(!accounts.are_for(&path("a"), "sales"));
+        let owner = |team: &str| CostOwner { team: team.to_owned(), ..CostOwner::default() };
+        let accounts = Accounts {
+            path: Arc::new(path("a")),
+            owner: owner("research"),
+            metering: None,
+            limits: Vec::new(),
+            models: Vec::new(),
+        };
+        assert!(accounts.are_for(&path("a"), &owner("research")));
+        assert!(!accounts.are_for(&path("b"), &owner("research")));
+        assert!(!accounts.are_for(&path("a"), &owner("sales")));
     }
 }

@@ -116,6 +116,12 @@ impl Plan {
             zones: &*parts.zones,
             now: serving.at,
         };
+        let (caller, owner) = (&admission.caller, self.owner.clone().unwrap_or_default());
+        let groups = if caller.tenant == admission.tenant {
+            view.state.groups_of(&caller.tenant, &caller.principal)
+        } else {
+            Vec::new()
+        };
         let call: CallUse<'_> = CallUse {
             tenant: &admission.tenant,
             caller_tenant: &admission.caller.tenant,
@@ -124,7 +130,8 @@ impl Plan {
             item,
             upstream: &admission.upstream,
             model: &serving.model,
-            cost_center: self.owner.as_ref().map_or("", |owner| &owner.cost_center),
+            owner: &owner,
+            groups: &groups,
             path: &*self.path,
         };
         let of_any_model = uses(terms.state, &CallUse { model: "", ..call });

@@ -113,7 +113,7 @@ fn to_wire(forecast: &BudgetForecast<'_>, other_accounts: u64) -> pb::BudgetFore
         budget: budget.id.to_string(),
         subject: forecast.subject.to_string(),
         measure: budget.measure.text().to_owned(),
-        amount: amount::text(budget.measure, budget.amount),
+        amount: amount::text(budget.measure, forecast.amount),
         posted: amount::text(budget.measure, forecast.posted),
         zone: budget.zone.clone(),
         period_end_ms: forecast.end.map(|end| end.0),

@@ -13,7 +13,7 @@ pub(crate) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
-        "dashboard" | "statement_policy" | "closed_month" => {
+        "budget_override" | "dashboard" | "statement_policy" | "closed_month" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
         "attribution" => RequiredAuthority::Either(Permission::CostView, Permission::CostAllocate),

@@ -5,10 +5,14 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::hash::Sha3;
-use only1mcp_domain::model::{AnyRecord, AttributionTarget, Detector, Grant, Tenant, Upstream};
+use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::model::{
+    AnyRecord, AttributionTarget, BudgetOverride, Detector, Grant, Tenant, Upstream,
+};
 use only1mcp_domain::redact::REDACTED;
 use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_reference;
+use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
@@ -29,6 +33,17 @@ type Authorize<'a> = &'a dyn Fn(&AnyRecord) -> Result<(), AdminError>;
 pub(super) fn attribution_id(text: &str) -> String {
     let id = AttributionTarget::parse(text).and_then(AttributionTarget::id);
     id.map_or_else(|| text.to_owned(), |id| id.to_string())
+}
+
+/// An override without an id is named by its budget and subject.
+fn override_id(state: &State, message: &m::BudgetOverride) -> Result<RecordId, AdminError> {
+    let named = m::BudgetOverride { id: "new".to_owned(), ..message.clone() };
+    let one: BudgetOverride = wire::record("budget_override", Some(named))?;
+    let subject = state.override_subject(&one);
+    let stored = state.overrides_of(&one.tenant, &subject).into_iter().find(|old| old.budget == one.budget);
+    let id =
+        stored.map(|old| old.id.clone()).or_else(|| RecordId::new(format!("{}/{subject}", one.budget)).ok());
+    Ok(id.unwrap_or_else(|| RecordId::under(&"override", &format!("{} {subject}", one.budget))))
 }
 
 impl RecordContext<'_> {
@@ -94,7 +109,16 @@ impl RecordContext<'_> {
             super::sink_defaults::fill(sink, &self.view.state);
         }
         if let Some(m::plain_record::Kind::Attribution(attribution)) = &mut message.kind {
+            if let Some(name) = attribution.id.strip_prefix("group/").filter(|_| attribution.group.is_empty())
+            {
+                attribution.group = name.to_owned();
+            }
             attribution.id = attribution_id(&attribution.id);
+        }
+        if let Some(m::plain_record::Kind::BudgetOverride(one)) = &mut message.kind
+            && one.id.is_empty()
+        {
+            one.id = override_id(&self.view.state, one)?.to_string();
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
         authorize(&record)?;

@@ -1,10 +1,12 @@
-//! The limits that count the caller's calls alone. The use of a shared limit would reveal what others spent.
+//! The limits that count the caller's calls. Of a limit that the caller shares with strangers, only the remainder is
+//! shown, as in a refusal: its use would reveal what others spent.
 
-use std::ops::Bound;
+use std::collections::BTreeSet;
 
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::cost::{CostOwner, Spender};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period, limit_of_account, subject};
-use only1mcp_domain::lookup;
+use only1mcp_domain::lookup::{self, of_tenant};
 use only1mcp_domain::model::{Budget, BudgetScope, Dimension};
 use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::time::{TimestampMs, Zones};
@@ -15,7 +17,6 @@ use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
-use crate::wire;
 
 /// The accounts that are listed of one budget that counts each tool, project and so on separately.
 const SUBJECTS_MAX: usize = 100;
@@ -27,11 +28,33 @@ pub(crate) async fn list(
 ) -> Result<pb::ListOwnLimitsResponse, AdminError> {
     let Identity { tenant, principal, .. } = &call.identity;
     let view = core.read(call, message.consistency, tenant).await?;
-    let owner = Owner { view: &view, zones: &*core.ports.zones, tenant, principal };
-    let budgets = view.state.budgets.range((wire::start(tenant, None)?, Bound::Unbounded));
-    let budgets = budgets.take_while(|((of, _), _)| of == tenant);
-    let limits = budgets.flat_map(|(_, record)| owner.of_budget(&record.value)).chain(owner.of_roles());
-    Ok(pb::ListOwnLimitsResponse { read: core.read_info(&view), limits: limits.collect() })
+    let state = &*view.state;
+    let groups = state.groups_of(tenant, principal);
+    let record = state.principals.get(&(tenant.clone(), principal.clone())).map(|record| &record.value);
+    let spender = Spender { tenant, principal, project: None, key: None, groups: &groups };
+    let payer = CostOwner::of(state, tenant, spender, || {
+        core.ports.personal.attributes(state, tenant, principal).or_else(|| Some(record?.attributes.clone()))
+    });
+    let keys = state.lookup.keys_of(tenant, principal).filter_map(|id| state.api_keys.get(id));
+    let keys = keys.filter(|key| key.value.invalid_from().is_none_or(|at| view.now < at));
+    let keys = keys.filter_map(|key| key.value.first_id()).collect();
+    let projects = record.map_or(&[][..], |record| &record.projects);
+    let owner =
+        Owner { view: &view, zones: &*core.ports.zones, tenant, principal, groups, payer, keys, projects };
+    let own =
+        of_tenant(&state.budgets, tenant).flat_map(|budget| owner.of_budget(budget, message.include_shared));
+    let mut limits: Vec<_> = own.chain(owner.of_roles()).collect();
+    if message.include_shared {
+        limits.extend(of_tenant(&state.budgets, tenant).flat_map(|budget| owner.shared(budget)));
+        let of_tenant =
+            [LimitId::TenantCost, LimitId::QuotaTokens].map(|id| owner.read(owner.account(id, ""), ""));
+        limits.extend(of_tenant.into_iter().flatten().map(|(limit, _)| remainder_only(limit)));
+    }
+    Ok(pb::ListOwnLimitsResponse { read: core.read_info(&view), limits })
+}
+
+fn remainder_only(limit: pb::OwnLimit) -> pb::OwnLimit {
+    pb::OwnLimit { shared: true, amount: String::new(), used: String::new(), ..limit }
 }
 
 struct Owner<'a> {
@@ -39,6 +62,11 @@ struct Owner<'a> {
     zones: &'a dyn Zones,
     tenant: &'a TenantId,
     principal: &'a PrincipalId,
+    groups: Vec<String>,
+    payer: CostOwner,
+    /// The first ids of the valid keys.
+    keys: BTreeSet<&'a ApiKeyId>,
+    projects: &'a [ProjectId],
 }
 
 impl Owner<'_> {
@@ -46,38 +74,89 @@ impl Owner<'_> {
         AccountKey { tenant: self.tenant.clone(), limit, subject: subject(counted), start: TimestampMs(0) }
     }
 
-    fn of_budget(&self, budget: &Budget) -> Vec<pb::OwnLimit> {
-        let is_own = budget.scope.principal.as_ref() == Some(self.principal);
-        if !is_own && (budget.scope.principal.is_some() || budget.per != Some(Dimension::Principal)) {
+    /// Whether the callers that the scope selects include this one.
+    fn is_in(&self, scope: &BudgetScope) -> bool {
+        scope.principal.as_ref().is_none_or(|id| id == self.principal)
+            && scope.key.as_ref().is_none_or(|id| self.keys.contains(id))
+            && scope.project.as_ref().is_none_or(|id| self.projects.contains(id))
+            && scope.team.as_ref().is_none_or(|team| *team == self.payer.team)
+            && scope.cost_center.as_ref().is_none_or(|center| *center == self.payer.cost_center)
+            && (scope.group.is_none() || self.groups.iter().any(|name| scope.covers_group(name)))
+    }
+
+    fn read_budget(&self, budget: &Budget, counted: &str) -> Option<(pb::OwnLimit, bool)> {
+        let (limit, is_open) =
+            self.read(self.account(LimitId::Budget(budget.id.clone()), counted), &budget.description)?;
+        let subject = if budget.per == Some(Dimension::Principal) { "" } else { counted };
+        Some((pb::OwnLimit { subject: subject.to_owned(), ..limit }, is_open))
+    }
+
+    /// Returns the accounts that count the caller's calls alone.
+    fn of_budget(&self, budget: &Budget, lists_all: bool) -> Vec<pb::OwnLimit> {
+        let scope = &budget.scope;
+        let is_own = scope.principal.as_ref() == Some(self.principal)
+            || scope.key.as_ref().is_some_and(|id| self.keys.contains(id));
+        if !is_own && (scope.principal.is_some() || scope.key.is_some()) {
             return Vec::new();
         }
-        let account = |counted: &str| self.account(LimitId::Budget(budget.id.clone()), counted);
-        let read = |key: AccountKey| self.read(key, &budget.description);
-        match budget.per {
-            None => read(account("")).map(|(limit, _)| limit).into_iter().collect(),
-            Some(Dimension::Principal) => {
-                // A budget for some tools or teams concerns the caller once it has counted one of the caller's calls.
-                let always_applies = is_own || budget.scope == BudgetScope::default();
-                let found = read(account(&self.view.state.account_subject(self.tenant, self.principal)));
-                found
-                    .filter(|(_, is_open)| always_applies || *is_open)
-                    .map(|(limit, _)| limit)
-                    .into_iter()
-                    .collect()
+        // By default, a budget for some tools or projects is listed once it has counted one of the caller's calls.
+        let of_callers =
+            BudgetScope { group: scope.group.clone(), team: scope.team.clone(), ..Default::default() };
+        let applies = is_own || ((lists_all || *scope == of_callers) && self.is_in(scope));
+        let holder = self.view.state.account_subject(self.tenant, self.principal);
+        let subjects: Vec<(String, bool)> = match budget.per {
+            Some(Dimension::Principal) => vec![(holder.to_string(), applies)],
+            Some(Dimension::Key) if scope.key.is_none() => {
+                let keys = self.keys.iter().map(|id| (id.to_string(), applies));
+                keys.chain([(format!("principal/{holder}"), applies && self.keys.is_empty())]).collect()
             }
+            _ if !is_own => Vec::new(),
+            None => vec![(String::new(), true)],
             Some(_) => {
-                let first = account("");
+                let first = self.account(LimitId::Budget(budget.id.clone()), "");
                 let all = self.view.state.ledger.accounts.range(first.clone()..);
                 let all = all.take_while(|(key, _)| key.tenant == first.tenant && key.limit == first.limit);
                 let now = self.view.now;
                 let current =
                     all.filter(|(key, found)| Period { start: key.start, end: found.end }.contains(now));
-                let named = |key: &AccountKey| {
-                    Some(pb::OwnLimit { subject: key.subject.to_string(), ..read(key.clone())?.0 })
-                };
-                current.take(SUBJECTS_MAX).filter_map(|(key, _)| named(key)).collect()
+                current.take(SUBJECTS_MAX).map(|(key, _)| (key.subject.to_string(), true)).collect()
             }
+        };
+        let listed = subjects.into_iter().filter_map(|(counted, applies)| {
+            self.read_budget(budget, &counted).filter(|(_, is_open)| applies || *is_open)
+        });
+        listed.map(|(limit, _)| limit).collect()
+    }
+
+    /// Returns the accounts that count the caller's calls together with those of others.
+    fn shared(&self, budget: &Budget) -> Vec<pb::OwnLimit> {
+        let scope = &budget.scope;
+        if scope.principal.is_some() || scope.key.is_some() || !self.is_in(scope) {
+            return Vec::new();
         }
+        let subjects: Vec<&str> = match budget.per {
+            None => vec![""],
+            Some(Dimension::Group) if self.groups.is_empty() => vec![""],
+            Some(Dimension::Group) => {
+                let groups = self.groups.iter().filter(|name| scope.covers_group(name));
+                let accounts = groups.map(|name| self.view.state.group_account(self.tenant, name));
+                Vec::from_iter(BTreeSet::from_iter(accounts))
+            }
+            Some(Dimension::Team) => vec![&self.payer.team],
+            Some(Dimension::CostCenter) => vec![&self.payer.cost_center],
+            Some(Dimension::Project) => self.projects.iter().map(ProjectId::as_str).chain([""]).collect(),
+            Some(_) => Vec::new(),
+        };
+        let names_unit = scope.group.is_some() || scope.team.is_some() || scope.cost_center.is_some();
+        let all = subjects.into_iter().filter_map(|counted| self.read_budget(budget, counted));
+        all.filter_map(|(limit, _)| {
+            if names_unit || (!limit.subject.is_empty() && budget.per != Some(Dimension::Project)) {
+                Some(pb::OwnLimit { shared: true, ..limit })
+            } else {
+                budget.hard.then(|| remainder_only(limit))
+            }
+        })
+        .collect()
     }
 
     fn of_roles(&self) -> Vec<pb::OwnLimit> {
@@ -110,6 +189,7 @@ impl Owner<'_> {
         let period = self.zones.period(&limit.zone, limit.period, self.view.now)?;
         let key = AccountKey { start: period.start, ..key };
         let account = self.view.state.ledger.accounts.get(&key);
+        let used = account.map_or(0, |account| account.posted);
         let own = pb::OwnLimit {
             limit: key.limit.to_string(),
             description: description.to_owned(),
@@ -118,8 +198,10 @@ impl Owner<'_> {
             period: limit.period.text().to_owned(),
             resets_at_ms: (period.end != Period::TOTAL.end).then_some(period.end.0),
             amount: amount::text(limit.measure, limit.amount),
-            used: amount::text(limit.measure, account.map_or(0, |account| account.posted)),
+            used: amount::text(limit.measure, used),
             hard: limit.hard,
+            left: amount::text(limit.measure, limit.amount.saturating_sub(used).max(0)),
+            shared: false,
         };
         Some((own, account.is_some()))
     }

@@ -132,6 +132,7 @@ pub fn ended(call: u8, outcome: CallOutcome) -> Record {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 

@@ -49,6 +49,7 @@ pub fn call(principal: &str, usd: i128, charges: &[(&str, i128)]) -> Completion 
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     }
 }
 

@@ -73,6 +73,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         month: TimestampMs(START),
         agent: None,
         agent_session: String::new(),
+        key: None,
     };
     CostRecord {
         tenant: tenant(),

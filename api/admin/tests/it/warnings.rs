@@ -92,7 +92,7 @@ async fn changes_that_stop_calls_name_them() {
         ("budgets: [{id: b, measure: cost, period: total, amount: 2}]", ""),
         ("budgets: [{id: b, measure: cost, period: total, amount: 1.99}]", "The budget of 1.99 USD has no room"),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, soft: true}]", ""),
-        ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {project: web}}]", "for some callers"),
+        ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {principal: ann}}]", "for some callers"),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {cost_center: sales}}]", "for some callers"),
         ("prices: [{id: q, tools: files__read, lines: [{meter: call, price: 11}]}]", "1 tool (files__read) will"),
         ("prices: [{id: p, tools: 'files__*', valid_from: 2099-01-01, free: [call]}]", "with no_price"),
@@ -116,10 +116,10 @@ async fn changes_that_stop_calls_name_them() {
 async fn unknown_names_and_oversights_are_reported() {
     let world = world("").await;
     for (scope, expected) in [
-        ("upstream: files, project: web, cost_center: sales, principal: ann, tools: files__read", ""),
+        ("upstream: files, cost_center: sales, principal: ann, tools: files__read", ""),
         ("upstream: fiels", "there is no upstream fiels (did you mean \"files\"?)"),
         ("cost_center: Sales", "there is no cost center Sales (did you mean \"sales\"?)"),
-        ("project: wep", "there is no project wep (did you mean \"web\"?)"),
+        ("project: web", "only calls that name the project in the header X-Only1MCP-Project count"),
         ("principal: anne", "account anne (did you mean \"ann\"?)"),
         ("principal: nina@acme.example", "as a permanent ID"),
         ("model: large", "there is no model large"),

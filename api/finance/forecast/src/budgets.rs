@@ -21,6 +21,8 @@ const HORIZON_MS: u64 = 5 * 365 * DAY_MS;
 pub struct BudgetForecast<'s> {
     pub budget: &'s Budget,
     pub subject: Arc<str>,
+    /// The budget's amount, or that of the subject's override.
+    pub amount: i128,
     pub posted: i128,
     /// `None` if the period never ends.
     pub end: Option<TimestampMs>,
@@ -35,7 +37,7 @@ pub struct BudgetForecast<'s> {
 
 impl BudgetForecast<'_> {
     pub fn is_exhausted(&self) -> bool {
-        self.posted >= self.budget.amount
+        self.posted >= self.amount
     }
 }
 
@@ -78,10 +80,11 @@ pub async fn forecast_budgets<'s, S: Source>(
             });
         }
     }
-    let mut forecasts: Vec<_> = accounts.into_iter().map(|account| account.forecast(now)).collect();
+    let mut forecasts: Vec<_> = accounts.into_iter().map(|account| account.forecast(state)).collect();
     forecasts.sort_by_key(|forecast| {
         let Estimate { expected, high, .. } = forecast.runs_out.map(|at| at.map_or(u64::MAX, |at| at.0));
-        (!forecast.is_exhausted(), expected, high)
+        let used = forecast.posted.saturating_mul(1_000) / forecast.amount.max(1);
+        (!forecast.is_exhausted(), expected, high, std::cmp::Reverse(used))
     });
     Ok(forecasts)
 }
@@ -125,19 +128,21 @@ fn open_accounts<'s>(
 }
 
 impl<'s> OpenAccount<'s> {
-    fn forecast(self, now: TimestampMs) -> BudgetForecast<'s> {
+    fn forecast(self, state: &State) -> BudgetForecast<'s> {
         let Self { budget, subject, period, posted, days } = self;
+        let (now, amount) = (state.log_time, state.amount_for(budget, &subject));
         let history = History::new(&days.map(|(_, days)| days).unwrap_or_default());
         let profile = Profile::of(&history, now).or_else(|| {
             let elapsed_ms = now.since_ms(period.start.max(budget.created_at));
             Profile::steady(posted, elapsed_ms).filter(|_| posted > 0)
         });
         let end = (period.end != Period::TOTAL.end).then_some(period.end);
-        let (left, until) = (budget.amount.saturating_sub(posted), end.unwrap_or(now.plus_ms(HORIZON_MS)));
+        let (left, until) = (amount.saturating_sub(posted), end.unwrap_or(now.plus_ms(HORIZON_MS)));
         let runs_out = profile.as_ref().filter(|_| left > 0).map(|profile| profile.reaches(left, now, until));
         BudgetForecast {
             budget,
             subject,
+            amount,
             posted,
             end,
             method: profile.as_ref().map(|profile| profile.method),

@@ -35,7 +35,9 @@ impl Difference<'_> {
         let model = if after.basis.is_some() { after.model.clone() } else { before.model.clone() };
         let keeps_model = model == before.model;
         let keeps_basis = before.basis == after.basis || action == AdjustmentKind::Refund;
-        if amount.0 == 0 && tokens == 0 && charges.is_empty() && keeps_basis && keeps_model {
+        // A tenant's corrections do not lower these charges, so a difference there can stay.
+        let keeps_charges = charges.iter().all(|one| one.charge.account.limit.is_set_by_operators());
+        if amount.0 == 0 && tokens == 0 && keeps_charges && keeps_basis && keeps_model {
             return Vec::new();
         }
         let basis = after.basis.or(before.basis).unwrap_or_else(|| self.record.basis());

@@ -128,7 +128,7 @@ impl LoginStore {
             self_service: None,
             terms: None,
         };
-        Ok(NewLogin { link, groups: named(provider, &person.groups), person: record, key })
+        Ok(NewLogin { link, groups: named(&state, provider, &person.groups), person: record, key })
     }
 
     /// Returns whose login it is, and the person's record if that is new or has changed.
@@ -250,8 +250,12 @@ impl LoginStore {
     }
 }
 
-/// Returns the groups that are mapped to roles or projects. Other groups are not stored.
-pub(crate) fn named(provider: &Provider, groups: &[String]) -> Vec<String> {
+/// Returns the groups that are mapped to roles or projects, or that a budget or attribution names. Other groups are not
+/// stored.
+pub(crate) fn named(state: &State, provider: &Provider, groups: &[String]) -> Vec<String> {
     let more = provider.projects.keys().filter(|group| !provider.roles.contains_key(*group));
-    provider.roles.keys().chain(more).filter(|group| groups.contains(group)).cloned().collect()
+    let mapped: Vec<&str> = provider.roles.keys().chain(more).map(String::as_str).collect();
+    let in_use = state.groups_in_use(&provider.tenant).into_iter().filter(|group| !mapped.contains(group));
+    let all = mapped.iter().copied().chain(in_use);
+    all.filter(|name| groups.iter().any(|group| group == name)).map(str::to_owned).collect()
 }

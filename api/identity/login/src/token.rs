@@ -299,7 +299,7 @@ impl TokenIssuer {
                     return Some(Err(()));
                 }
                 token = person.refresh_token.unwrap_or(token);
-                Some(named(provider, &person.groups))
+                Some(named(&site.state, provider, &person.groups))
             }
             Err(error @ (ProviderError::Refused(_) | ProviderError::Denied { .. })) => {
                 tracing::info!(provider = %provider.id, cause = error.cause(), "the provider ended a login");

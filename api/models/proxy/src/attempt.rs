@@ -19,8 +19,8 @@ use only1mcp_model_wire::{
     ModelRequest, TokenUsage, UsageReader, is_json, replace_ids_in_body, tag_items_in_body,
 };
 use only1mcp_pipeline::held::Held;
-use only1mcp_pipeline::ports::{HeldLimits, Receipt, ReportedUsage};
-use only1mcp_pipeline::{Accepted, Admitted, Call, Failure, NotAdmitted};
+use only1mcp_pipeline::ports::{HeldLimits, Receipt, Remainder, ReportedUsage};
+use only1mcp_pipeline::{Accepted, Admitted, Call, Failure, NotAdmitted, estimate_tokens};
 use tokio::time::{Duration, Instant};
 
 use crate::body::{ANSWER_BYTES_MAX, BodyError};
@@ -28,8 +28,10 @@ use crate::content::{WholeFormat, WholeMessage, check_masks};
 use crate::exchange::{Exchange, Pending};
 use crate::headers::{self, EVENT_STREAM, JSON};
 use crate::item_ids::AnswerTags;
-use crate::metering::{demand, input_only, reported};
+use crate::metering::{demand, reported};
 use crate::outgoing::raise_zero_limit;
+use crate::pace::Pace;
+use crate::prompt_sizes::Prompt;
 use crate::refusal::Refusal;
 use crate::response_ids::Conversation;
 use crate::shares::{Bound, Share};
@@ -71,9 +73,13 @@ pub(crate) struct Attempt<'a> {
     /// Whether the provider may be running the request.
     pub(crate) is_sent: AtomicBool,
     /// Only the provider knows the size of the input.
-    has_opaque_input: bool,
+    pub(crate) has_opaque_input: bool,
+    pub(crate) prompt: Option<Prompt>,
     pub(crate) limits: HeldLimits,
-    started: Instant,
+    /// Of all choices; `u64::MAX` if unknown.
+    pub(crate) output_max: u64,
+    remainder: Option<Remainder>,
+    pub(crate) started: Instant,
 }
 
 /// A provider's answer, with the headers that its caller may see.
@@ -95,7 +101,14 @@ impl Exchange {
         pending: &mut Pending,
     ) -> Ended {
         let (gateway, tags) = (&self.service.gateway, Tags::default());
+        if let Some(refusal) = self.refuse_field(target, &request).await {
+            return Ended {
+                fallback: Fallback::Unsuitable,
+                ..self.refused(Err(Reason::UnsupportedRequest), &refusal)
+            };
+        }
         let effects = gateway.cluster().effects();
+        let prompt = self.find_counted_prefix(target, &mut request);
         raise_zero_limit(&mut request, &target.upstream);
         // The parser has checked the encoding.
         let arguments = ByteString::try_from(request.body().clone()).unwrap_or_default();
@@ -126,6 +139,10 @@ impl Exchange {
         let output_max = limits.output.or(request.output_limit).unwrap_or(target.model.output_tokens_max);
         let tokens_max = (output_max > 0 && !demand.provider_adds_input)
             .then(|| demand.input_tokens_max.saturating_add(output_max));
+        let changes = admitted.handle().inspection().filter(|inspection| inspection.has_changed_arguments());
+        let masked = changes.map(|_| call.arguments_after(changes).0);
+        let masked_bytes =
+            masked.as_ref().map_or(0, |masked| arguments.len().saturating_sub(masked.len()) as u64);
         let attempt = Attempt {
             exchange: self,
             target,
@@ -138,19 +155,22 @@ impl Exchange {
             is_stream: request.stream,
             has_opaque_input: demand.provider_adds_input,
             is_sent: AtomicBool::new(false),
+            prompt: prompt.map(|prompt| prompt.masked_by(masked_bytes)),
             limits,
+            output_max: if output_max > 0 { output_max } else { u64::MAX }.saturating_mul(demand.choices),
+            remainder: admitted.handle().remainder(),
             started: Instant::now(),
         };
-        let reader = UsageReader::continuing(&request, stored_tokens);
-        let changes = admitted.handle().inspection().filter(|inspection| inspection.has_changed_arguments());
-        let outgoing = attempt.prepare(request, changes.map(|_| call.arguments_after(changes).0));
+        let dense = request.dense_text_tokens(estimate_tokens(&arguments));
+        let reader = UsageReader::continuing(&request, stored_tokens).with_more_input(dense);
+        let outgoing = attempt.prepare(request, masked);
         drop(arguments);
         let ended = match outgoing {
             Ok(outgoing) => {
                 let interrupted = Box::pin(attempt.interrupted(effects, until));
                 attempt.run(admitted, outgoing, reader, interrupted, pending).await
             }
-            Err(why) => attempt.fail(admitted, why, reader.usage(), false).await,
+            Err(why) => attempt.fail(admitted, why, &reader, false).await,
         };
         if let Ok(outcome) = ended.outcome {
             let took = attempt.started.elapsed();
@@ -165,6 +185,28 @@ impl Exchange {
             );
         }
         ended
+    }
+
+    /// Refuses a request with a field that the provider's record forbids.
+    async fn refuse_field(&self, target: &ModelTarget, request: &ModelRequest) -> Option<Refusal> {
+        let field = target
+            .upstream
+            .model_provider()?
+            .refused_fields
+            .iter()
+            .find(|field| request.uses_field(field))?;
+        let why = format!(
+            "an administrator has turned `{field}` off for this provider; send the request without it"
+        );
+        Some(
+            Box::pin(self.service.refuse_because(
+                &self.caller,
+                &target.item,
+                Reason::UnsupportedRequest,
+                &why,
+            ))
+            .await,
+        )
     }
 
     async fn not_admitted(&self, why: NotAdmitted, call: &Call<'_, '_>, fallbacks: &[ModelTarget]) -> Ended {
@@ -239,8 +281,8 @@ impl Attempt<'_> {
                     Err(why) => Ended { usage: ended.usage, ..exchange.refused(ended.outcome, &why.refusal) },
                 }
             }
-            Ok(Received::Lost(why)) => self.fail(admitted, why, reader.usage(), true).await,
-            Err(why) => self.fail(admitted, why, reader.usage(), false).await,
+            Ok(Received::Lost(why)) => self.fail(admitted, why, &reader, true).await,
+            Err(why) => self.fail(admitted, why, &reader, false).await,
         }
     }
 
@@ -332,7 +374,7 @@ impl Attempt<'_> {
             body = tag_items_in_body(body, &|origin, id| items.tag(origin, id));
         }
         let fallback = fallback_after_answer(status, &body);
-        let used = usage.as_ref().map_or_else(ReportedUsage::nothing, reported);
+        let used = usage.as_ref().map_or_else(ReportedUsage::nothing, |usage| self.used(usage));
         if let Err(why) = self.pause_while_stale().await {
             let ended = Ended { usage, ..self.exchange.refused(Ok(why.outcome), &why.refusal) };
             let _ = Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await;
@@ -356,12 +398,13 @@ impl Attempt<'_> {
         }
     }
 
-    /// If the client has left and the gateway stops waiting for usage, whatever cannot be seen costs what was held.
-    /// Hidden reasoning would otherwise be free. INVARIANT: P1
-    pub(crate) fn usage_if_abandoned(&self, why: &Interruption, usage: &TokenUsage) -> Option<ReportedUsage> {
-        let gave_up = matches!(why.outcome, CallOutcome::Cancelled | CallOutcome::TimedOut);
-        (gave_up && usage.estimated && self.exchange.client_gone.is_cancelled())
-            .then(|| if self.has_opaque_input { ReportedUsage::default() } else { input_only(usage) })
+    pub(crate) fn is_self_hosted(&self) -> bool {
+        self.provider.model_provider().is_some_and(|provider| provider.preset.is_self_hosted())
+    }
+
+    /// Returns the output of a stream with what it may have hidden; 0 if its events show all.
+    pub(crate) fn streamed_output(&self, pace: &Pace) -> u64 {
+        if self.is_self_hosted() { 0 } else { pace.generated() }
     }
 
     /// Ends a call of which no answer was read.
@@ -369,17 +412,17 @@ impl Attempt<'_> {
         &self,
         admitted: Admitted<'_>,
         why: Interruption,
-        estimate: TokenUsage,
+        reader: &UsageReader,
         is_generated: bool,
     ) -> Ended {
         let used = if !self.is_sent.load(Ordering::Relaxed) {
             ReportedUsage::nothing()
-        } else if let Some(used) = self.usage_if_abandoned(&why, &estimate) {
-            used
-        } else if !is_generated && (self.is_stream || why.outcome == CallOutcome::UpstreamFailed) {
-            reported(&estimate)
+        } else if !is_generated && why.outcome == CallOutcome::UpstreamFailed {
+            reported(&reader.usage())
+        } else if self.is_stream && !is_generated {
+            self.used_if_cut(reader, self.streamed_output(&Pace::since(self.started)))
         } else {
-            input_only(&estimate)
+            self.used_if_cut(reader, Pace::unseen(self.started.elapsed()))
         };
         let why = Interruption::from(Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await);
         let is_unavailable = matches!(why.outcome, CallOutcome::UpstreamFailed | CallOutcome::TimedOut);
@@ -403,6 +446,9 @@ impl Attempt<'_> {
         }
         if let Some(limit) = self.limits.tool_calls {
             headers.insert(headers::TOOL_CALL_LIMIT, limit.into());
+        }
+        if let Some(remainder) = &self.remainder {
+            headers::set_remainder(&mut headers, remainder);
         }
         let mut response = Response::new(body);
         *response.headers_mut() = headers;

@@ -12,7 +12,7 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits::MODEL_ALIAS_TARGETS_MAX;
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_inspection::Schema;
-use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, RequestError};
+use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, Prefix, RequestError};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
 use only1mcp_pipeline::{Accepted, ArgumentChanges, Call, FindProtected, NotAdmitted, Pipeline, Protocol};
 use tokio::sync::oneshot;
@@ -36,6 +36,8 @@ pub(crate) struct Exchange {
     pub(crate) is_beta: bool,
     pub(crate) is_codex: bool,
     traceparent: Option<String>,
+    /// Those of the request, once it is parsed.
+    pub(crate) prefixes: Vec<Prefix>,
     pub(crate) client_gone: CancellationToken,
 }
 
@@ -68,13 +70,15 @@ impl Exchange {
                 .and_then(|value| value.to_str().ok())
                 .map(str::to_owned),
             is_codex: crate::codex::is_client(&head.headers),
+            prefixes: Vec::new(),
             client_gone: CancellationToken::new(),
         }
     }
 
     /// Runs the request in a task that outlives its client, so that it is always settled. INVARIANT: P1
-    pub(crate) async fn start(self, body: Bytes) -> Result<Response, Refusal> {
-        let (request, digest) = self.parse(body).await?;
+    pub(crate) async fn start(mut self, body: Bytes) -> Result<Response, Refusal> {
+        let (prefixes, request, digest) = self.parse(body).await?;
+        self.prefixes = prefixes;
         let targets = self.targets(&request).await?;
         let (reply, response) = oneshot::channel();
         let (gateway, guard) = (self.service.gateway.clone(), self.client_gone.clone().drop_guard());
@@ -84,10 +88,11 @@ impl Exchange {
         response
     }
 
-    async fn parse(&self, body: Bytes) -> Result<(ModelRequest, Digest), Refusal> {
+    async fn parse(&self, body: Bytes) -> Result<(Vec<Prefix>, ModelRequest, Digest), Refusal> {
         let (endpoint, is_small) = (self.endpoint, body.len() <= INLINE_BYTES_MAX);
         let parse = move || {
-            ModelRequest::parse(endpoint, body.clone()).map(|request| (request, Sha3::digest(&*body)))
+            ModelRequest::parse(endpoint, body.clone())
+                .map(|request| (request.prefixes(), request, Sha3::digest(&*body)))
         };
         let parsed = if is_small {
             parse()

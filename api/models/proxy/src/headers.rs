@@ -7,6 +7,8 @@ use http::header::{CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request};
 use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
 use only1mcp_gateway::SentKey;
+use only1mcp_pipeline::ports::Remainder;
+use only1mcp_text::time::rfc3339;
 
 pub(crate) const CODE: &str = "x-only1mcp-code";
 pub(crate) const MODEL: &str = "x-only1mcp-model";
@@ -46,6 +48,15 @@ const FROM_ANY_PROVIDER: [&str; 10] = [
 pub(crate) fn set(headers: &mut HeaderMap, name: &'static str, value: &str) {
     if let Ok(value) = HeaderValue::from_str(value) {
         headers.insert(name, value);
+    }
+}
+
+/// Tells the caller what is left of its scarcest limit.
+pub(crate) fn set_remainder(headers: &mut HeaderMap, Remainder { limit, measure, left, end }: &Remainder) {
+    set(headers, "x-only1mcp-budget", &limit.to_string());
+    set(headers, "x-only1mcp-budget-remaining", &measure.quantity(*left));
+    if let Some(at) = rfc3339(end.0) {
+        set(headers, "x-only1mcp-budget-reset", &at);
     }
 }
 

@@ -1,8 +1,10 @@
 //! Converts what requests and answers say into the ledger's terms.
 
 use only1mcp_domain::price::{Amounts, Meter, ServiceMode};
-use only1mcp_model_wire::{CacheWrite, ModelRequest, Searches, Tier, TokenUsage};
+use only1mcp_model_wire::{CacheWrite, ModelRequest, Searches, Tier, TokenUsage, UsageReader};
 use only1mcp_pipeline::ports::{ModelDemand, ReportedUsage, ToolLoop};
+
+use crate::attempt::Attempt;
 
 /// `stored_tokens`: an upper bound of the stored response that the request continues, if one is known.
 pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> ModelDemand {
@@ -41,21 +43,13 @@ pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> Mode
             result_tokens_max: tools.result_tokens_max,
         }),
         compacts: request.compacts(),
+        unbounded_mode: request.unbounded_mode,
+        unknown_fields: request.unknown_fields.clone(),
     }
 }
 
 pub(crate) fn reported(usage: &TokenUsage) -> ReportedUsage {
-    let mut used = input_only(usage);
-    used.amounts.set(Meter::Output, usage.output);
-    used.amounts.set(Meter::Reasoning, usage.reasoning);
-    used.amounts.set(Meter::Search, usage.searches);
-    used
-}
-
-/// For an answer that was generated but not read. Its output and searches cost what was held.
-pub(crate) fn input_only(usage: &TokenUsage) -> ReportedUsage {
-    let amounts = Amounts::default()
-        .with(Meter::Call, u64::from(!usage.is_rejected))
+    let amounts = without_input(usage)
         .with(Meter::UncachedInput, usage.uncached_input)
         .with(Meter::CacheRead, usage.cache_read)
         .with(Meter::CacheWrite, usage.cache_write)
@@ -66,6 +60,42 @@ pub(crate) fn input_only(usage: &TokenUsage) -> ReportedUsage {
         estimated: usage.estimated,
         service: Some(Box::new(service(&usage.tier))),
         iterations: usage.iterations.iter().map(|one| reported(one).amounts).collect(),
+        prompt: None,
+    }
+}
+
+fn without_input(usage: &TokenUsage) -> Amounts {
+    Amounts::default()
+        .with(Meter::Call, u64::from(!usage.is_rejected))
+        .with(Meter::Output, usage.output)
+        .with(Meter::Reasoning, usage.reasoning)
+        .with(Meter::Search, usage.searches)
+}
+
+impl Attempt<'_> {
+    /// Returns what to charge for an answer that has ended by itself.
+    pub(crate) fn used(&self, usage: &TokenUsage) -> ReportedUsage {
+        ReportedUsage { prompt: self.prompt.and_then(|prompt| prompt.size(usage)), ..reported(usage) }
+    }
+
+    /// Returns what to charge for an answer that the gateway has ended. `generated` estimates its output.
+    /// INVARIANT: P1
+    pub(crate) fn used_if_cut(&self, reader: &UsageReader, generated: u64) -> ReportedUsage {
+        let mut usage = reader.usage();
+        if !usage.estimated {
+            return self.used(&usage);
+        }
+        usage.output += generated.min(self.output_max).saturating_sub(usage.output_total());
+        if let Some(prompt) = self.prompt.filter(|_| !reader.knows_input()) {
+            let cached = prompt.cached_tokens.saturating_sub(usage.cache_read).min(usage.uncached_input);
+            (usage.uncached_input, usage.cache_read) =
+                (usage.uncached_input - cached, usage.cache_read + cached);
+        }
+        // Otherwise a large document could be read for the price of a typical one.
+        if self.has_opaque_input && !reader.knows_input() && reader.has_output() {
+            return ReportedUsage { amounts: without_input(&usage), ..reported(&usage) };
+        }
+        reported(&usage)
     }
 }
 

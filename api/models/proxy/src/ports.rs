@@ -5,8 +5,9 @@ use std::sync::atomic::AtomicBool;
 use axum::extract::Request;
 use axum::response::Response;
 use futures_util::future::BoxFuture;
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
-use only1mcp_domain::ids::{CallId, TenantId};
+use only1mcp_domain::ids::{CallId, PromptId, TenantId};
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_outbound::OutboundError;
 use only1mcp_pipeline::SendPermit;
@@ -26,6 +27,11 @@ pub trait ModelDirectory: Send + Sync + 'static {
     /// Returns the reported input and output of a recent call of any node.
     fn call_tokens(&self, _call: CallId) -> BoxFuture<'_, Option<u64>> {
         Box::pin(std::future::ready(None))
+    }
+
+    /// Returns the input that a provider has recently counted for a prompt, through any node.
+    fn prompt_size(&self, _prompt: PromptId) -> Option<PromptSize> {
+        None
     }
 }
 

@@ -46,8 +46,6 @@ pub(crate) struct Service {
     pub(crate) answers: BodyMemory,
     /// Calls in flight, by provider.
     pub(crate) in_flight: Arc<Shares>,
-    /// Calls that are read without a client, by tenant.
-    pub(crate) abandoned: Arc<Shares>,
 }
 
 #[derive(Clone, Copy)]
@@ -77,7 +75,6 @@ impl ModelProxy {
             requests: BodyMemory::default(),
             answers: BodyMemory::default(),
             in_flight: Arc::default(),
-            abandoned: Arc::default(),
         }))
     }
 

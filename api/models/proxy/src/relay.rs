@@ -16,6 +16,7 @@ use only1mcp_model_wire::{
     EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event, tag_items_in_event,
 };
 use only1mcp_pipeline::held::Held;
+use only1mcp_pipeline::ports::ReportedUsage;
 use only1mcp_pipeline::{Admitted, OpenStream};
 use tokio::sync::mpsc;
 use tokio::time::{Duration, timeout};
@@ -25,7 +26,7 @@ use crate::body::discard;
 use crate::content::EventFormat;
 use crate::exchange::Pending;
 use crate::headers::{self, EVENT_STREAM};
-use crate::metering::reported;
+use crate::pace::Pace;
 use crate::polling::{ready_after_yield, with_own_waker};
 use crate::response_ids::ResponseIds;
 use crate::watch::Interruption;
@@ -46,6 +47,7 @@ struct Relay<'a> {
     body: Body,
     framer: SseFramer,
     reader: UsageReader,
+    pace: Pace,
     ids: Option<ResponseIds<'a>>,
     keys: KeyFinder,
     is_over: bool,
@@ -64,10 +66,19 @@ impl Attempt<'_> {
         let exchange = self.exchange;
         let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
         let keys = KeyFinder::new(&self.provider.headers);
-        let mut relay = Relay { attempt: self, body, framer, reader, ids, keys, is_over: false };
+        let mut relay = Relay {
+            attempt: self,
+            body,
+            framer,
+            reader,
+            pace: Pace::since(self.started),
+            ids,
+            keys,
+            is_over: false,
+        };
         let if_withheld = Box::pin(async {
             relay.meter_backlog().await;
-            reported(&relay.reader.usage())
+            relay.used_if_cut()
         });
         let mut stream = match admitted.open_stream(EventFormat::default(), if_withheld).await {
             Ok(stream) => stream,
@@ -90,13 +101,12 @@ impl Attempt<'_> {
             why = with_own_waker(interrupted) => Err(why),
             copied = relay.copy(&mut stream, client) => copied,
         };
-        if matches!(copied, Err(Interruption { outcome: CallOutcome::Withheld | CallOutcome::TimedOut, .. }))
-        {
+        let is_cut = copied.as_ref().is_err_and(|why| why.outcome != CallOutcome::UpstreamFailed);
+        if is_cut {
             Box::pin(relay.meter_backlog()).await;
         }
         let usage = relay.reader.usage();
-        let abandoned = copied.as_ref().err().and_then(|why| self.usage_if_abandoned(why, &usage));
-        let used = abandoned.unwrap_or_else(|| reported(&usage));
+        let used = if is_cut { relay.used_if_cut() } else { self.used(&usage) };
         let (mut outcome, mut last, mut refusal) = match copied {
             Err(why) => (why.outcome, Vec::new(), Some(why.refusal)),
             Ok(_) if exchange.client_gone.is_cancelled() => (CallOutcome::Cancelled, Vec::new(), None),
@@ -166,8 +176,12 @@ impl Relay<'_> {
         Ok(passed)
     }
 
-    /// Meters and discards what the provider generated while the stream waited for its seal, a stale node or a slow
-    /// client. The provider bills it. INVARIANT: P1
+    fn used_if_cut(&self) -> ReportedUsage {
+        self.attempt.used_if_cut(&self.reader, self.attempt.streamed_output(&self.pace))
+    }
+
+    /// Meters and discards what the provider has generated and no client has read. It bills that, and the usage of a
+    /// complete answer may be part of it. INVARIANT: P1
     async fn meter_backlog(&mut self) {
         let read = async { while !self.is_over && self.next_events().await.is_ok() {} };
         let _ = timeout(BACKLOG_TIMEOUT, read).await;
@@ -205,6 +219,7 @@ impl Relay<'_> {
     fn read(&mut self, event: SseEvent) -> Option<Bytes> {
         let mut event = SseEvent::from_bytes(self.keys.redact(event.into_bytes()));
         let kind = self.reader.event(&event);
+        self.pace.observe(self.reader.answer_tokens(), self.reader.blocks());
         self.attempt.observer.event(&event, &self.reader);
         self.is_over |= kind == EventKind::Last;
         if let Some(ids) = &self.ids {

@@ -14,15 +14,11 @@ use tokio::time::{Duration, Instant, sleep, sleep_until, timeout, timeout_at};
 
 use crate::attempt::Attempt;
 use crate::refusal::Refusal;
-use crate::shares::Bound;
 
 /// Keys, grants and time windows expire without a log entry.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Paused answers poll, so that they take no place in the bounded queue of requests that wait for freshness.
 const FRESHNESS_INTERVAL: Duration = Duration::from_millis(50);
-/// The most calls that a node reads to their end without a client, to learn their usage.
-const ABANDONED_MAX: usize = 128;
-const ABANDONED_STREAM_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Why a call has no complete answer.
 pub(crate) struct Interruption {
@@ -139,19 +135,12 @@ impl Attempt<'_> {
             && self.provider_tools.iter().all(|tool| may_use(&tool_item(tool), None))
     }
 
-    /// Resolves when the client is gone, and the provider's usage is no longer waited for.
+    /// Resolves when the client is gone, and closing the connection stops the provider. A hosted one may finish and bill an
+    /// answer that is not streamed, so the node waits for its usage.
     async fn given_up(&self) {
-        let exchange = self.exchange;
-        exchange.client_gone.cancelled().await;
-        let mut share =
-            exchange.service.abandoned.open(exchange.caller.tenant.to_string(), Bound::Fair(ABANDONED_MAX));
-        if self.is_sent.load(Ordering::Relaxed) && share.try_grow(1) {
-            // Closing a stream stops the provider, which may finish a whole answer regardless.
-            if self.is_stream {
-                sleep(ABANDONED_STREAM_TIMEOUT).await
-            } else {
-                std::future::pending::<()>().await
-            }
+        self.exchange.client_gone.cancelled().await;
+        if !self.is_stream && !self.is_self_hosted() && self.is_sent.load(Ordering::Relaxed) {
+            std::future::pending().await
         }
     }
 }

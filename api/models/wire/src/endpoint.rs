@@ -71,4 +71,9 @@ impl Endpoint {
             Self::Embeddings | Self::CountTokens | Self::InputTokens => &[],
         }
     }
+
+    /// The field with the messages from which it generates an answer.
+    pub(crate) fn conversation_field(self) -> Option<&'static str> {
+        self.generates().then_some(if self == Self::Responses { "input" } else { "messages" })
+    }
 }

@@ -22,7 +22,7 @@ pub use ids::{replace_ids_in_body, replace_ids_in_event};
 pub use item_ids::{ItemOrigin, SentItemId, Tagger, tag_items_in_body, tag_items_in_event};
 pub use json::is_json;
 pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
-pub use request::{CacheWrite, ModelRequest, RequestError, Rewrite, Searches, ToolCalls};
+pub use request::{CacheWrite, ModelRequest, Prefix, RequestError, Rewrite, Searches, ToolCalls};
 pub use sse::{EventTooLarge, SseEvent, SseFramer};
 pub use summary::AnswerSummary;
 pub use tier::Tier;

@@ -10,7 +10,7 @@ use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{CallPart, Mask};
 use only1mcp_domain::price::Metering;
 
-use super::{HeldLimits, Receipt, Refused, ReportedUsage};
+use super::{HeldLimits, Receipt, Refused, Remainder, ReportedUsage};
 use crate::CallInspection;
 
 /// How a call ended.
@@ -46,6 +46,11 @@ pub trait AdmittedCall: Send + Sync {
     /// The limits with which a request to a model must be sent.
     fn held_limits(&self) -> HeldLimits {
         HeldLimits::default()
+    }
+
+    /// For a request to a model: the hard limit of which least is left.
+    fn remainder(&self) -> Option<Remainder> {
+        None
     }
 
     /// Whether its admission uses an approval up. Of equal calls that try, one may be sent.

@@ -12,5 +12,5 @@ pub use admitted::{AdmittedCall, CallCompletion};
 pub use approvals::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 pub use caller::{CallerInfo, Identity};
 pub use host::{CheckerTransport, Host};
-pub use only1mcp_cluster::{HeldLimits, ModelDemand, Receipt, Refused, ReportedUsage, ToolLoop};
+pub use only1mcp_cluster::{HeldLimits, ModelDemand, Receipt, Refused, Remainder, ReportedUsage, ToolLoop};
 pub use policy::CallPolicy;

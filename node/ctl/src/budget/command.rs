@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::accounts::{self, ForceCloseArgs, ShowArgs};
 use super::forecast::{self, ForecastArgs};
+use super::overrides;
 use super::recall::{self, RecallArgs};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
@@ -19,8 +20,9 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl budget set monthly --amount 1000calls --per-period month --zone Europe/Berlin
   A hundred calls an hour of GitHub's tools for each principal:
     only1mcp ctl budget set github --amount 100calls --per-period hour --tools 'github__*' --each principal
-  Fifty dollars a day for each model:
-    only1mcp ctl budget set models --amount 50USD --per-period day --each model";
+  A directory group's month, and a day for each of its members:
+    only1mcp ctl budget set engineering --amount 2000USD --per-period month --group Engineering
+    only1mcp ctl budget set engineers --amount 25USD --per-period day --group Engineering --each principal";
 const LIST_EXAMPLE: &str = "Example:
   only1mcp ctl budget list --output json";
 const SHOW_EXAMPLE: &str = "Examples:
@@ -51,6 +53,11 @@ pub(crate) enum Command {
     /// Shows the usage of budgets and of all other limits, with a row for each account.
     #[command(after_help = SHOW_EXAMPLE)]
     Show(ShowArgs),
+    /// Shows what is left of the limits on your own calls, and when they reset. Needs no permission.
+    Mine,
+    /// Gives single principals, keys, groups or teams another amount than the rest of a budget with --each.
+    #[command(subcommand)]
+    Override(overrides::Command),
     /// Shows the date on which each budget is expected to run out, the soonest first.
     #[command(after_help = forecast::EXAMPLE)]
     Forecast(ForecastArgs),
@@ -87,12 +94,15 @@ enum PerDimension {
     Model,
     #[value(name = "cost_center")]
     CostCenter,
+    Group,
+    Team,
+    Key,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Amount {
-    measure: m::Measure,
-    text: String,
+pub(super) struct Amount {
+    pub(super) measure: m::Measure,
+    pub(super) text: String,
 }
 
 #[derive(Args, Debug)]
@@ -108,7 +118,16 @@ pub(crate) struct SetArgs {
     /// Time zone of periods of a day and longer, such as Europe/Berlin; UTC by default.
     #[arg(long, default_value = "")]
     zone: String,
-    /// Only calls for this project.
+    /// Only calls by members of this directory group. One * stands for any text.
+    #[arg(long)]
+    group: Option<String>,
+    /// Only calls that are attributed to this team.
+    #[arg(long)]
+    team: Option<String>,
+    /// Only calls with the API key of this id, or with the keys that replace it.
+    #[arg(long, value_name = "ID")]
+    key_id: Option<String>,
+    /// Only calls that name this project in the header X-Only1MCP-Project.
     #[arg(long)]
     project: Option<String>,
     /// Only calls of this principal.
@@ -126,7 +145,7 @@ pub(crate) struct SetArgs {
     /// Only calls that are charged to this cost center.
     #[arg(long)]
     cost_center: Option<String>,
-    /// Apply the amount separately to each principal, project and so on.
+    /// Apply the amount separately to each principal, group, team, key and so on.
     #[arg(long, value_enum)]
     each: Option<PerDimension>,
     /// Only count and report usage: never refuse a call.
@@ -153,6 +172,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let request = pb::DeleteBudgetRequest { options: write.options(), tenant, budget: id.clone() };
             session.write_record(("budget", &id), "deleted", request).await
         }
+        Command::Mine => super::mine::run(session).await,
+        Command::Override(command) => overrides::run(session, command).await,
         Command::Forecast(args) => forecast::run(session, args).await,
         Command::Recall(args) => recall::run(session, args).await,
         Command::ForceClose(args) => accounts::force_close(session, args).await,
@@ -186,6 +207,9 @@ fn to_message(args: SetArgs) -> pb::Budget {
         PerDimension::Upstream => m::Dimension::Upstream,
         PerDimension::Model => m::Dimension::Model,
         PerDimension::CostCenter => m::Dimension::CostCenter,
+        PerDimension::Group => m::Dimension::Group,
+        PerDimension::Team => m::Dimension::Team,
+        PerDimension::Key => m::Dimension::Key,
     });
     pb::Budget {
         tenant: args.tenant,
@@ -197,6 +221,9 @@ fn to_message(args: SetArgs) -> pb::Budget {
             upstream: args.upstream,
             model: args.model,
             cost_center: args.cost_center,
+            group: args.group,
+            team: args.team,
+            key: args.key_id,
         }),
         per: each.map(Into::into),
         measure: args.amount.measure.into(),
@@ -260,6 +287,9 @@ fn scope(scope: Option<&m::BudgetScope>) -> Value {
         ("upstream", scope.upstream),
         ("model", scope.model),
         ("cost_center", scope.cost_center),
+        ("group", scope.group),
+        ("team", scope.team),
+        ("key", scope.key),
     ];
     named.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value?)))).collect()
 }
@@ -274,7 +304,7 @@ pub(crate) fn amount_text(measure: &str, amount: &str) -> String {
     }
 }
 
-fn amount(text: &str) -> Result<Amount, String> {
+pub(super) fn amount(text: &str) -> Result<Amount, String> {
     let wrong = || format!("{text:?} is not a valid amount; write 100USD, 50000tokens or 1000calls");
     let split = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(wrong)?;
     let (number, unit) = text.split_at(split);
@@ -293,7 +323,7 @@ fn amount(text: &str) -> Result<Amount, String> {
     Ok(Amount { measure, text: number.to_owned() })
 }
 
-fn measure_name(measure: m::Measure) -> &'static str {
+pub(super) fn measure_name(measure: m::Measure) -> &'static str {
     match measure {
         m::Measure::Unspecified => "unspecified",
         m::Measure::Cost => "cost",
@@ -325,6 +355,9 @@ fn each_name(dimension: m::Dimension) -> &'static str {
         m::Dimension::Upstream => "upstream",
         m::Dimension::Model => "model",
         m::Dimension::CostCenter => "cost_center",
+        m::Dimension::Group => "group",
+        m::Dimension::Team => "team",
+        m::Dimension::Key => "key",
     }
 }
 
@@ -352,7 +385,7 @@ mod tests {
     fn every_budget_scope_has_an_argument() {
         const SET: &str = "budget set b --amount 1calls --per-period day";
         let scope = typed(&format!(
-            "{SET} --project p --principal a --tools t__* --upstream u --model m1 --cost-center c"
+            "{SET} --project p --principal a --tools t__* --upstream u --model m1 --cost-center c --group g --team t --key-id k"
         ));
         let text = |text: &str| Some(text.to_owned());
         let all = m::BudgetScope {
@@ -362,11 +395,14 @@ mod tests {
             upstream: text("u"),
             model: text("m1"),
             cost_center: text("c"),
+            group: text("g"),
+            team: text("t"),
+            key: text("k"),
         };
         assert_eq!((scope.scope, scope.per), (Some(all), None));
         for number in 1.. {
             let Ok(dimension) = m::Dimension::try_from(number) else {
-                assert!(number > 6, "every dimension was tested");
+                assert!(number > 9, "every dimension was tested");
                 break;
             };
             let each = typed(&format!("{SET} --each {}", each_name(dimension)));

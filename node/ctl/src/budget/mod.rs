@@ -4,6 +4,8 @@ mod accounts;
 mod command;
 mod earlier;
 mod forecast;
+mod mine;
+mod overrides;
 mod recall;
 
 pub(crate) use command::{Command, run};

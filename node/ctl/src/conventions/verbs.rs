@@ -15,9 +15,10 @@ const VERBS: [(&str, Option<&str>); 6] = [
 ];
 
 /// Each group that manages a kind of record: its path, the kind, and the verbs that it takes from [`Verb`].
-const GROUPS: [(&str, &str, &[&str]); 29] = [
+const GROUPS: [(&str, &str, &[&str]); 30] = [
     ("alert", "alert", &["create", "edit", "delete"]),
     ("budget", "budget", &["edit"]),
+    ("budget override", "budget_override", &["show", "edit"]),
     ("compliance evidence", "evidence_document", &["show", "edit"]),
     ("compliance incident", "incident", &["edit"]),
     ("compliance review", "access_review", &["show", "edit", "delete"]),

@@ -1,4 +1,4 @@
-//! `ctl cost attribution`: the cost centers and teams of principals, projects and keys.
+//! `ctl cost attribution`: the cost centers and teams of principals, groups, projects and keys.
 
 use clap::{ArgGroup, Args, Subcommand};
 use only1mcp_proto::admin as pb;
@@ -13,7 +13,8 @@ use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
 const KIND: &str = "attribution";
 
 const SET_EXAMPLE: &str = "Examples:
-  A person, a project and an API key:
+  A directory group, a person, a project and an API key:
+    only1mcp ctl cost attribution set group/Search --cost-center 4711 --team search
     only1mcp ctl cost attribution set principal/ann@example.com --cost-center 4711 --team search
     only1mcp ctl cost attribution set project/apollo --cost-center 4800
     only1mcp ctl cost attribution set key/k3f9a1c0d2b7e6a58 --team ci
@@ -21,7 +22,7 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl cost attribution set tenant --cost-center-attribute cost_center --team-attribute team
 
 For cost center and team separately, a call uses the first value found in: its key, its project, its principal, the
-principal's attribute, the tenant's cost center. Earlier cost records do not change.
+principal's groups and attribute, the tenant's cost center. Earlier cost records do not change.
 
 Needs CostAllocate or CostBudgetSet. Naming a new attribute, or taking calls out of a hard budget, needs CostBudgetSet.";
 
@@ -30,7 +31,7 @@ pub(crate) enum Command {
     /// Creates an attribution. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
     Create(SetArgs),
-    /// Sets the cost center or team of a principal, project or key. Omitted fields are unchanged; '' clears a field.
+    /// Sets the cost center or team of a principal, group, project or key. Omitted fields are unchanged; '' clears a field.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
     /// Lists the tenant's attributions.
@@ -43,7 +44,7 @@ pub(crate) enum Command {
 #[command(group = ArgGroup::new("what").required(true).multiple(true)
     .args(["cost_center", "team", "cost_center_attribute", "team_attribute"]))]
 pub(crate) struct SetArgs {
-    /// principal/ID, project/ID, key/ID, or tenant.
+    /// principal/ID, group/NAME, project/ID, key/ID, or tenant.
     id: String,
     /// The cost center that pays for its calls.
     #[arg(long, value_name = "NAME")]
@@ -105,16 +106,10 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         team: args.team.unwrap_or(old.team),
         cost_center_attribute: args.cost_center_attribute.unwrap_or(old.cost_center_attribute),
         team_attribute: args.team_attribute.unwrap_or(old.team_attribute),
-    };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Attribution(new)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let request = pb::ApplyRequest {
-        options: args.write.options(),
-        records: vec![pb::WantedRecord { record, only_if_missing: false }],
-        ..Default::default()
+        group: old.group,
     };
     let id = args.id;
-    match session.send(request).await?.result {
+    match crate::records::put(session, m::plain_record::Kind::Attribution(new), args.write.options()).await? {
         None => session.printer.done(&format!("attribution {id} is unchanged"), &json!({KIND: id})),
         result => session.report_write(&format!("attribution {id} is set"), result, json!({KIND: id})),
     }
@@ -128,7 +123,7 @@ async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
     };
     let rows = all.map(|one| {
         json!({
-            "id": one.id,
+            "id": if one.group.is_empty() { one.id } else { format!("group/{}", one.group) },
             "cost_center": shown(one.cost_center, &one.cost_center_attribute),
             "team": shown(one.team, &one.team_attribute),
             "cost_center_attribute": one.cost_center_attribute,

@@ -61,6 +61,15 @@ pub(crate) struct AddArgs {
     /// For azure: a dated API version, instead of the v1 API.
     #[arg(long, default_value = "")]
     api_version: String,
+    /// The tier at which the account serves requests that name none, if it is dearer than the standard one.
+    #[arg(long, value_name = "TIER", default_value = "")]
+    default_service_tier: String,
+    /// The output limit that a hard budget adds to a request without one. Default: 16384 to 32768, by its size.
+    #[arg(long, value_name = "TOKENS")]
+    default_output_tokens: Option<u64>,
+    /// Refuse requests with this field, such as reasoning.mode. May be repeated.
+    #[arg(long, value_name = "FIELD")]
+    refuse_field: Vec<String>,
     /// The maximum number of concurrent calls from each node. Default: 4096.
     #[arg(long)]
     concurrency: Option<u32>,
@@ -70,7 +79,8 @@ pub(crate) struct AddArgs {
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// Replace the settings and key of an existing provider. Without --model, its models stay. What is disabled stays so.
+    /// Replace the settings and key of an existing provider. Without --model, its models stay. What is disabled stays so,
+    /// and so do its refused fields, default tier and default output limit unless they are given.
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -116,6 +126,9 @@ impl AddArgs {
         };
         let settings = upstream.models.get_or_insert_default();
         (settings.apis, settings.api_version) = (self.api.clone(), self.api_version.clone());
+        settings.default_service_tier.clone_from(&self.default_service_tier);
+        settings.default_output_tokens = self.default_output_tokens.unwrap_or_default();
+        settings.refused_fields.clone_from(&self.refuse_field);
         Ok(upstream)
     }
 }
@@ -142,6 +155,19 @@ pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> 
     finish(session, "is stored", &synced, &report::next_steps(&synced))
 }
 
+/// These protect budgets, so replacing a key must not drop them.
+fn keep_request_settings(new: &mut m::ModelProvider, old: &m::ModelProvider) {
+    if new.default_service_tier.is_empty() {
+        new.default_service_tier.clone_from(&old.default_service_tier);
+    }
+    if new.default_output_tokens == 0 {
+        new.default_output_tokens = old.default_output_tokens;
+    }
+    if new.refused_fields.is_empty() {
+        new.refused_fields.clone_from(&old.refused_fields);
+    }
+}
+
 async fn store(
     session: &Session,
     args: &AddArgs,
@@ -156,7 +182,10 @@ async fn store(
         None
     };
     let (upstream, revision) = if let Some(old) = old {
-        let new = args.record(if models.is_empty() { old.declared().to_vec() } else { models })?;
+        let mut new = args.record(if models.is_empty() { old.declared().to_vec() } else { models })?;
+        if let Some((new, old)) = new.models.as_mut().zip(old.upstream.models.as_ref()) {
+            keep_request_settings(new, old);
+        }
         ensure!(
             args.no_api_key || old.upstream.headers.is_empty() || !new.headers.is_empty(),
             "--replace would remove the stored key: give --api-key-file, --api-key-env or --api-key-ref, or confirm with --no-api-key"

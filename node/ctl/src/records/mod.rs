@@ -15,7 +15,7 @@ use clap::Subcommand;
 
 pub(crate) use self::apply::with_place;
 pub(crate) use self::files::{FilesArgs, load};
-pub(crate) use self::single::list;
+pub(crate) use self::single::{list, put};
 pub(crate) use self::verb::Verb;
 use crate::client::session::Session;
 

@@ -102,6 +102,18 @@ pub(super) async fn find(session: &Session, args: RecordArgs) -> anyhow::Result<
     Ok(session.call_once(request).await?.record.unwrap_or_default())
 }
 
+/// Stores a record of a kind without a service of its own. Returns `None` if it is unchanged.
+pub(crate) async fn put(
+    session: &Session,
+    record: only1mcp_proto::model::plain_record::Kind,
+    options: Option<pb::WriteOptions>,
+) -> anyhow::Result<Option<pb::WriteResult>> {
+    let plain = only1mcp_proto::model::PlainRecord { kind: Some(record) };
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
+    let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+    Ok(session.send(pb::ApplyRequest { options, records, ..Default::default() }).await?.result)
+}
+
 /// Returns the records of a kind in a tenant.
 pub(crate) async fn list(
     session: &Session,

@@ -184,5 +184,6 @@ fn attribution(tenant: &TenantId, id: &str, cost_center: &str, team: &str) -> Re
         team: team.to_owned(),
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
+        group: String::new(),
     }))
 }

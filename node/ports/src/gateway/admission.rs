@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::HeldLimits;
+use only1mcp_cluster::{HeldLimits, Remainder};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
@@ -40,6 +40,10 @@ impl AdmittedCall for EnforcedCall {
 
     fn held_limits(&self) -> HeldLimits {
         self.0.held_limits()
+    }
+
+    fn remainder(&self) -> Option<Remainder> {
+        self.0.remainder()
     }
 
     fn uses_approval(&self) -> bool {

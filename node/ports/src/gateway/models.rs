@@ -1,8 +1,9 @@
 //! Implements the model proxy's ports.
 
 use futures_util::future::BoxFuture;
+use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
-use only1mcp_domain::ids::{CallId, TenantId};
+use only1mcp_domain::ids::{CallId, PromptId, TenantId};
 use only1mcp_domain::model::ModelApi;
 use only1mcp_models::ports::{Freshness, ModelDirectory};
 
@@ -32,5 +33,9 @@ impl ModelDirectory for GatewayPort {
 
     fn call_tokens(&self, call: CallId) -> BoxFuture<'_, Option<u64>> {
         Box::pin(self.enforcer.call_tokens(call))
+    }
+
+    fn prompt_size(&self, prompt: PromptId) -> Option<PromptSize> {
+        self.enforcer.prompt_size(prompt)
     }
 }

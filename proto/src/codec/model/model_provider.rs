@@ -17,7 +17,10 @@ impl Text for ModelPreset {
 }
 
 messages! {
-    ModelProvider <=> model::ModelProvider { preset: text, apis: parsed_list, api_version, models: message_list }
+    ModelProvider <=> model::ModelProvider {
+        preset: text, apis: parsed_list, api_version, models: message_list, default_service_tier,
+        default_output_tokens, refused_fields,
+    }
     DeclaredModel <=> model::DeclaredModel {
         name, id, price_provider, price_model, context_tokens_max, output_tokens_max,
     }

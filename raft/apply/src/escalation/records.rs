@@ -21,6 +21,7 @@ use super::{credentials, offers, own_rules, rule_inputs, scopes};
 use crate::change::Change;
 use crate::escalation::entitlement::{checks_delegation, checks_own_gains};
 use crate::escalation::issuer::{is_issuer, key_of};
+use crate::operator_limits;
 use crate::records::Kind;
 use crate::validate::Check;
 
@@ -61,11 +62,17 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
         }
         R::ToolLabel(one) => before(change, one)
             .map_or(Ok(()), |old| rule_inputs::check_label(change, old, after(change, one))),
+        R::Price(_) | R::Discount(_) | R::Metering(_) => {
+            operator_limits::check_pricing(change, tenant, record)
+        }
         R::Exposure(one) => rule_inputs::check_cleared(change, one),
         R::Upstream(one) => match (before(change, one), after(change, one)) {
-            (Some(old), Some(new)) => scopes::check_upstream(change, old, new),
+            (old, Some(new)) => {
+                operator_limits::check_price_names(change, old, new)?;
+                old.map_or(Ok(()), |old| scopes::check_upstream(change, old, new))
+            }
             (Some(old), None) => rule_inputs::check_removed(change, old),
-            _ => Ok(()),
+            (None, None) => Ok(()),
         },
         R::VirtualServer(one) => {
             after(change, one).map_or(Ok(()), |new| scopes::check_server(change, before(change, one), new))
@@ -133,6 +140,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         | R::RecordingRule(_)
         | R::AccessReview(_)
         | R::Budget(_)
+        | R::BudgetOverride(_)
         | R::Project(_)
         | R::Tenant(_) => Ok(()),
         // Only their own workflows write these.

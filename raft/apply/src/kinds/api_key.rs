@@ -3,7 +3,7 @@
 use only1mcp_domain::audit::{EventKind, Severity};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, AttributionTarget, Permission, Principal};
+use only1mcp_domain::model::{ApiKey, AttributionTarget, KeyTerms, Permission, Principal};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::holdings::{Holdings, is_past};
 use only1mcp_domain::state::State;
@@ -110,6 +110,8 @@ impl Kind for ApiKey {
             self.clone()
         };
         let key = if change.checks_escalation() { credentials::issue_key(change, &key)? } else { key };
+        let parent = key.self_service.as_ref().and_then(|own| own.parent.clone());
+        let key = with_first_key(change.state, parent.as_ref(), key);
         check_capacity(change, &key, None).map(|()| key)
     }
 
@@ -173,6 +175,7 @@ pub(crate) fn rotate(
     records::check(change.state, &new, None, &())?;
     let (new, replaced) =
         if change.checks_escalation() { rotation::succeed(change, &old, new)? } else { (new, Vec::new()) };
+    let new = with_first_key(change.state, Some(&old.id), new);
     let ends = overlap_until.max(now);
     let ending = ApiKey { revoked_at: Some(old.revoked_at.map_or(ends, |at| at.min(ends))), ..old.clone() };
     let level = change.state.feature_level();
@@ -189,6 +192,18 @@ pub(crate) fn rotate(
     change.put(ending);
     change.policy_changed(Some(&old.tenant));
     Ok(report)
+}
+
+/// Keeps a key in the budgets of the one that it replaces, or that created it. INVARIANT: P1
+fn with_first_key(state: &State, source: Option<&ApiKeyId>, key: ApiKey) -> ApiKey {
+    if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY {
+        return key;
+    }
+    let first_key = source.and_then(|id| state.first_key(&key.tenant, id)).cloned();
+    ApiKey {
+        terms: KeyTerms { first_key, ..key.terms.as_deref().cloned().unwrap_or_default() }.boxed(),
+        ..key
+    }
 }
 
 pub(crate) fn revoke(

@@ -13,7 +13,7 @@ use crate::json::Object;
 use crate::kinds::tenant::not_found;
 use crate::kinds::{attribution_authority, principal};
 use crate::records::{Kind, WriteMode};
-use crate::validate::{Check, ensure, invalid, text};
+use crate::validate::{Check, ensure, filled, invalid, text};
 
 /// Returns the fields that the target can have, and then the others.
 fn fields_of<'a>(
@@ -56,6 +56,19 @@ fn check_target(attribution: &Attribution, state: &State, target: AttributionTar
             let id = PrincipalId::new(id).map_err(|_| malformed_id())?;
             principal::find(state, &attribution.tenant, &id).map(drop)
         }
+        AttributionTarget::Group(_) if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY => {
+            Err(malformed_id())
+        }
+        AttributionTarget::Group(_) => {
+            filled("group", &attribution.group, limits::LABEL_BYTES_MAX)?;
+            ensure(!attribution.group.contains('*'), "group", "must be the name of one group, without *")?;
+            let id = AttributionTarget::Group(&attribution.group).id();
+            ensure(
+                id.as_ref() == Some(&attribution.id),
+                "id",
+                "must be group/NAME, with the name of the group",
+            )
+        }
         AttributionTarget::Tenant => Ok(()),
     }
 }
@@ -71,8 +84,13 @@ impl Kind for Attribution {
 
     type Options = ();
 
+    fn since_level(&self) -> u32 {
+        if self.group.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_TRANSPARENCY }
+    }
+
     fn describe(&self, _level: u32) -> String {
-        let fields = fields_of(self, AttributionTarget::Tenant).into_iter().flatten();
+        let fields =
+            fields_of(self, AttributionTarget::Tenant).into_iter().flatten().chain([("group", &self.group)]);
         let set = fields.filter(|(_, value)| !value.is_empty());
         set.fold(Object::new().text("id", &self.id), |object, (name, value)| object.text(name, value))
             .bounded()
@@ -90,8 +108,14 @@ impl Kind for Attribution {
         attribution_authority::needed(state, key, None)
     }
 
-    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+    fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
         let target = AttributionTarget::parse(self.id.as_str()).ok_or_else(malformed_id)?;
+        if matches!(target, AttributionTarget::Group(_)) {
+            // A client that does not know the field drops it, and the digest in the id would become the name.
+            ensure(old.is_none_or(|old| old.group == self.group), "group", "cannot change")?;
+        } else {
+            ensure(self.group.is_empty(), "group", "is only for an attribution with the id group/NAME")?;
+        }
         let [own, others] = fields_of(self, target);
         let (bytes_max, misplaced) = match target {
             AttributionTarget::Tenant => {

@@ -19,6 +19,7 @@ pub(super) fn needed(state: &State, key: &(TenantId, RecordId), new: Option<&Att
     if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS
         || reveals_attribute(state, key, new)
         || can_leave_budget(state, key, new)
+        || can_leave_team_budget(state, key, new)
     {
         Required::within(&key.0, Permission::CostBudgetSet)
     } else {
@@ -47,6 +48,11 @@ fn can_leave_budget(state: &State, key: &(TenantId, RecordId), new: Option<&Attr
         return false;
     }
     let Some(target) = AttributionTarget::parse(id.as_str()) else { return false };
+    if matches!(target, AttributionTarget::Group(_))
+        && state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY
+    {
+        return false;
+    }
     let (budgets, each, from) = (&state.lookup.hard_budgets_by_cost_center, String::new(), old.0.to_owned());
     let applies = |budget: &BudgetId| {
         let budget = state.budgets.get(&(tenant.clone(), budget.clone()));
@@ -61,11 +67,19 @@ fn can_leave_budget(state: &State, key: &(TenantId, RecordId), new: Option<&Attr
     all.filter(|(_, center, _)| center.is_empty() || center != new.0).map(|(.., id)| id).any(applies)
 }
 
+fn can_leave_team_budget(state: &State, key: &(TenantId, RecordId), new: Option<&Attribution>) -> bool {
+    fn teams(one: Option<&Attribution>) -> [&str; 2] {
+        one.map_or(["", ""], |one| [one.team.as_str(), one.team_attribute.as_str()])
+    }
+    teams(state.plain.attributions.get(key).map(|old| &old.value)) != teams(new)
+        && lookup::members_of_tenant(&state.lookup.hard_team_budgets, &key.0).next().is_some()
+}
+
 /// Whether a call of the target can be in the scope, apart from its cost center.
 fn can_cover(scope: &BudgetScope, target: AttributionTarget<'_>) -> bool {
     match target {
         AttributionTarget::Project(id) => scope.project.as_ref().is_none_or(|only| only.as_str() == id),
         AttributionTarget::Principal(id) => scope.principal.as_ref().is_none_or(|only| only.as_str() == id),
-        AttributionTarget::Key(_) | AttributionTarget::Tenant => true,
+        AttributionTarget::Key(_) | AttributionTarget::Group(_) | AttributionTarget::Tenant => true,
     }
 }

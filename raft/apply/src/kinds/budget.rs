@@ -1,8 +1,9 @@
 //! Budgets: limits that administrators set on calls, tokens and money.
 
+use only1mcp_domain::ids::{ApiKeyId, TenantId};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Budget, Dimension, PeriodKind, Permission};
+use only1mcp_domain::model::{Budget, BudgetScope, Dimension, PeriodKind, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -11,7 +12,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::json::Object;
 use crate::records::Kind;
-use crate::validate::{Check, description, ensure, filled, zone};
+use crate::validate::{Check, description, ensure, filled, invalid, zone};
 
 impl Kind for Budget {
     const PERMISSION: Permission = Permission::CostBudgetSet;
@@ -19,6 +20,10 @@ impl Kind for Budget {
     type Options = ();
 
     fn since_level(&self) -> u32 {
+        let by_key = self.scope.key.is_some() || self.per == Some(Dimension::Key);
+        if by_key || self.group_pattern().is_some() || self.depends_on_team() {
+            return limits::FEATURE_LEVEL_TRANSPARENCY;
+        }
         if self.earlier.is_some() { limits::FEATURE_LEVEL_COST_BASIS } else { Self::SINCE_LEVEL }
     }
 
@@ -31,7 +36,10 @@ impl Kind for Budget {
             .optional("tools", scope.tools.as_ref().map(|tools| tools.as_str()))
             .optional("upstream", scope.upstream.as_ref())
             .optional("model", scope.model.as_ref())
-            .optional("cost_center", scope.cost_center.as_ref());
+            .optional("cost_center", scope.cost_center.as_ref())
+            .optional("group", scope.group.as_ref())
+            .optional("team", scope.team.as_ref())
+            .optional("key", scope.key.as_ref());
         let object = Object::new()
             .text("id", &self.id)
             .object("scope", scope)
@@ -49,28 +57,43 @@ impl Kind for Budget {
     }
 
     /// Scope, measure and kind of period cannot change, because the budget's accounts were opened for them.
-    fn check(&self, _state: &State, old: Option<&Self>, (): &()) -> Check {
+    fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
         ensure(self.amount > 0, "amount", "allows nothing: deny the calls instead")?;
         ensure(self.amount <= limits::BUDGET_AMOUNT_MAX, "amount", "is more than any budget may hold")?;
         let calendar = !matches!(self.period, PeriodKind::Minute | PeriodKind::Hour | PeriodKind::Total);
         if calendar || !self.zone.is_empty() {
             zone("zone", &self.zone)?;
         }
-        let named = [("scope.model", &self.scope.model), ("scope.cost_center", &self.scope.cost_center)];
+        let BudgetScope { model, cost_center, group, team, .. } = &self.scope;
+        let named = [
+            ("scope.model", model),
+            ("scope.cost_center", cost_center),
+            ("scope.group", group),
+            ("scope.team", team),
+        ];
         for (field, value) in named {
             if let Some(value) = value {
                 filled(field, value, limits::LABEL_BYTES_MAX)?;
             }
         }
         description(&self.description)?;
-        let counts = |budget: &Self| (budget.scope.clone(), budget.per, budget.measure, budget.period);
+        ensure(
+            group.as_ref().is_none_or(|name| name.matches('*').count() <= 1),
+            "scope.group",
+            "has more than one *",
+        )?;
+        if let Some(key) = self.scope.key.as_ref().filter(|_| old.is_none()) {
+            check_lasting_key(state, &self.tenant, key.as_str(), "scope.key")?;
+        }
+        let counts = |budget: &Self| (stored_scope(state, budget), budget.per, budget.measure, budget.period);
         let same = old.is_none_or(|old| counts(old) == counts(self));
         ensure(same, "budget", "cannot change its scope, measure or period: make another one")
     }
 
     /// Creator and time of creation stay.
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        let new = Self { earlier: crate::earlier_usage::accept(change, self, old)?, ..self.clone() };
+        let scope = stored_scope(change.state, self);
+        let new = Self { scope, earlier: crate::earlier_usage::accept(change, self, old)?, ..self.clone() };
         let Some(old) = old else { return check_no_earlier_usage(change.state, self).map(|()| new) };
         Ok(Self { created_at: old.created_at, created_by: old.created_by.clone(), ..new })
     }
@@ -83,6 +106,33 @@ impl Kind for Budget {
         report: Report,
     ) -> Result<Report, Rejection> {
         Ok(report_reached_levels(change, self, report))
+    }
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        super::budget_override::forget_of_budget(change, self);
+        report
+    }
+}
+
+/// Returns the scope with the first predecessor of its key.
+fn stored_scope(state: &State, Budget { tenant, scope, .. }: &Budget) -> BudgetScope {
+    let key = scope.key.as_ref().map(|key| state.first_key(tenant, key).unwrap_or(key).clone());
+    BudgetScope { key, ..scope.clone() }
+}
+
+pub(super) fn check_lasting_key(state: &State, tenant: &TenantId, id: &str, field: &str) -> Check {
+    let found =
+        ApiKeyId::new(id).ok().and_then(|id| Some((state.first_key(tenant, &id)?, state.api_keys.get(&id)?)));
+    let (first, key) = found.ok_or_else(|| {
+        invalid(field, "is not the id of one of the tenant's API keys. For logins, name their principal")
+    })?;
+    let parent = key.value.self_service.as_ref().and_then(|own| own.parent.as_ref());
+    match parent.filter(|parent| state.first_key(tenant, parent) == Some(first)) {
+        Some(parent) => Err(invalid(
+            field,
+            format!("was created with the key {parent}, and counts together with it: name that key"),
+        )),
+        None => Ok(()),
     }
 }
 

@@ -14,6 +14,7 @@ mod attribution;
 mod attribution_authority;
 mod baseline;
 mod budget;
+mod budget_override;
 mod caller_headers;
 mod catalog;
 pub(crate) mod check_result;

@@ -208,6 +208,7 @@ fn delete_grants_and_keys(
     keys.iter().for_each(|key| super::exposure::forget(change, tenant, key));
     keys.iter().for_each(|key| attribution::forget(change, tenant, AttributionTarget::Key(key.as_str())));
     attribution::forget(change, tenant, AttributionTarget::Principal(id.as_str()));
+    super::budget_override::forget_of_principal(change, tenant, id);
     let links: Vec<RecordId> = change.state.lookup.links_of(tenant, id).cloned().collect();
     links.into_iter().for_each(|link| change.remove::<Link>(&(tenant.clone(), link)));
     let own = (tenant.clone(), RecordId::from(id));

@@ -116,6 +116,7 @@ impl Kind for Upstream {
 
     fn since_level(&self) -> u32 {
         if self.handling.sandbox.as_ref().is_some_and(|sandbox| sandbox.home.is_some() || sandbox.pass_roots)
+            || self.model_provider().is_some_and(|provider| provider.has_request_settings())
         {
             return limits::FEATURE_LEVEL_TRANSPARENCY;
         }

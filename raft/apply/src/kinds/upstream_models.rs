@@ -4,9 +4,10 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{
     DeclaredModel, Handling, ModelApi, ModelPreset, ModelProvider, SessionMode, Transport, Upstream,
 };
+use only1mcp_domain::price::ServiceMode;
 
 use crate::json::Object;
-use crate::validate::{Check, distinct, ensure, invalid, list_of, text};
+use crate::validate::{Check, distinct, ensure, filled, invalid, list, list_of, text};
 
 /// A client that does not know `models` drops the field when it rewrites a provider. As an MCP server, the provider would
 /// be open to everybody with `ToolAll`.
@@ -41,7 +42,25 @@ pub(super) fn check(upstream: &Upstream) -> Check {
     list_of("models.models", provider.models.len(), limits::MODELS_PER_PROVIDER_MAX)?;
     provider.models.iter().try_for_each(check_model)?;
     distinct("models.models", &provider.models.iter().map(|model| &model.name).collect::<Vec<_>>())?;
+    check_request_settings(provider)?;
     if provider.api_version.is_empty() { Ok(()) } else { check_dated_api(provider, url) }
+}
+
+fn check_request_settings(provider: &ModelProvider) -> Check {
+    let tier = &provider.default_service_tier;
+    let is_tier = ServiceMode::new(Some(tier), None, None).tier == *tier;
+    ensure(is_tier, "models.default_service_tier", "must be a tier as responses name it, such as priority")?;
+    let max = limits::MODEL_TOKENS_MAX;
+    ensure(
+        provider.default_output_tokens <= max,
+        "models.default_output_tokens",
+        &format!("is more than {max}"),
+    )?;
+    list("models.refused_fields", provider.refused_fields.len())?;
+    provider
+        .refused_fields
+        .iter()
+        .try_for_each(|name| filled("models.refused_fields", name, limits::NAME_BYTES_MAX))
 }
 
 fn check_no_mcp_settings(upstream: &Upstream) -> Check {
@@ -123,6 +142,9 @@ pub(super) fn describe(provider: &ModelProvider) -> Object {
         .text("preset", provider.preset.name())
         .some_texts("apis", provider.apis.iter().map(|api| api.name()))
         .optional("api_version", if_set(&provider.api_version))
+        .optional("default_service_tier", if_set(&provider.default_service_tier))
+        .optional_number("default_output_tokens", if_set(&provider.default_output_tokens).copied())
+        .some_texts("refused_fields", &provider.refused_fields)
         // A long list becomes a digest by itself, so that the event still shows the URL.
         .raw("models", &models.bounded())
 }

@@ -92,21 +92,15 @@ pub(super) fn follow_login(
         person,
         (&projects_of(provider, &all), &projects_of(provider, &own)),
     )?;
-    let reported = groups.iter().map(|group| fingerprint(provider, group)).collect();
+    let reported = groups.iter().map(|group| provider.group_fingerprint(group)).collect();
     update_subject(change, (&provider.tenant, person), |subject| subject.login_groups = reported);
     Ok(MembershipChanges { projects, ..changes })
-}
-
-/// Stands for a group in the subject's row, into which the names might not fit. Persisted.
-fn fingerprint(provider: &Provider, group: &str) -> u64 {
-    let digest: [u8; 32] = Sha3_256::digest(format!("{} {group}", provider.id).as_bytes()).into();
-    u64::from_be_bytes(digest.first_chunk().copied().unwrap_or_default())
 }
 
 /// Whether the user's latest login or refresh was at this provider, and reported the group.
 pub(super) fn was_reported(state: &State, provider: &Provider, person: &PrincipalId, group: &str) -> bool {
     let subject = state.subjects.get(&(provider.tenant.clone(), person.clone()));
-    subject.is_some_and(|subject| subject.login_groups.contains(&fingerprint(provider, group)))
+    subject.is_some_and(|subject| subject.login_groups.contains(&provider.group_fingerprint(group)))
 }
 
 /// The names and external ids of the groups that SCIM has the user in.

@@ -169,6 +169,7 @@ fn put_group(
         external_id: external_id.clone(),
         created_at_ms: old.as_ref().map_or(change.now().0, |old| old.created_at_ms),
         updated_at_ms: change.now().0,
+        former_names: old.as_ref().map(|old| former_names(change.state, old, name)).unwrap_or_default(),
     };
     let is_renamed = old.as_ref().is_some_and(|old| (&old.name, &old.external_id) != (name, external_id));
     let staying =
@@ -183,6 +184,16 @@ fn put_group(
         set_member(change, provider, request, (id, is_in), &before)?;
     }
     Ok(with_members(with_members(report, "joined", joined), "left", left))
+}
+
+/// Returns the former names of a group that is to be called `name`. INVARIANT: P1
+fn former_names(state: &State, old: &ScimGroup, name: &str) -> Vec<String> {
+    let mut former = old.former_names.clone();
+    if old.name != name && !former.contains(&old.name) && !state.groups_in_use(&old.tenant).is_empty() {
+        former.truncate(limits::LIST_MAX - 1);
+        former.push(old.name.clone());
+    }
+    former
 }
 
 fn delete_group(

@@ -60,6 +60,7 @@ fn raised_bounds_hold_on_both_sides_at_both_levels() {
     assert_bound::<Upstream>(500, 20_000);
     assert_bound::<VirtualServer>(1_000, 20_000);
     assert_bound::<Budget>(1_000, 100_000);
+    assert_bound::<BudgetOverride>(1_000, 100_000);
     assert_bound::<Arc<PriceEntry>>(10_000, 200_000);
     assert_bound::<Arc<Metering>>(1_000, 20_000);
     assert_bound::<ExchangeRate>(1_000, 20_000);

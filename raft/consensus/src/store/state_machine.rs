@@ -11,6 +11,7 @@ use futures_util::{Stream, TryStreamExt as _};
 use only1mcp_apply::Apply as _;
 use only1mcp_cluster::Background;
 use only1mcp_domain::State;
+use only1mcp_domain::activity::{PromptSize, Record};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::limits;
 use only1mcp_proto::codec;
@@ -56,6 +57,7 @@ struct PendingBatch {
     state: Arc<State>,
     meta: SnapshotMeta,
     produced: Produced,
+    prompts: Vec<PromptSize>,
     /// Whether one of them is more than activity or a tick.
     is_administered: bool,
     bytes: usize,
@@ -131,9 +133,18 @@ impl StateMachine {
     }
 
     async fn write(&mut self, pending: PendingBatch) -> Result<(), io::Error> {
-        let PendingBatch { state, meta, produced, is_administered, notes, replies, digest_point, .. } =
-            pending;
-        self.published.call_sizes.record(&produced.rows);
+        let PendingBatch {
+            state,
+            meta,
+            produced,
+            prompts,
+            is_administered,
+            notes,
+            replies,
+            digest_point,
+            ..
+        } = pending;
+        self.published.call_sizes.record(&produced.rows, &prompts);
         let Some(last) = meta.last_log_id else {
             return Ok(());
         };
@@ -234,6 +245,7 @@ impl PendingBatch {
             state: Arc::clone(state),
             meta: meta.clone(),
             produced: Produced::default(),
+            prompts: Vec::new(),
             is_administered: false,
             bytes: 0,
             level_max: limits::FEATURE_LEVEL_MAX,
@@ -292,7 +304,13 @@ impl PendingBatch {
         background: &Background,
     ) -> Result<only1mcp_domain::Outcome, only1mcp_domain::Rejection> {
         let batch = match &entry.command {
-            Command::Activity(batch) => Some((batch.node, batch.incarnation, batch.sequence)),
+            Command::Activity(batch) => {
+                self.prompts.extend(batch.records.iter().filter_map(|record| match record {
+                    Record::Completion(completion) => completion.model.as_ref()?.prompt,
+                    _ => None,
+                }));
+                Some((batch.node, batch.incarnation, batch.sequence))
+            }
             _ => None,
         };
         let applied = if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {

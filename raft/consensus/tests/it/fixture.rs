@@ -285,6 +285,7 @@ async fn add_spending(world: &mut World) {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     };
     let refusal = Refusal {
         decision: DecisionId([2; 16]),

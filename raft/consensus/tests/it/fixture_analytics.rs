@@ -23,6 +23,7 @@ fn records(schedule: Schedule) -> [AnyRecord; 7] {
         team: "platform".into(),
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
+        group: String::new(),
     };
     let chat = Sink {
         secret: "https://chat.example/hook".into(),

@@ -381,6 +381,7 @@ pub fn activity(state: &State) -> Vec<Record> {
         tokens: None,
         findings: Vec::new(),
         data: in_result,
+        model: None,
     };
     let export = AuditRead {
         kind: AuditReadKind::EvidencePack,

@@ -350,6 +350,7 @@ fn activity(state: &State) -> Vec<Record> {
         tokens: None,
         findings: vec![answered],
         data: None,
+        model: None,
     };
     let refusal = |kind, item: &str, reason, findings| {
         Record::Refusal(Box::new(Refusal {

@@ -67,6 +67,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         tags: Default::default(),
         agent: None,
         agent_session: String::new(),
+        key: None,
     };
     Record::Completion(Completion {
         call: CallId(u128::from(call).to_be_bytes()),
@@ -82,6 +83,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 

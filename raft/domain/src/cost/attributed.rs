@@ -4,7 +4,7 @@
 
 use crate::activity::{Admission, ItemKind};
 use crate::agent::AgentId;
-use crate::ids::{DiscountId, MeteringId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use crate::ids::{ApiKeyId, DiscountId, MeteringId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::limits::{COST_TAGS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX};
 use crate::model::{Tags, is_tag_key, is_tag_value};
 use crate::money::{Overflow, PicoUsd};
@@ -32,6 +32,8 @@ pub struct Cost {
     pub cost_center: String,
     /// Empty below feature level 21.
     pub team: String,
+    /// See [`crate::State::first_key`]. Feature level 36.
+    pub key: Option<ApiKeyId>,
     /// Feature level 31.
     pub agent: Option<AgentId>,
     /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
@@ -109,6 +111,7 @@ impl Cost {
             caller_tenant: admission.caller.tenant.clone(),
             principal: admission.caller.principal.clone(),
             project: admission.caller.project.clone(),
+            key: owner.and_then(|owner| owner.key.clone()),
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
             agent: admission.caller.agent.clone(),

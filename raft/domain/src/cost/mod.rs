@@ -8,6 +8,7 @@
 mod adjustment;
 mod attributed;
 mod basis;
+mod groups;
 mod month;
 mod owner;
 mod record;
@@ -15,6 +16,7 @@ mod record;
 pub use adjustment::{Adjustment, AdjustmentKind, ChargeChange, CorrectCosts, Correction};
 pub use attributed::{Cost, CostSource, PricedLine};
 pub use basis::CostBasis;
+pub use groups::matches_group;
 pub use month::MonthUsage;
 pub use owner::{CostOwner, Spender};
 pub use record::{CostCharge, CostKind, CostPosition, CostRecord};

@@ -1,7 +1,7 @@
 //! Finds the cost center and team that pay for a call.
 
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
-use crate::limits::LABEL_BYTES_MAX;
+use crate::limits::{FEATURE_LEVEL_TRANSPARENCY, LABEL_BYTES_MAX};
 use crate::model::{Attribution, AttributionTarget, Tags};
 use crate::state::State;
 
@@ -10,6 +10,8 @@ use crate::state::State;
 pub struct CostOwner {
     pub cost_center: String,
     pub team: String,
+    /// See [`State::first_key`]. Feature level 36.
+    pub key: Option<ApiKeyId>,
 }
 
 /// A caller, as far as attribution depends on it.
@@ -19,11 +21,13 @@ pub struct Spender<'a> {
     pub principal: &'a PrincipalId,
     pub project: Option<&'a ProjectId>,
     pub key: Option<&'a ApiKeyId>,
+    /// See [`State::groups_of`].
+    pub groups: &'a [String],
 }
 
 impl CostOwner {
     /// Returns the owner of a call that `payer` pays for. For each field the first source that sets it wins: key,
-    /// project, principal, the principal's attribute, and last the tenant's cost center. `attributes` is called only if
+    /// project, principal, its groups, its attribute, and last the tenant's cost center. `attributes` is called only if
     /// the tenant uses attributes, because they may have to be decrypted.
     pub fn of(
         state: &State,
@@ -31,7 +35,9 @@ impl CostOwner {
         spender: Spender<'_>,
         attributes: impl FnOnce() -> Option<Tags>,
     ) -> Self {
-        let mut owner = Self::default();
+        let key = spender.key.filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
+        let mut owner =
+            Self { key: key.and_then(|key| state.first_key(payer, key)).cloned(), ..Self::default() };
         let find = |target: AttributionTarget<'_>| -> Option<&Attribution> {
             Some(&state.plain.attributions.get(&target.key(payer)?)?.value)
         };
@@ -42,7 +48,8 @@ impl CostOwner {
                 spender.project.map(|project| AttributionTarget::Project(project.as_str())),
                 Some(AttributionTarget::Principal(spender.principal.as_str())),
             ];
-            for attribution in targets.into_iter().flatten().filter_map(find) {
+            let groups = spender.groups.iter().map(|name| AttributionTarget::Group(name));
+            for attribution in targets.into_iter().flatten().chain(groups).filter_map(find) {
                 owner.fill(&attribution.cost_center, &attribution.team);
             }
             if let Some(names) = find(AttributionTarget::Tenant) {

@@ -71,7 +71,7 @@ reasons! {
     /// The call touches a hard limit on cost, and something that it uses has no price (P5).
     NoPrice = 30, "no_price", "ask an administrator to set the price: only1mcp ctl price set";
     /// The call touches a hard limit, and no metering declares the most that it can use (P5).
-    NoBound = 31, "no_bound", "ask an administrator to declare the most that a call can use, in the metering: only1mcp ctl price metering set";
+    NoBound = 31, "no_bound", "ask an administrator to declare the most that a call can use; for a tool, in the metering: only1mcp ctl price metering set";
     /// The highest number of calls runs already. It is not `budget_exceeded`: nothing is used up, there is no next
     /// period to wait for, and a client that retries in a moment may succeed.
     ConcurrencyExceeded = 40, "concurrency_exceeded", "retry when other calls have ended, or ask for a higher limit";

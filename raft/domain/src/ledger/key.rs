@@ -49,6 +49,11 @@ impl LimitId {
         matches!(self, Self::QuotaConcurrency | Self::QuotaConnections)
     }
 
+    /// Whether only operators set the limit, and it counts money or tokens.
+    pub fn is_set_by_operators(&self) -> bool {
+        matches!(self, Self::QuotaTokens | Self::TenantCost)
+    }
+
     /// Returns its text in two parts: the kind with its slash, and the name.
     pub fn text_parts(&self) -> [&str; 2] {
         match self {

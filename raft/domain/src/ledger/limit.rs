@@ -55,10 +55,10 @@ impl Limit {
 
 /// Returns the limit of an account; `None` if its record was deleted or sets no limit anymore.
 pub fn limit_of_account(state: &State, key: &AccountKey) -> Option<Limit> {
-    limit_of(state, &key.tenant, &key.limit)
+    limit_of(state, &key.tenant, &key.limit, &key.subject)
 }
 
-pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId) -> Option<Limit> {
+pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId, subject: &str) -> Option<Limit> {
     let record = || state.tenants.get(tenant).map(|record| &record.value);
     let role = |id| crate::lookup::role(state, tenant, id).map(|role| &role.constraints);
     let grant = |id: &crate::ids::GrantId| {
@@ -69,7 +69,7 @@ pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId) -> Opt
             let budget = &state.budgets.get(&(tenant.clone(), id.clone()))?.value;
             Some(Limit {
                 measure: budget.measure,
-                amount: budget.amount,
+                amount: state.amount_for(budget, subject),
                 period: budget.period,
                 zone: SmolStr::new(&budget.zone),
                 hard: budget.hard,

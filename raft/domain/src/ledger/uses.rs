@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::cost::Cost;
+use crate::cost::{Cost, CostOwner};
 use crate::decide::{RolePath, split_item, upstream_in};
-use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use crate::ids::{ApiKeyId, BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::ledger::key::subject;
 use crate::ledger::limit::{Limit, limit_of};
 use crate::ledger::{AccountKey, LimitId};
@@ -30,7 +30,9 @@ pub struct CallUse<'a, Path = &'a RolePath> {
     pub upstream: &'a UpstreamId,
     /// The model that the item's metering or provider prices it as; empty without either.
     pub model: &'a str,
-    pub cost_center: &'a str,
+    pub owner: &'a CostOwner,
+    /// See [`State::groups_of`].
+    pub groups: &'a [String],
     /// The path by which the call was allowed. The limits of its roles and its grant count.
     pub path: Path,
 }
@@ -46,7 +48,7 @@ pub struct TouchedLimit {
 pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     let mut found = Vec::new();
     let mut touch = |tenant: &TenantId, id: LimitId, subject: Arc<str>| {
-        if let Some(limit) = limit_of(state, tenant, &id) {
+        if let Some(limit) = limit_of(state, tenant, &id, &subject) {
             let account =
                 AccountKey { tenant: tenant.clone(), limit: id, subject, start: TimestampMs::default() };
             found.push(TouchedLimit { account, limit });
@@ -71,7 +73,7 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     }
     touch(call.tenant, LimitId::QuotaConcurrency, Arc::from(""));
     for budget in budgets_for(state, call) {
-        if let Some(subject) = budget_subject(state, budget, call, &principal) {
+        for subject in budget_subjects(state, budget, call, &principal) {
             touch(call.tenant, LimitId::Budget(budget.id.clone()), subject);
         }
     }
@@ -79,6 +81,7 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
 }
 
 /// Returns the budgets whose scope includes a call that ended at `at`, each with the subject under which it counts.
+/// Cost records have no groups, so the caller's current ones count.
 pub fn budgets_of_cost<'s>(
     state: &'s State,
     tenant: &TenantId,
@@ -86,6 +89,11 @@ pub fn budgets_of_cost<'s>(
     at: TimestampMs,
 ) -> Vec<(&'s Budget, Arc<str>)> {
     let models = models_of_cost(state, tenant, cost);
+    let is_of_holder = at >= state.held_since(&cost.caller_tenant, &cost.principal);
+    let is_member = is_of_holder && cost.caller_tenant == *tenant;
+    let groups = if is_member { state.groups_of(tenant, &cost.principal) } else { Vec::new() };
+    let owner =
+        CostOwner { cost_center: cost.cost_center.clone(), team: cost.team.clone(), key: cost.key.clone() };
     let call = CallUse {
         tenant,
         caller_tenant: &cost.caller_tenant,
@@ -94,11 +102,11 @@ pub fn budgets_of_cost<'s>(
         item: &cost.item,
         upstream: &cost.upstream,
         model: &cost.model,
-        cost_center: &cost.cost_center,
+        owner: &owner,
+        groups: &groups,
         path: (),
     };
     let holder = state.account_subject(&cost.caller_tenant, &cost.principal);
-    let is_of_holder = at >= state.held_since(&cost.caller_tenant, &cost.principal);
     let is_shared =
         |budget: &Budget| budget.scope.principal.is_none() && budget.per != Some(Dimension::Principal);
     let budgets = budgets_for(state, &call).into_iter().filter(|budget| is_of_holder || is_shared(budget));
@@ -106,7 +114,7 @@ pub fn budgets_of_cost<'s>(
     for budget in budgets {
         let subjects: BTreeSet<Arc<str>> = models
             .iter()
-            .filter_map(|&model| budget_subject(state, budget, &CallUse { model, ..call }, &holder))
+            .flat_map(|&model| budget_subjects(state, budget, &CallUse { model, ..call }, &holder))
             .collect();
         found.extend(subjects.into_iter().map(|subject| (budget, subject)));
     }
@@ -131,7 +139,7 @@ fn models_of_cost<'a>(state: &'a State, tenant: &TenantId, cost: &'a Cost) -> Ve
 /// Returns the limit that opening an MCP session in `tenant` touches.
 pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
     let id = LimitId::QuotaConnections;
-    let limit = limit_of(state, tenant, &id)?;
+    let limit = limit_of(state, tenant, &id, "")?;
     let (tenant, subject, start) = (tenant.clone(), Arc::from(""), TimestampMs::default());
     Some(TouchedLimit { account: AccountKey { tenant, limit: id, subject, start }, limit })
 }
@@ -139,7 +147,10 @@ pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
 /// Returns a superset of the budgets that apply to the call, in the order of their ids.
 fn budgets_for<'s, P>(state: &'s State, call: &CallUse<'_, P>) -> Vec<&'s Budget> {
     let project = call.project.map_or("", ProjectId::as_str);
-    let keys = ["", call.principal.as_str(), project, call.upstream.as_str()].map(str::to_owned);
+    let key = call.owner.key.as_ref().map_or("", ApiKeyId::as_str);
+    let names = ["", call.principal.as_str(), project, call.upstream.as_str(), key, &call.owner.team];
+    let keys: BTreeSet<String> =
+        names.map(str::to_owned).into_iter().chain(call.groups.iter().cloned()).collect();
     let ids: BTreeSet<&BudgetId> =
         keys.iter().flat_map(|key| lookup::of(&state.lookup.budgets_by_scope, call.tenant, key)).collect();
     let budgets = ids.into_iter().filter_map(|id| state.budgets.get(&(call.tenant.clone(), id.clone())));
@@ -158,13 +169,13 @@ fn names_declared_model<P>(state: &State, call: &CallUse<'_, P>, name: &str) -> 
     name == call.item || is_own(name) || is_after(provider) || is_after(upstream.id.as_str())
 }
 
-/// Returns the subject under which `budget` counts the call; `None` if the budget does not apply to it.
-fn budget_subject<P>(
+/// Returns the subjects under which `budget` counts the call; none if the budget does not apply to it.
+fn budget_subjects<P>(
     state: &State,
     budget: &Budget,
     call: &CallUse<'_, P>,
     holder: &Arc<str>,
-) -> Option<Arc<str>> {
+) -> Vec<Arc<str>> {
     let scope = &budget.scope;
     let is_provider = |provider: &str| {
         let is_visible = |tenant: &TenantId| tenant == call.tenant || tenant.is_system();
@@ -196,18 +207,40 @@ fn budget_subject<P>(
         && scope.model.as_ref().is_none_or(|model| {
             call.model == model || names_declared_model(state, call, model) || is_full_name(model)
         })
-        && scope.cost_center.as_ref().is_none_or(|center| call.cost_center == center);
+        && scope.cost_center.as_ref().is_none_or(|center| call.owner.cost_center == *center)
+        && scope.team.as_ref().is_none_or(|team| call.owner.team == *team)
+        && (scope.key.is_none() || scope.key == call.owner.key)
+        && (scope.group.is_none() || call.groups.iter().any(|name| scope.covers_group(name)));
     if !fits {
-        return None;
+        return Vec::new();
     }
-    Some(match budget.per {
+    let caller = || {
+        if call.caller_tenant == call.tenant {
+            Arc::clone(holder)
+        } else {
+            subject(&format!("{}/{holder}", call.caller_tenant))
+        }
+    };
+    vec![match budget.per {
         None => Arc::from(""),
-        Some(Dimension::Principal) if call.caller_tenant == call.tenant => Arc::clone(holder),
-        Some(Dimension::Principal) => subject(&format!("{}/{holder}", call.caller_tenant)),
+        Some(Dimension::Principal) => caller(),
         Some(Dimension::Project) => subject(call.project.map_or("", |project| project.as_str())),
         Some(Dimension::Tool) => super::item_subject::item_subject(state, budget, call.item),
         Some(Dimension::Upstream) => subject(call.upstream.as_str()),
         Some(Dimension::Model) => subject(call.model),
-        Some(Dimension::CostCenter) => subject(call.cost_center),
-    })
+        Some(Dimension::CostCenter) => subject(&call.owner.cost_center),
+        Some(Dimension::Team) => subject(&call.owner.team),
+        // Each login is a key of its own, and must not bring a fresh amount.
+        Some(Dimension::Key) => match &call.owner.key {
+            Some(key) => subject(key.as_str()),
+            None => subject(&format!("principal/{}", caller())),
+        },
+        Some(Dimension::Group) if call.groups.is_empty() => Arc::from(""),
+        Some(Dimension::Group) => {
+            let groups = call.groups.iter().filter(|name| scope.covers_group(name));
+            let accounts: BTreeSet<&str> =
+                groups.map(|name| state.group_account(call.tenant, name)).collect();
+            return accounts.into_iter().map(subject).collect();
+        }
+    }]
 }

@@ -91,6 +91,12 @@ impl ApiKey {
         self.terms.as_ref()?.issued_by.as_ref()
     }
 
+    /// The id under which budgets count this key, its predecessors and its successors. `None` for a login or a run-as key.
+    pub fn first_id(&self) -> Option<&ApiKeyId> {
+        let inherited = self.terms.as_ref().and_then(|terms| terms.first_key.as_ref());
+        (self.login.is_none() && self.run_as.is_none()).then(|| inherited.unwrap_or(&self.id))
+    }
+
     pub fn renewable_until(&self) -> Option<TimestampMs> {
         self.terms.as_ref()?.renewable_until
     }
@@ -109,6 +115,13 @@ impl ApiKey {
     /// When the key expires or its revocation takes effect, whichever comes first.
     pub fn invalid_from(&self) -> Option<TimestampMs> {
         self.expires_at.into_iter().chain(self.revoked_at).min()
+    }
+}
+
+impl crate::State {
+    /// Returns [`ApiKey::first_id`] of one of the tenant's keys.
+    pub fn first_key(&self, tenant: &TenantId, id: &ApiKeyId) -> Option<&ApiKeyId> {
+        self.api_keys.get(id).filter(|key| key.value.tenant == *tenant)?.value.first_id()
     }
 }
 

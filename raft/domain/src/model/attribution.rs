@@ -1,8 +1,9 @@
-//! Attributions: the cost center and team that pay for the calls of a principal, a project or an API key.
+//! Attributions: the cost center and team that pay for the calls of a principal, a group, a project or an API key.
 
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::limits::NAME_BYTES_MAX;
+use crate::lookup::{Lookup, set_member};
 use crate::model::{KindGroup, KindInfo, ReplayImpact};
 use crate::records::{CountBound, Record, texts};
 
@@ -17,6 +18,8 @@ pub struct Attribution {
     /// Only for the tenant: the attributes of principals that hold their cost center and team.
     pub cost_center_attribute: String,
     pub team_attribute: String,
+    /// Only for a group: its name, which the id cannot always hold. Feature level 36.
+    pub group: String,
 }
 
 /// What an attribution applies to.
@@ -25,6 +28,7 @@ pub enum AttributionTarget<'a> {
     Key(&'a str),
     Project(&'a str),
     Principal(&'a str),
+    Group(&'a str),
     Tenant,
 }
 
@@ -32,12 +36,13 @@ impl<'a> AttributionTarget<'a> {
     /// The bytes of a shortened id that are a slash and a digest.
     pub const DIGEST_BYTES: usize = 1 + 64;
 
-    /// Parses `key/ID`, `project/ID`, `principal/ID` or `tenant`.
+    /// Parses `key/ID`, `project/ID`, `principal/ID`, `group/NAME` or `tenant`.
     pub fn parse(text: &'a str) -> Option<Self> {
         match text.split_once('/') {
             Some(("key", id)) => Some(Self::Key(id)),
             Some(("project", id)) => Some(Self::Project(id)),
             Some(("principal", id)) => Some(Self::Principal(id)),
+            Some(("group", name)) => Some(Self::Group(name)),
             _ => (text == "tenant").then_some(Self::Tenant),
         }
     }
@@ -49,6 +54,12 @@ impl<'a> AttributionTarget<'a> {
             Self::Key(id) => ("key", id),
             Self::Project(id) => ("project", id),
             Self::Principal(id) => ("principal", id),
+            // A group's name can be any text.
+            Self::Group(name) => {
+                return RecordId::new(format!("group/{name}"))
+                    .ok()
+                    .or_else(|| Some(RecordId::under(&"group", name)));
+            }
             Self::Tenant => return RecordId::new("tenant").ok(),
         };
         let text = format!("{kind}/{id}");
@@ -67,9 +78,9 @@ impl<'a> AttributionTarget<'a> {
 
 impl Record for Attribution {
     const INFO: KindInfo = KindInfo::new("attribution", "attribution")
-        .summary("The cost center and team of a principal, project or key.")
+        .summary("The cost center and team of a principal, group, project or key.")
         .listed(KindGroup::Costs, 60)
-        .columns("cost_center team")
+        .columns("cost_center team group")
         .main("id cost_center team")
         .impact(ReplayImpact::None);
     const BOUND: CountBound = (|_| limits::ATTRIBUTIONS_PER_TENANT_MAX, "attributions in one tenant");
@@ -83,5 +94,15 @@ impl Record for Attribution {
             &self.cost_center_attribute,
             &self.team_attribute,
         ])
+        .saturating_add(self.group.len())
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (one, is_stored) in [(old, false), (new, true)] {
+            let Some(Self { tenant, group, id, .. }) = one.filter(|one| !one.group.is_empty()) else {
+                continue;
+            };
+            set_member(&mut lookup.groups_in_use, (tenant.clone(), group.clone(), id.to_string()), is_stored);
+        }
     }
 }

@@ -1,10 +1,11 @@
 //! Budgets: limits that administrators set on the money, tokens or calls that a tenant's calls use in a period.
 //! Source: specification, "Cost Tracking & Chargeback".
 
-use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use crate::ids::{ApiKeyId, BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::{Lookup, set_member};
 use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
+use crate::money::PicoUsd;
 use crate::records::{CountBound, Keyed as _, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -25,6 +26,15 @@ impl Measure {
             Self::Cost => "cost",
             Self::Tokens => "tokens",
             Self::Calls => "calls",
+        }
+    }
+
+    /// Returns an amount with its unit, as `2.5 USD` or `1 call`.
+    pub fn quantity(self, units: i128) -> String {
+        match self {
+            Self::Cost => format!("{} USD", PicoUsd(units)),
+            Self::Tokens | Self::Calls if units == 1 => format!("1 {}", self.text().trim_end_matches('s')),
+            Self::Tokens | Self::Calls => format!("{units} {}", self.text()),
         }
     }
 }
@@ -98,11 +108,25 @@ pub enum Dimension {
     Upstream,
     Model,
     CostCenter,
+    /// A call counts for each of its caller's groups. Feature level 36, like the following ones.
+    Group,
+    Team,
+    /// An API key with its successors. A principal's calls without a lasting key count together.
+    Key,
 }
 
 impl Dimension {
-    pub const ALL: [Self; 6] =
-        [Self::Principal, Self::Project, Self::Tool, Self::Upstream, Self::Model, Self::CostCenter];
+    pub const ALL: [Self; 9] = [
+        Self::Principal,
+        Self::Project,
+        Self::Tool,
+        Self::Upstream,
+        Self::Model,
+        Self::CostCenter,
+        Self::Group,
+        Self::Team,
+        Self::Key,
+    ];
 
     pub fn text(self) -> &'static str {
         match self {
@@ -112,6 +136,9 @@ impl Dimension {
             Self::Upstream => "upstream",
             Self::Model => "model",
             Self::CostCenter => "cost_center",
+            Self::Group => "group",
+            Self::Team => "team",
+            Self::Key => "key",
         }
     }
 }
@@ -127,14 +154,37 @@ pub struct BudgetScope {
     pub upstream: Option<UpstreamId>,
     pub model: Option<String>,
     pub cost_center: Option<String>,
+    /// The name of a directory group, in which one `*` stands for any text. Feature level 36, like the following fields.
+    pub group: Option<String>,
+    pub team: Option<String>,
+    /// Stored as [`crate::model::ApiKey::first_id`], so that it covers all successors.
+    pub key: Option<ApiKeyId>,
 }
 
 impl BudgetScope {
-    /// The principal, project or upstream by which calls find the budget; empty if it names none. Names of different
+    /// Whether it covers the calls of some callers only.
+    pub fn selects_callers(&self) -> bool {
+        *self
+            != Self {
+                tools: self.tools.clone(),
+                upstream: self.upstream.clone(),
+                model: self.model.clone(),
+                ..Self::default()
+            }
+    }
+
+    /// Whether it names no group, or one that matches `name`.
+    pub fn covers_group(&self, name: &str) -> bool {
+        self.group.as_ref().is_none_or(|pattern| crate::cost::matches_group(pattern, name))
+    }
+
+    /// The principal, project or other name by which calls find the budget; empty if it names none. Names of different
     /// kinds may be equal, so a call must still check the whole scope.
     pub(crate) fn index_key(&self) -> String {
         let principal = self.principal.as_ref().map(PrincipalId::as_str);
         let named = principal.or(self.project.as_ref().map(ProjectId::as_str));
+        let named = named.or(self.key.as_ref().map(ApiKeyId::as_str)).or(self.team.as_deref());
+        let named = named.or(self.group.as_deref().filter(|group| !group.contains('*')));
         named.or(self.upstream.as_ref().map(UpstreamId::as_str)).unwrap_or_default().to_owned()
     }
 }
@@ -161,6 +211,17 @@ pub struct Budget {
     pub created_by: String,
 }
 
+impl Budget {
+    /// Returns the name or pattern of the groups on which it depends.
+    pub fn group_pattern(&self) -> Option<&str> {
+        self.scope.group.as_deref().or((self.per == Some(Dimension::Group)).then_some("*"))
+    }
+
+    pub fn depends_on_team(&self) -> bool {
+        self.scope.team.is_some() || self.per == Some(Dimension::Team)
+    }
+}
+
 impl Record for Budget {
     const INFO: KindInfo = KindInfo::new("budget", "budget")
         .summary("Limits cost, tokens or calls in each period.")
@@ -180,7 +241,8 @@ impl Record for Budget {
             texts(&scope.principal),
             texts(&scope.upstream),
             texts(scope.tools.iter().map(|glob| glob.as_str())),
-            texts(scope.model.iter().chain(&scope.cost_center)),
+            texts(scope.model.iter().chain(&scope.cost_center).chain(&scope.group).chain(&scope.team)),
+            texts(&scope.key),
         ])
     }
 
@@ -190,8 +252,17 @@ impl Record for Budget {
             let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
             set_member(&mut lookup.budgets_by_scope, member, is_stored);
             let member = (budget.tenant.clone(), String::new(), budget.id.clone());
+            set_member(
+                &mut lookup.hard_team_budgets,
+                member.clone(),
+                is_stored && budget.hard && budget.depends_on_team(),
+            );
             set_member(&mut lookup.budgets_with_earlier, member, is_stored && budget.earlier.is_some());
             set_member(&mut lookup.counting_budgets, budget.key(), is_stored && budget.is_counting());
+            if let Some(pattern) = budget.group_pattern() {
+                let member = (budget.tenant.clone(), pattern.to_owned(), format!("budget/{}", budget.id));
+                set_member(&mut lookup.groups_in_use, member, is_stored);
+            }
             let each = (budget.per == Some(Dimension::CostCenter)).then(String::new);
             if let Some(center) = budget.scope.cost_center.clone().or(each).filter(|_| budget.hard) {
                 let member = (budget.tenant.clone(), center, budget.id.clone());

@@ -41,6 +41,8 @@ pub struct KeyTerms {
     pub issued_by: Option<Issuer>,
     /// The owner's later grants that the issuer could not have given. They do not count for this key.
     pub withheld_grants: Vec<GrantId>,
+    /// The first of the keys that it replaces or was created with. Feature level 36.
+    pub first_key: Option<ApiKeyId>,
 }
 
 impl KeyTerms {
@@ -51,7 +53,7 @@ impl KeyTerms {
 
     pub fn size_bytes(&self) -> usize {
         let issuer = self.issued_by.as_ref().map_or(0, Issuer::size_bytes);
-        sum([issuer, texts(&self.rotated_by), texts(&self.withheld_grants)])
+        sum([issuer, texts(self.rotated_by.iter().chain(&self.first_key)), texts(&self.withheld_grants)])
     }
 }
 

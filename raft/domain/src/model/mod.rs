@@ -12,6 +12,7 @@ mod attribution;
 mod backup;
 mod baseline;
 mod budget;
+mod budget_override;
 mod call_conditions;
 mod catalog;
 mod chargeback;
@@ -101,6 +102,7 @@ pub use attribution::{Attribution, AttributionTarget};
 pub use backup::{BackupReport, BackupStatus};
 pub use baseline::Baseline;
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
+pub use budget_override::BudgetOverride;
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
 };

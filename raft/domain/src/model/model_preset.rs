@@ -142,6 +142,11 @@ impl ModelPreset {
         self.vendor().is_some()
     }
 
+    /// Whether the server streams all that it generates, and stops when the connection closes.
+    pub fn is_self_hosted(self) -> bool {
+        matches!(self, Self::Vllm | Self::Ollama | Self::LlamaCpp)
+    }
+
     /// The name of a hosted service in price maps.
     pub(super) fn vendor(self) -> Option<&'static str> {
         matches!(self, Self::OpenAi | Self::Anthropic | Self::Azure).then(|| self.name())

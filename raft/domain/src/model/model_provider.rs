@@ -17,6 +17,13 @@ pub struct ModelProvider {
     pub api_version: String,
     /// The only models that can be called.
     pub models: Vec<DeclaredModel>,
+    /// The tier at which the account serves a request that names none. Empty: the standard one. Feature level 36, like
+    /// the following fields.
+    pub default_service_tier: String,
+    /// The output limit that a hard limit adds to a request without one. 0: it depends on the prompt.
+    pub default_output_tokens: u64,
+    /// Requests with one of these fields are refused. A dot separates the name of a nested field.
+    pub refused_fields: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -41,6 +48,12 @@ impl ModelProvider {
 
     pub fn serves(&self, api: ModelApi) -> bool {
         self.served_apis().contains(&api)
+    }
+
+    pub fn has_request_settings(&self) -> bool {
+        !self.default_service_tier.is_empty()
+            || self.default_output_tokens > 0
+            || !self.refused_fields.is_empty()
     }
 
     pub fn model(&self, name: &str) -> Option<&DeclaredModel> {
@@ -72,6 +85,11 @@ impl ModelProvider {
         let models = self.models.iter();
         sum([
             texts([self.preset.name(), self.api_version.as_str()]),
+            texts(
+                self.refused_fields
+                    .iter()
+                    .chain(Some(&self.default_service_tier).filter(|tier| !tier.is_empty())),
+            ),
             texts(self.apis.iter().map(|api| api.name())),
             texts(
                 models.flat_map(|model| [&model.name, &model.id, &model.price_provider, &model.price_model]),

@@ -181,6 +181,12 @@ impl Provider {
         roles.filter(|role| crate::lookup::role(state, &self.tenant, role).is_some()).collect()
     }
 
+    /// Stands for a group in a subject's row, into which the names might not fit. Persisted.
+    pub fn group_fingerprint(&self, group: &str) -> u64 {
+        let digest = crate::hash::Sha3::digest(format!("{} {group}", self.id));
+        u64::from_be_bytes(digest.0.first_chunk().copied().unwrap_or_default())
+    }
+
     /// Whether some group gives the project.
     pub fn maps_project(&self, project: &str) -> bool {
         self.projects.values().any(|mapped| mapped == project)

@@ -50,6 +50,8 @@ macro_rules! for_all_kinds {
                 Attribution(Attribution) in attributions;
                 /// What alerts have learned about keys and principals.
                 Baseline(Baseline) in baselines;
+                /// Other amounts for single subjects of budgets.
+                BudgetOverride(BudgetOverride) in budget_overrides;
                 /// How a tenant's tools are presented to clients.
                 Catalog(Catalog) in catalogs;
                 /// The recorded results of control checks.

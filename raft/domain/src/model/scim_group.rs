@@ -17,6 +17,8 @@ pub struct ScimGroup {
     pub external_id: String,
     pub created_at_ms: u64,
     pub updated_at_ms: u64,
+    /// Its names since budgets or attributions depend on groups, oldest first. Feature level 36.
+    pub former_names: Vec<String>,
 }
 
 impl State {
@@ -42,6 +44,7 @@ impl Record for ScimGroup {
 
     fn size_bytes(&self) -> usize {
         texts([self.tenant.as_str(), self.id.as_str(), self.provider.as_str(), &self.name, &self.external_id])
+            .saturating_add(texts(&self.former_names))
     }
 
     fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
@@ -49,6 +52,15 @@ impl Record for ScimGroup {
             let Some(group) = group else { continue };
             let member = (group.tenant.clone(), group.name.to_ascii_lowercase(), group.id.clone());
             set_member(&mut lookup.groups_named, member, is_stored);
+            for name in
+                group.former_names.iter().chain([&group.name]).filter(|_| !group.former_names.is_empty())
+            {
+                set_member(
+                    &mut lookup.renamed_groups,
+                    (group.tenant.clone(), name.clone(), group.id.clone()),
+                    is_stored,
+                );
+            }
         }
     }
 }

@@ -32,7 +32,7 @@ pub struct ModelBounds {
     /// Whether the request may write to the cache.
     pub cache_write: bool,
     pub cache_write_1h: bool,
-    /// As requested.
+    /// As requested, with the provider's default tier if the request names none.
     pub service: ServiceMode,
 }
 

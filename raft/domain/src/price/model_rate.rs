@@ -104,7 +104,7 @@ impl PriceEntry {
     }
 
     /// Returns a selector for each combination of variants that a request can be billed at. A provider may fall back to
-    /// its standard service, and takes an unnamed tier or geography from the settings of the account.
+    /// its standard service, and takes an unnamed geography from the settings of the account.
     pub(super) fn reachable_by<'a>(
         &'a self,
         input_tokens: u64,
@@ -117,9 +117,9 @@ impl PriceEntry {
                 |name: &&str| requested.is_empty() || *name == requested || WITHOUT_SURCHARGE.contains(name);
             priced.filter(is_reachable).chain([""]).collect()
         };
-        let tiers = names(&requested.tier, |mode| mode.tier.as_str());
-        let speed = if requested.speed.is_empty() { "standard" } else { requested.speed.as_str() };
-        let speeds = names(speed, |mode| mode.speed.as_str());
+        let or_standard = |name: &'a str| if name.is_empty() { "standard" } else { name };
+        let tiers = names(or_standard(&requested.tier), |mode| mode.tier.as_str());
+        let speeds = names(or_standard(&requested.speed), |mode| mode.speed.as_str());
         let geographies = names(&requested.geography, |mode| mode.geography.as_str());
         let sizes = self.variants.iter().map(|variant| variant.input_above.saturating_add(1));
         let sizes: BTreeSet<u64> = sizes.filter(|size| *size <= input_tokens).chain([1]).collect();

@@ -83,7 +83,8 @@ impl State {
     /// count, because `apply` cannot read them.
     pub fn team_of(&self, principal: &Principal) -> String {
         let tenant = &principal.tenant;
-        let spender = Spender { tenant, principal: &principal.id, project: None, key: None };
+        let groups = &self.groups_of(tenant, &principal.id);
+        let spender = Spender { tenant, principal: &principal.id, project: None, key: None, groups };
         CostOwner::of(self, tenant, spender, || Some(principal.attributes.clone())).team
     }
 

@@ -158,6 +158,7 @@ fn each_record_becomes_its_kind_of_event() {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     };
     let refusal = Refusal {
         decision: DecisionId([3; 16]),

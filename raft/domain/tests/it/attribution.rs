@@ -22,6 +22,7 @@ fn attribution(id: &str, cost_center: &str, team: &str) -> Attribution {
         team: team.to_owned(),
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
+        group: String::new(),
     }
 }
 
@@ -34,7 +35,8 @@ fn from_attributes() -> Attribution {
 fn owner(world: &World, home: &str, key: &str, unit: &str) -> String {
     let (home, dev, key) = (tenant_id(home), principal_id("dev"), key_id(key));
     let project = ProjectId::new("apollo").unwrap();
-    let spender = Spender { tenant: &home, principal: &dev, project: Some(&project), key: Some(&key) };
+    let spender =
+        Spender { tenant: &home, principal: &dev, project: Some(&project), key: Some(&key), groups: &[] };
     let attributes = Tags::from([("unit".into(), unit.into()), ("department".into(), "sales".into())]);
     let owner = CostOwner::of(&world.state, &tenant_id("acme"), spender, || Some(attributes));
     format!("{}/{}", owner.cost_center, owner.team)
@@ -172,7 +174,7 @@ fn ids_of_every_length_can_have_an_attribution() {
         world.refused(put(record.clone()));
         world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", &name))));
         world.must(put(record));
-        let spender = Spender { tenant: &acme, principal: &caller, project: None, key: None };
+        let spender = Spender { tenant: &acme, principal: &caller, project: None, key: None, groups: &[] };
         assert_eq!(CostOwner::of(&world.state, &acme, spender, || None).team, bytes.to_string());
     }
     let principal = principal_id(&"p".repeat(NAME_BYTES_MAX));

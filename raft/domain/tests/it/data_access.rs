@@ -234,6 +234,7 @@ fn other_details_make_room_for_the_subjects() {
         tokens: None,
         findings: vec![finding(Place::Results, &long); FINDINGS_MAX],
         data: Some(Box::new(patients(DATA_SUBJECTS_PER_CALL_MAX))),
+        model: None,
     };
     let mut world = world_with(charts());
     assert!(apply_record(&mut world, Record::Completion(completion)));

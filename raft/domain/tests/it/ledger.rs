@@ -77,6 +77,7 @@ pub fn ended_beyond(call: u8, account: AccountKey, (amount, beyond): (i128, i128
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 
@@ -387,7 +388,8 @@ fn call_touches_each_limit_whose_scope_matches() {
         item: "files__read",
         upstream: &files,
         model: "",
-        cost_center: "",
+        owner: &Default::default(),
+        groups: &[],
         path: &path,
     };
     let touched = |call: &CallUse<'_>| -> Vec<String> {
@@ -549,7 +551,8 @@ fn account_of_a_uri_has_a_pseudonym_unless_it_was_open_before() {
             item,
             upstream: &files,
             model: "",
-            cost_center: "",
+            owner: &Default::default(),
+            groups: &[],
             path: &path,
         };
         uses(&world.state, &call).pop().unwrap().account

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::RolePath;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{CallUse, uses};
@@ -71,7 +72,8 @@ fn touched(world: &World, call: &Call) -> Vec<String> {
             item: "files__read",
             upstream: &call.upstream,
             model: call.model,
-            cost_center: call.cost_center,
+            owner: &CostOwner { cost_center: call.cost_center.to_owned(), ..CostOwner::default() },
+            groups: &[],
             path: &path,
         },
     );

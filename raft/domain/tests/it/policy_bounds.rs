@@ -268,6 +268,7 @@ fn approvals_of_an_admission_and_lines_of_a_completion_are_bounded() {
             tokens: None,
             findings: Vec::new(),
             data: None,
+            model: None,
         };
         for record in [Record::Admission(Box::new(admission)), Record::Completion(completion)] {
             let command = Command::Activity(batch(1, incarnation, 1, vec![record]));

@@ -110,7 +110,8 @@ fn input_is_held_once_at_the_dearest_reachable_rate() {
         (bounds(101, "default//global"), "1108"),
         (bounds(100, "flex//global"), "600"),
         (bounds(100, "fast//global"), "1100"),
-        (bounds(100, "auto"), "1210"),
+        (bounds(100, "auto"), "660"),
+        (bounds(100, "priority"), "1210"),
         (bounds(100, "default/fast/us"), "3960"),
     ] {
         let quote = hold(&varied(), &bounds).unwrap();

@@ -297,6 +297,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         month: MONTH,
         agent: None,
         agent_session: String::new(),
+        key: None,
     }
 }
 
@@ -315,6 +316,7 @@ fn completion(call: u8, charges: Vec<Charge>, cost: Option<Cost>) -> Record {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 

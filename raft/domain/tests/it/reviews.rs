@@ -147,6 +147,7 @@ fn team_reviewer_decides_for_the_team_only() {
         team: "web".to_owned(),
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
+        group: String::new(),
     }));
     assert!(matches!(
         decide(&mut world, &bot, ReviewStep::Keep, &["g-ann"]),

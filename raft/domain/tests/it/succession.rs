@@ -26,7 +26,8 @@ fn subjects(world: &World) -> Vec<String> {
         item: "files__read",
         upstream: &upstream_id("files"),
         model: "",
-        cost_center: "",
+        owner: &Default::default(),
+        groups: &[],
         path: &RolePath { grant: grant_id("g-dev"), roles: vec![role_id("developer")] },
     };
     let all = uses(&world.state, &call).into_iter().map(|one| one.account.subject.to_string());

@@ -54,6 +54,9 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(10);
 /// A jump of log time after which that is reported at once, because accounts are forgotten only when it is.
 const SETTLED_JUMP_MS: u64 = 3_600_000;
 
+/// How long a stopping node tries to return its allowances. Without a quorum, its next start returns them.
+const RETURN_TIMEOUT: Duration = Duration::from_secs(2);
+
 pub(crate) struct Batcher {
     parts: Parts,
     metrics: Arc<Metrics>,
@@ -75,7 +78,7 @@ pub(crate) struct Batcher {
     looked_ahead_at: Instant,
 }
 
-/// Brings the submitted records into the chain until `stop` is true and everything is applied.
+/// Brings the submitted records into the chain until `stop` is true and everything is applied. Then returns the allowances.
 /// Errors: a failure that stops the node.
 pub(crate) async fn run(
     parts: Parts,
@@ -109,15 +112,24 @@ impl Batcher {
         self.send();
         self.discard();
         let mut stopping = false;
+        // Set once all activity is applied, and only the return of the allowances remains.
+        let mut returned_by: Option<Instant> = None;
         let mut timer = pin!(tokio::time::sleep(Duration::ZERO));
         loop {
             self.take_submitted();
             self.write_next()?;
-            if stopping && self.batches.is_idle() && self.submitted.is_empty() {
-                return Ok(());
+            let is_done = stopping && self.batches.is_idle() && self.submitted.is_empty();
+            match returned_by {
+                Some(deadline) if is_done || Instant::now() >= deadline => return Ok(()),
+                None if is_done => {
+                    self.update_allowances(LocalAllowances::return_all);
+                    returned_by = Some(Instant::now() + RETURN_TIMEOUT);
+                    continue;
+                }
+                _ => {}
             }
             let (wake_by, due) = self.batches.rest(Instant::now());
-            let until = due.into_iter().fold(self.next_tick(stopping), Instant::min);
+            let until = due.into_iter().chain(returned_by).fold(self.next_tick(stopping), Instant::min);
             // Moving a timer earlier can cost a system call, so it is never postponed to the next tick. Firing early is
             // harmless.
             if due.is_some() || timer.is_elapsed() || until < timer.deadline() {

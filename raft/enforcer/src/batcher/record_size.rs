@@ -46,7 +46,9 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + if a.rules.flow == CallFlow::default() { 0 } else { FLOW_BYTES }
                     + findings_bytes(&a.rules.findings)
                     + a.rules.data.as_deref().map_or(0, data_bytes)
-                    + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
+                    + a.owner.as_ref().map_or(0, |owner| {
+                        owner.cost_center.len() + owner.team.len() + limits::NAME_BYTES_MAX + 24
+                    })
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)
             }
@@ -66,6 +68,9 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + findings_bytes(&c.findings)
                     + c.data.as_deref().map_or(0, data_bytes)
                     + c.cost.as_deref().map_or(0, cost_bytes)
+                    + c.model.as_ref().map_or(0, |model| {
+                        model.unknown_fields.iter().map(|name| name.len() + 8).sum::<usize>() + 48
+                    })
             }
             Record::Delivered(d) => {
                 caller(&d.caller)

@@ -9,6 +9,7 @@ use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant};
 
 use super::table::{AllowanceTable, Need, StateAt, Waiting, exceeds_pool, tenant_of};
+use super::unneeded::is_large;
 
 /// How often the request for one call is repeated after another call took what was lent for it.
 pub(super) const ATTEMPTS_MAX: u32 = 16;
@@ -20,6 +21,8 @@ const HORIZON: Duration = Duration::from_secs(1);
 /// The first slice of an account is this many times what a call needs.
 /// [`WANT_MAX`] bounds every slice in the same way.
 const WANT_MIN: i128 = 16;
+/// The same if that would be a large amount, as for most requests to models.
+const LARGE_WANT_MIN: i128 = 2;
 const WANT_MAX: i128 = 16 * 1_024;
 
 /// How large the next slice should be.
@@ -56,11 +59,12 @@ impl AllowanceTable {
         let limit = limit_of_account(now.state, &need.account)?;
         let available = now.state.ledger.accounts.get(&need.account)?.available(limit.amount);
         // When little is left, a slice could sit unused on one node, so each call makes its own request.
-        (available >= want.max(need.amount)).then(|| self.ask_part(now.at, need))
+        (available >= want.max(need.amount)).then(|| self.ask_part(now, need))
     }
 
-    pub(super) fn ask_part(&mut self, now: Instant, need: &Need) -> AskPart {
-        let least = need.amount.saturating_mul(WANT_MIN);
+    pub(super) fn ask_part(&mut self, StateAt { state, at: now }: StateAt<'_>, need: &Need) -> AskPart {
+        let is_large = is_large(state, &need.account, need.amount.saturating_mul(WANT_MIN));
+        let least = need.amount.saturating_mul(if is_large { LARGE_WANT_MIN } else { WANT_MIN });
         let most = need.amount.saturating_mul(WANT_MAX);
         let first = Slice { want: least, asked_at: now, need: need.amount, end: need.end, used: false };
         let slice = self.slices.entry(need.account.clone()).or_insert(first);
@@ -94,7 +98,7 @@ impl AllowanceTable {
         }
         if !waiting.sliced {
             waiting.sliced = true;
-            let parts = short.iter().map(|need| self.ask_part(now.at, need)).collect();
+            let parts = short.iter().map(|need| self.ask_part(now, need)).collect();
             return ask(waiting.call, false, TimestampMs(0), parts);
         }
         let tenant = tenant_of(&waiting.needs)?;

@@ -15,7 +15,7 @@
 //! every node its turn.
 //!
 //! `table.rs` decides who holds what, `asking.rs` what to request from the cluster, and `next_period.rs` does so before
-//! a period starts. They take the state and the time as arguments. This file runs them under one lock and delivers
+//! a period starts. `unneeded.rs` returns what is left over. They take the state and the time as arguments. This file runs them under one lock and delivers
 //! their results. Requests to models wait in `requests.rs`.
 
 mod asking;
@@ -23,6 +23,7 @@ mod next_period;
 mod overdrawn;
 mod requests;
 mod table;
+mod unneeded;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -186,14 +187,27 @@ impl LocalAllowances {
         self.decide(|| state, AllowanceTable::state_changed)
     }
 
-    /// Asks for the next period's slices of the accounts that calls here use. `calendar` returns the period of a limit
-    /// that contains a given time. Returns the records to send.
+    /// Gives back all that no call holds, because the node stops. Returns the records to send.
+    pub(crate) fn return_all(&self, state: &State) -> Vec<Record> {
+        let mut table = self.table.lock();
+        let accounts = state.lent_to(table.node);
+        table.return_all(state, &accounts)
+    }
+
+    /// Asks for the next period's slices of the accounts that calls here use, and gives back what they do not need.
+    /// `calendar` returns the period of a limit that contains a given time. Returns the records to send.
     pub(crate) fn look_ahead(
         &self,
         state: &State,
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
     ) -> Vec<Record> {
-        self.decide(|| state, |table, now, turn| table.look_ahead(now, calendar, turn))
+        self.decide(
+            || state,
+            |table, now, turn| {
+                table.look_ahead(now, calendar, turn);
+                table.return_unneeded(now.state, turn);
+            },
+        )
     }
 }
 

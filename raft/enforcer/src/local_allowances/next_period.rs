@@ -8,7 +8,8 @@ use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 
 use super::asking::{Slice, ask};
-use super::table::{AllowanceTable, Decisions, Need, StateAt, returns};
+use super::table::{AllowanceTable, Decisions, Need, StateAt};
+use super::unneeded::is_large;
 
 /// Slices that one round renews or drops. There is a round a second, which spreads the work at the end of an hour.
 pub(super) const DUE_PER_ROUND_MAX: usize = 4_096;
@@ -38,7 +39,7 @@ impl AllowanceTable {
             let account = AccountKey { start: period.start, ..account };
             let renewed = Slice { asked_at: now.at, end: period.end, used: false, ..slice };
             self.slices.insert(account.clone(), renewed);
-            parts.push(self.ask_part(now.at, &Need { account, end: period.end, amount: slice.need }));
+            parts.push(self.ask_part(now, &Need { account, end: period.end, amount: slice.need }));
         }
         // The slices belong to no call, because none waits for them.
         let records = parts.chunks(limits::ASK_PARTS_MAX);
@@ -65,6 +66,7 @@ impl AllowanceTable {
     ) -> Option<Period> {
         let next = AccountKey { start: slice.end, ..account.clone() };
         if !slice.used
+            || is_large(state, account, slice.want.max(slice.need))
             || self.slices.contains_key(&next)
             || !state.ledger.has_capacity(&next, state.feature_level())
         {
@@ -91,9 +93,6 @@ impl AllowanceTable {
         let Some(oldest) = self.calls.values().copied().min() else { return };
         let behind = ended.into_iter().filter(|(_, end)| end.since_ms(oldest) > limits::SHORT_ACCOUNT_AGE_MS);
         let accounts: Vec<AccountKey> = behind.map(|(account, _)| account).collect();
-        for accounts in accounts.chunks(limits::RECALL_PARTS_MAX) {
-            let (parts, _) = self.recall(state, accounts);
-            turn.records.extend(returns(&parts));
-        }
+        turn.records.extend(self.return_all(state, &accounts));
     }
 }

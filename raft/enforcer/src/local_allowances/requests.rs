@@ -255,7 +255,7 @@ impl AllowanceTable {
             let ask = match waiter {
                 Some(waiter) => request.renewal(waiter),
                 None if wants_slices => {
-                    let parts = short.iter().map(|need| self.ask_part(now.at, need)).collect();
+                    let parts = short.iter().map(|need| self.ask_part(now, need)).collect();
                     Some(slices(state, request.call, parts))
                 }
                 None => request.entry(state, &short).filter(|_| places.take(request)),

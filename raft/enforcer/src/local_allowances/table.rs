@@ -52,6 +52,8 @@ pub(crate) struct Posting {
     pub(crate) asked: Vec<AccountKey>,
     /// Calls for which the cluster was asked directly.
     pub(crate) direct: Vec<CallId>,
+    /// The accounts of those calls.
+    pub(crate) queued_for: Vec<AccountKey>,
     /// Calls that ended.
     pub(crate) over: Vec<CallId>,
 }
@@ -66,7 +68,10 @@ impl Posting {
                 Record::Return(parts) => {
                     posting.returned.extend(parts.iter().map(|part| (part.account.clone(), part.amount)));
                 }
-                Record::Ask(ask) if ask.direct => posting.direct.push(ask.call),
+                Record::Ask(ask) if ask.direct => {
+                    posting.direct.push(ask.call);
+                    posting.queued_for.extend(ask.parts.iter().map(|part| part.account.clone()));
+                }
                 Record::Ask(ask) => {
                     posting.asked.extend(ask.parts.iter().map(|part| part.account.clone()));
                 }
@@ -132,6 +137,8 @@ pub(super) struct AllowanceTable {
     /// When to renew a slice for its next period, and when to drop it. Units: log time.
     pub(super) due: BTreeSet<(TimestampMs, AccountKey)>,
     pub(super) watched: super::overdrawn::WatchedAccounts,
+    /// The accounts of which this node may have a large allowance.
+    pub(super) recently_lent: BTreeMap<AccountKey, super::unneeded::Seen>,
 }
 
 impl AllowanceTable {
@@ -150,6 +157,7 @@ impl AllowanceTable {
             direct: BTreeMap::new(),
             slices: BTreeMap::new(),
             watched: Default::default(),
+            recently_lent: BTreeMap::new(),
             due: BTreeSet::new(),
         }
     }
@@ -250,6 +258,9 @@ impl AllowanceTable {
             self.asked.remove(account);
             self.watched.watch(account);
         }
+        for account in posting.asked.iter().chain(&posting.queued_for) {
+            self.recently_lent.insert(account.clone(), Default::default());
+        }
         for call in &posting.direct {
             self.direct.remove(call);
             self.requests.in_flight.remove(call);
@@ -275,7 +286,7 @@ impl AllowanceTable {
             || (self.line.len() < limits::LINE_MAX && of_tenant() < limits::LINE_PER_TENANT_MAX)
     }
 
-    fn commit(&mut self, account: &AccountKey, more: i128) {
+    pub(super) fn commit(&mut self, account: &AccountKey, more: i128) {
         let before = self.committed.get_mut(account);
         let mut now = before.as_deref().copied().unwrap_or(0).saturating_add(more);
         // INVARIANT: P1 (a commitment that ended twice would free what was never lent)
@@ -306,7 +317,7 @@ impl AllowanceTable {
     }
 
     /// Returns what is lent to this node and not committed.
-    fn uncommitted(&self, state: &State, account: &AccountKey) -> i128 {
+    pub(super) fn uncommitted(&self, state: &State, account: &AccountKey) -> i128 {
         if !self.opened {
             return 0;
         }

@@ -1,13 +1,19 @@
 //! The most that a request can use, by its own limits and those of its model.
 
+use std::ops::RangeInclusive;
+
 use only1mcp_cluster::{ModelDemand, ToolLoop};
 use only1mcp_domain::limits::MODEL_TOKENS_MAX;
+use only1mcp_domain::model::ModelProvider;
 use only1mcp_domain::price::{ModelBounds, TokenLimits};
 
 /// An answer that is cut off earlier is not worth its input.
 const USEFUL_OUTPUT_TOKENS: u64 = 256;
 /// The output limit if neither the request nor the model has one. Providers reject a limit above the model's own.
-const DEFAULT_OUTPUT_TOKENS: u64 = 4_096;
+const UNKNOWN_OUTPUT_TOKENS: u64 = 4_096;
+/// The output limit of a request without one. OpenAI counts the larger of limit and prompt against the account's tokens
+/// per minute, so only a long prompt gets more than the least.
+const ADDED_OUTPUT_TOKENS: RangeInclusive<u64> = 16_384..=32_768;
 const DEFAULT_TOOL_CALLS: u64 = 10;
 const TOOL_CALLS_MAX: u64 = 1_000;
 /// What the results of the provider's tools typically add to a request.
@@ -38,7 +44,12 @@ pub(super) struct RequestBounds {
 }
 
 impl RequestBounds {
-    pub(super) fn of(demand: &ModelDemand, model: TokenLimits, tool_calls: Option<u64>) -> Self {
+    pub(super) fn of(
+        demand: &ModelDemand,
+        provider: &ModelProvider,
+        model: TokenLimits,
+        tool_calls: Option<u64>,
+    ) -> Self {
         let known = |tokens: u64| (tokens > 0).then_some(tokens);
         let (context, output_max) = (known(model.context), known(model.output));
         let first_input = match context {
@@ -51,11 +62,9 @@ impl RequestBounds {
             None => demand.input_tokens_max,
         };
         let window = context.unwrap_or(MODEL_TOKENS_MAX);
-        let output = match (demand.output_limit, output_max) {
-            (Some(requested), _) => requested.min(output_max.unwrap_or(window)),
-            (None, Some(most)) if most < window => most,
-            // Some servers reject a limit that leaves no room for the prompt.
-            (None, most) => most.unwrap_or(DEFAULT_OUTPUT_TOKENS).min(window.div_ceil(4)),
+        let output = match demand.output_limit {
+            Some(requested) => requested.min(output_max.unwrap_or(window)),
+            None => added_output(demand, known(provider.default_output_tokens), output_max, window),
         };
         let output = output.max(demand.output_limit_min).min(demand.output_limit.unwrap_or(u64::MAX));
         let (tools, calls) = (demand.tool_loop.unwrap_or_default(), tool_calls.unwrap_or(DEFAULT_TOOL_CALLS));
@@ -76,6 +85,10 @@ impl RequestBounds {
         let expected = demand.input_tokens_max.saturating_add(TOOL_RESULT_TOKENS_TYPICAL);
         let caps_estimate = context.is_some_and(|context| input_tokens >= context)
             || (demand.tool_loop.is_some() && !fills_window);
+        let mut service = demand.service.clone();
+        if service.tier.is_empty() {
+            service.tier.clone_from(&provider.default_service_tier);
+        }
         Self {
             estimated_input_max: caps_estimate.then_some(input_tokens),
             outputs,
@@ -87,7 +100,7 @@ impl RequestBounds {
                 searches: demand.searches.unwrap_or(calls).min(calls),
                 cache_write: demand.cache_write,
                 cache_write_1h: demand.cache_write_1h,
-                service: demand.service.clone(),
+                service,
             },
             is_input_bounded: context.is_some() || !fills_window,
             output,
@@ -95,6 +108,17 @@ impl RequestBounds {
             output_unchanged: demand.output_limit.or(output_max).unwrap_or(u64::MAX),
         }
     }
+}
+
+/// Returns the output limit for a request that has none.
+fn added_output(demand: &ModelDemand, configured: Option<u64>, output_max: Option<u64>, window: u64) -> u64 {
+    let by_prompt =
+        demand.input_tokens_estimate.clamp(*ADDED_OUTPUT_TOKENS.start(), *ADDED_OUTPUT_TOKENS.end());
+    let wanted = configured.unwrap_or(output_max.map_or(UNKNOWN_OUTPUT_TOKENS, |_| by_prompt));
+    // Some servers reject a limit that does not fit the window beside the prompt. The estimate may be too low.
+    let certain = if demand.provider_adds_input { 0 } else { window.saturating_sub(demand.input_tokens_max) };
+    let room = certain.max(window.saturating_sub(demand.input_tokens_estimate) / 2);
+    wanted.min(room.max(USEFUL_OUTPUT_TOKENS)).min(output_max.unwrap_or(window))
 }
 
 /// Returns the most that tool results have added in each iteration but the first; `None` if they can fill the window.

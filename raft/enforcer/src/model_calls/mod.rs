@@ -10,5 +10,5 @@ mod queue;
 mod share;
 mod stored;
 
-pub(crate) use price::{ModelPrice, price_names};
+pub(crate) use price::{ModelPrice, is_output, price_names};
 pub(crate) use share::Crowding;

@@ -1,7 +1,7 @@
 //! Fits a request into its hard limits. Only what is posted counts here: the holds of other calls make a request wait,
 //! but never refuse it.
 
-use only1mcp_cluster::{HeldLimits, ModelDemand};
+use only1mcp_cluster::{HeldLimits, ModelDemand, Remainder};
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit};
@@ -43,13 +43,6 @@ impl Balance<'_> {
 
     fn exceeded(&self) -> NotAdmitted {
         Shortage::Exceeded { account: self.account.clone(), end: self.end }.into()
-    }
-
-    fn describe(&self, amount: i128) -> String {
-        match self.limit.measure {
-            Measure::Cost => format!("{} USD", PicoUsd(amount)),
-            measure @ (Measure::Tokens | Measure::Calls) => format!("{amount} {}", measure.text()),
-        }
     }
 
     fn touch(self, most: i128, tokens_expected: Option<u64>) -> Touched {
@@ -113,6 +106,13 @@ impl Request<'_> {
 
     /// Refuses a request that the account would not allow even with nothing spent.
     fn check_whole_limit(&mut self, balance: &Balance<'_>) -> Result<(), NotAdmitted> {
+        if let Some(field) = self.demand.unbounded_mode {
+            let limit = &balance.account.limit;
+            let detail = format!(
+                "`{field}` lets the provider use any number of tokens; under the limit {limit}, send the request without it"
+            );
+            return Err(NotAdmitted { detail: Some(detail), ..Reason::NoBound.into() });
+        }
         if !self.bounds.is_input_bounded && !balance.accepts_estimate() {
             let detail = "the provider adds input to this request, so the model needs context_tokens_max";
             return Err(NotAdmitted { detail: Some(detail.to_owned()), ..Reason::NoBound.into() });
@@ -121,7 +121,8 @@ impl Request<'_> {
         if least <= balance.limit.amount {
             return Ok(());
         }
-        let [least, whole] = [least, balance.limit.amount].map(|amount| balance.describe(amount));
+        let [least, whole] =
+            [least, balance.limit.amount].map(|amount| balance.limit.measure.quantity(amount));
         let detail = format!("this request must reserve at least {least}, but the whole limit is {whole}");
         Err(NotAdmitted { detail: Some(detail), never_fits: true, ..balance.exceeded() })
     }
@@ -133,7 +134,7 @@ impl Request<'_> {
             return Ok(wanted);
         }
         if !balance.is_rate_limit() {
-            let least = balance.describe(self.need(balance, self.bounds.output_min)?);
+            let least = balance.limit.measure.quantity(self.need(balance, self.bounds.output_min)?);
             let detail = format!("this request must reserve at least {least}");
             return found.ok_or_else(|| NotAdmitted { detail: Some(detail), ..balance.exceeded() });
         }
@@ -237,6 +238,7 @@ fn price(
 ) -> Result<Priced, NotAdmitted> {
     let PricedCall { state, book, tenant, month, at, .. } = priced_call;
     let upstream = call.route.upstream_or_in(state).ok_or(Reason::UpstreamUnknown)?;
+    let settings = upstream.model_provider().ok_or(Reason::ModelUnknown)?;
     let declared = declared_model(upstream, call.item).ok_or(Reason::ModelUnknown)?;
     if demand.is_free {
         return Ok(Priced::default());
@@ -252,7 +254,7 @@ fn price(
         return Err(NotAdmitted { detail: Some(detail), ..Reason::NoPrice.into() });
     }
     let with_tool_calls = |calls: Option<u64>| {
-        let bounds = RequestBounds::of(demand, model_limits, calls);
+        let bounds = RequestBounds::of(demand, settings, model_limits, calls);
         let mut quote = book.model_hold(&pricing, &bounds.usage, hard.is_some()).map_err(|error| {
             let limit = hard.map(|one| format!(" under limit {}", one.account.limit)).unwrap_or_default();
             NotAdmitted { detail: Some(format!("{provider}/{model}{limit}: {error}")), ..error.into() }
@@ -282,8 +284,27 @@ fn price(
         marks_composite: state.feature_level() >= FEATURE_LEVEL_AGENT_SESSIONS,
         fees,
         limits,
+        unknown_fields: demand.unknown_fields.clone(),
+        remainder: scarcest(balances),
     };
     Ok(Priced::of_request(priced_call, request.quote, price))
+}
+
+/// Returns the hard limit of which least is left. Limits of different measures are compared by their shares.
+fn scarcest(balances: &[Balance<'_>]) -> Option<Remainder> {
+    let is_lasting =
+        |one: &&Balance<'_>| one.limit.hard && !one.is_rate_limit() && !one.account.limit.counts_permits();
+    let least = |measure: Measure| {
+        balances
+            .iter()
+            .filter(is_lasting)
+            .filter(|one| one.limit.measure == measure)
+            .min_by_key(|one| one.left)
+    };
+    let each = [Measure::Cost, Measure::Tokens, Measure::Calls].into_iter().filter_map(least);
+    let Balance { account, limit, left, end, .. } =
+        each.min_by_key(|one| one.left.saturating_mul(100) / one.limit.amount.max(1))?;
+    Some(Remainder { limit: account.limit.clone(), measure: limit.measure, left: *left, end: *end })
 }
 
 /// Returns the highest number below `exceeds` that `allows` accepts, and at least `fits`.

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
-use only1mcp_cluster::{HeldLimits, ReportedUsage};
+use only1mcp_cluster::{HeldLimits, Remainder, ReportedUsage};
+use only1mcp_domain::activity::ModelReport;
 use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ledger::Charge;
 use only1mcp_domain::model::{DeclaredModel, Upstream};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{Amounts, Meter, ModelPricing, PriceBook, Quote, ServiceMode, ToolFees};
@@ -29,9 +31,19 @@ pub(crate) struct ModelPrice {
     /// Whether all nodes know [`Cost::composite`].
     pub(super) marks_composite: bool,
     pub(crate) limits: HeldLimits,
+    pub(super) unknown_fields: Vec<String>,
+    pub(crate) remainder: Option<Remainder>,
 }
 
 impl ModelPrice {
+    /// Returns what the completion reports besides the cost, if anything.
+    pub(crate) fn report(&self, used: &ReportedUsage, charges: &[Charge]) -> Option<Box<ModelReport>> {
+        let is_overrun = charges.iter().any(|charge| charge.beyond > 0);
+        let unknown_fields = if is_overrun { self.unknown_fields.clone() } else { Vec::new() };
+        let report = ModelReport { prompt: used.prompt, unknown_fields };
+        (report != ModelReport::default()).then(|| Box::new(report))
+    }
+
     /// Replaces the held `quote` by the one that applies to `used`. Returns the usage to charge.
     pub(crate) fn settle(
         &mut self,
@@ -92,7 +104,7 @@ fn cap_output(amounts: &mut Amounts, held: &Quote) {
     }
 }
 
-pub(super) fn is_output(meter: Meter) -> bool {
+pub(crate) fn is_output(meter: Meter) -> bool {
     meter.is_token() && !meter.is_input()
 }
 

@@ -41,7 +41,7 @@ impl Preview {
         outlook
     }
 
-    /// Previews the call of a principal whom policy allows it, with the principal, project and cost center of `scope`.
+    /// Previews the call of a principal whom policy allows it, and whom `scope` selects.
     pub fn of_scope(&self, tenant: &TenantId, item: &str, scope: &BudgetScope) -> Outlook {
         self.of_caller(tenant, item, &LimitedCaller { scope: scope.clone(), ..LimitedCaller::default() })
     }
@@ -70,7 +70,7 @@ impl Preview {
         let (principal, grant) = principal.zip(grant).ok_or(Reason::BrokenRule)?;
         let mut call =
             self.trial_call(&self.open_request(tenant, &principal, scope.project.as_ref(), item), None)?;
-        call.cost_center.clone_from(&scope.cost_center);
+        call.scope.clone_from(scope);
         self.check_item(&call, outlook)?;
         let path = Arc::new(RolePath { grant, roles: role.iter().cloned().collect() });
         self.fit_with_input(&call, outlook, |call, outlook| self.fit(call, &path, outlook))
@@ -85,7 +85,7 @@ impl Preview {
                 if of == tenant
                     && budget.hard
                     && budget.measure != Measure::Calls
-                    && (scope.principal.is_some() || scope.project.is_some() || scope.cost_center.is_some())
+                    && scope.selects_callers()
                     && seen.insert((budget.measure, &scope.tools, &scope.upstream, &scope.model))
                 {
                     found.push(LimitedCaller { scope: scope.clone(), role: None, grant: None });

@@ -8,7 +8,7 @@ use only1mcp_domain::decide::{self, Decision, Evidence, Reason, Request, RolePat
 use only1mcp_domain::ids::{CallId, Digest};
 use only1mcp_domain::ledger::{TouchedLimit, session_limit};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Measure, ModelApi, PROVIDER_TOOL_PREFIX};
+use only1mcp_domain::model::{BudgetScope, Measure, ModelApi, PROVIDER_TOOL_PREFIX};
 
 use super::outlook::{LimitUse, Note, Outlook};
 use super::steps::{Preview, TrialCall};
@@ -158,17 +158,19 @@ impl Preview {
             crowding: None,
         };
         let terms = Terms { state, view, personal: &*self.personal, zones: &*self.zones, now: trial.now };
-        let mut owner = terms.owner(&call);
-        if let Some(cost_center) = &trial.cost_center {
-            owner.cost_center.clone_from(cost_center);
-        }
+        let mut groups = terms.groups(&call).into_owned();
+        groups.extend(trial.scope.group.clone());
+        let mut owner = terms.owner(&call, &groups);
+        let BudgetScope { cost_center, team, key, .. } = trial.scope.clone();
+        owner.cost_center = cost_center.unwrap_or(owner.cost_center);
+        (owner.team, owner.key) = (team.unwrap_or(owner.team), key.or(owner.key));
         outlook.limits.clear();
-        for TouchedLimit { account, limit } in terms.accounts(&call, path, &owner.cost_center).limits {
+        for TouchedLimit { account, limit } in terms.accounts(&call, path, &owner, &groups).limits {
             let (account, end) = terms.account_now(&account, &limit)?;
             let used = state.ledger.accounts.get(&account).map_or(0, |found| found.posted);
             outlook.limits.push(LimitUse { account, end, limit, used, needed: 0 });
         }
-        let needs = terms.plan_for(&call, path, owner)?.needs();
+        let needs = terms.plan_for(&call, path, owner, &groups)?.needs();
         for one in &mut outlook.limits {
             one.needed = needs.iter().find(|need| need.account == one.account).map_or(0, |need| need.amount);
         }

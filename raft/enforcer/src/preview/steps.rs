@@ -9,7 +9,9 @@ use only1mcp_domain::decide::{
     UnspecifiedContext, split_item,
 };
 use only1mcp_domain::ids::{PrincipalId, ProjectId, TenantId, UpstreamId};
-use only1mcp_domain::model::{CallPart, InspectionAction, InspectionRule, Quota, Tags, Upstream};
+use only1mcp_domain::model::{
+    BudgetScope, CallPart, InspectionAction, InspectionRule, Quota, Tags, Upstream,
+};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_domain::{State, limits};
 use parking_lot::Mutex;
@@ -41,8 +43,8 @@ pub(super) struct TrialCall<'a> {
     pub(super) upstream: &'a Upstream,
     pub(super) item: &'a str,
     pub(super) now: TimestampMs,
-    /// Replaces the caller's own.
-    pub(super) cost_center: Option<String>,
+    /// Its cost center, team, key and group count as the caller's.
+    pub(super) scope: BudgetScope,
 }
 
 impl Preview {
@@ -247,7 +249,13 @@ impl Preview {
             inspected: None,
             purpose: String::new(),
         };
-        Ok(TrialCall { facts, upstream, item, now: context.now.max(self.state.log_time), cost_center: None })
+        Ok(TrialCall {
+            facts,
+            upstream,
+            item,
+            now: context.now.max(self.state.log_time),
+            scope: BudgetScope::default(),
+        })
     }
 }
 

@@ -401,6 +401,7 @@ fn move_to(state: &mut State, name: &str) {
         team: name.to_owned(),
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
+        group: String::new(),
     };
     state.plain.attributions.insert((acme(), id), Versioned { revision: 1, value });
 }

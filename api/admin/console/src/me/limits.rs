@@ -11,33 +11,39 @@ use crate::outlook::measured;
 use crate::time::relative_or_never;
 
 pub(super) async fn list(ctx: &Context) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
-    Ok(ctx.admin.call(pb::ListOwnLimitsRequest::default()).await?.limits)
+    Ok(ctx.admin.call(pb::ListOwnLimitsRequest { include_shared: true, ..Default::default() }).await?.limits)
 }
 
 pub(super) fn card(ctx: &Context, limits: &[pb::OwnLimit]) -> Card {
-    let none =
-        Empty::new(icons::LuGauge, "No personal limits", "No budget or rate limit applies to you alone.");
-    let table = Table::new("Limits").column("Limit").number("Used").number("Allowed").column("Share used");
+    let none = Empty::new(icons::LuGauge, "No limits", "No budget or rate limit applies to you.");
+    let table = Table::new("Limits")
+        .column("Limit")
+        .number("Left")
+        .number("Used")
+        .number("Allowed")
+        .column("Share used");
     let mut table = table.column("Resets").empty(none);
     for limit in limits {
         let period =
             if limit.period == "total" { "in total".to_owned() } else { format!("per {}", limit.period) };
-        let name = name(limit);
+        let (name, is_whole) = (name(limit), !limit.amount.is_empty());
         table.push([
             html! {
                 strong { bdi { (name) } }
                 span.subtext {
                     @if !limit.subject.is_empty() { (limit.subject) " · " }
+                    @if limit.shared { "Shared with others · " }
                     @if limit.hard { "Refuses calls when used up" } @else { "Only reports when used up" }
                 }
             },
-            html! { (measured(&limit.measure, &limit.used)) },
-            html! { (measured(&limit.measure, &limit.amount)) " " span.muted { (period) } },
-            meter(&name, share_used(limit)),
+            html! { (measured(&limit.measure, &limit.left)) },
+            html! { @if is_whole { (measured(&limit.measure, &limit.used)) } @else { "–" } },
+            html! { @if is_whole { (measured(&limit.measure, &limit.amount)) " " } span.muted { (period) } },
+            html! { @if is_whole { (meter(&name, share_used(limit))) } },
             relative_or_never(limit.resets_at_ms, ctx.now_ms),
         ]);
     }
-    let note = "Limits that you share with your team or organization also apply, and are not listed.";
+    let note = "Calls in progress are not counted yet.";
     Card::new("Limits").note(note).flush(ctx.list(table).nouns("limit", "limits"))
 }
 
@@ -46,6 +52,7 @@ fn name(limit: &pb::OwnLimit) -> String {
         Some(id) if limit.description.is_empty() => format!("Budget {id}"),
         Some(_) => limit.description.clone(),
         None if limit.limit.starts_with("grant-") => format!("Your grant of the role {}", limit.description),
+        None if limit.shared => "Your organization's limit".to_owned(),
         None => format!("Role {}", limit.description),
     }
 }

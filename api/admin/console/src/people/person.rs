@@ -1,5 +1,7 @@
 //! One person or service account.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use only1mcp_design::{Card, Tone, badge, callout, copyable, facts, format, icon, icons};
 use only1mcp_domain::model::Permission;
@@ -71,25 +73,29 @@ pub(super) async fn plain_record(
     })
 }
 
-/// Returns the cost center and the team: those of the person's attribution, or else those of the attributes that the
-/// tenant's attribution names.
-async fn attribution(ctx: &Context, principal: &m::Principal) -> Result<[String; 2], ConsoleError> {
+/// Returns the cost center and the team: those of the person's attribution, or else of their groups' attributions, or else
+/// those of the attributes that the tenant's attribution names.
+async fn attribution(
+    ctx: &Context,
+    principal: &m::Principal,
+    groups: &pb::ListGroupsResponse,
+) -> Result<[String; 2], ConsoleError> {
     if !ctx.has(&Permission::CostView) {
         return Ok(Default::default());
     }
-    let id = format!("principal/{}", principal.id);
-    let (own, tenant) = tokio::try_join!(
-        Box::pin(plain_record(ctx, "attribution", &id)),
-        Box::pin(plain_record(ctx, "attribution", "tenant"))
-    )?;
-    let [own, tenant] = [own, tenant].map(|record| match record {
-        Some(m::plain_record::Kind::Attribution(attribution)) => attribution,
-        _ => m::Attribution::default(),
-    });
-    let sources = [(own.cost_center, tenant.cost_center_attribute), (own.team, tenant.team_attribute)];
-    Ok(sources.map(|(own, attribute)| {
-        if own.is_empty() { principal.attributes.get(&attribute).cloned().unwrap_or_default() } else { own }
-    }))
+    let groups: BTreeSet<String> =
+        groups.groups.iter().map(|group| format!("group/{}", group.name)).collect();
+    let ids = [format!("principal/{}", principal.id)].into_iter().chain(groups).chain(["tenant".to_owned()]);
+    let mut found: [String; 2] = Default::default();
+    for id in ids {
+        let record = Box::pin(plain_record(ctx, "attribution", &id)).await?;
+        let Some(m::plain_record::Kind::Attribution(one)) = record else { continue };
+        let sources = [(one.cost_center, one.cost_center_attribute), (one.team, one.team_attribute)];
+        for (value, (own, attribute)) in found.iter_mut().zip(sources).filter(|(value, _)| value.is_empty()) {
+            *value = principal.attributes.get(&attribute).cloned().unwrap_or(own);
+        }
+    }
+    Ok(found)
 }
 
 fn profile(principal: &m::Principal, groups: Markup, [cost_center, team]: [String; 2]) -> Card {
@@ -150,13 +156,13 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let record = ctx.admin.call_once(request).await?.record;
     let principal = &record.and_then(|record| record.principal).ok_or(ConsoleError::NotFound)?;
     let (id, name) = (principal.id.as_str(), name(principal));
-    let (grants, keys, account, groups, attribution) = tokio::try_join!(
+    let (grants, keys, account, groups) = tokio::try_join!(
         Box::pin(Grants::load(ctx, Side::OfPerson(id))),
         Box::pin(keys::cards(ctx, principal)),
         Box::pin(account::card(ctx, principal)),
         Box::pin(groups::list(ctx, pb::ListGroupsRequest { principal: id.to_owned(), ..Default::default() })),
-        Box::pin(attribution(ctx, principal)),
     )?;
+    let attribution = Box::pin(attribution(ctx, principal, &groups)).await?;
     let content = html! {
         div.with-aside {
             div.stack { (grants.card(ctx, Card::new("Roles"))) (keys) }

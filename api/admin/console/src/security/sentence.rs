@@ -193,7 +193,10 @@ impl Narrator {
             "alert.raise" => html! { "Alert " (code(id)) " fired" },
             "alert.repeat" => html! { "Alert " (code(id)) " is still firing" },
             "alert.resolve" => html! { "Alert " (code(id)) " resolved" },
-            "budget.overrun" => html! { "A call overran its hold on " (code(event.detail("account_limit"))) },
+            "budget.overrun" => html! {
+                "A call overran its hold on " (code(event.detail("account_limit")))
+                @if !event.detail("unknown_fields").is_empty() { ", with the unknown fields " (code(event.detail("unknown_fields"))) }
+            },
             action if action.starts_with("budget.") && !event.detail("percent").is_empty() => html! {
                 "Limit " (code(event.detail("account_limit"))) " reached " (event.detail("percent")) "%"
             },

@@ -28,6 +28,9 @@ pub(super) fn mentions(state: &State, person: &Person) -> Vec<Value> {
     for budget in of_tenant(&state.budgets, tenant) {
         add(budget.scope.principal.as_ref() == Some(id), "budget", budget.id.as_str(), "subject");
     }
+    for one in state.overrides_of(tenant, id.as_str()) {
+        add(true, "budget_override", one.id.as_str(), "subject");
+    }
     // A rule that only observes is monitoring.
     for rule in of_tenant(&state.denies, tenant).filter(|rule| !(*is_own && rule.observe)) {
         let is_subject = matches!(&rule.subject, DenySubject::Principal(named) if named == id);
@@ -63,7 +66,7 @@ mod tests {
 
     #[test]
     fn every_kind_that_names_a_principal_is_exported() {
-        let here = "access_offer access_review attribution budget deny incident inspection_rule restriction schedule";
+        let here = "access_offer access_review attribution budget budget_override deny incident inspection_rule restriction schedule";
         // Other sections have these, except that a provider names only a service account.
         let elsewhere = "api_key approval credential exposure grant link provider scim_user upstream_login";
         for kind in only1mcp_files::all_kinds() {

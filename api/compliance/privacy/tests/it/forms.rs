@@ -38,6 +38,7 @@ fn provisioned() -> State {
         external_id: String::new(),
         created_at_ms: 0,
         updated_at_ms: 0,
+        former_names: Vec::new(),
     };
     let secrets = json!({"password": "hush-hash", "totp": "hush-seed", "phone": "+12025550100"});
     let credential = Credential {

@@ -82,6 +82,8 @@ fn body(
         "posted": amount("posted"),
         "amount": amount("limit"),
         "overrun": amount("beyond_the_hold"),
+        "unknown_fields": detail("unknown_fields").map(|names| names.split(' ').collect::<Vec<_>>()),
+        "service_tier": detail("service_tier"),
         "period_start": number("period_start_ms").and_then(rfc3339),
         "period_end": number("period_end_ms").and_then(rfc3339),
         "call": event.call.map(|call| call.to_string()),

@@ -145,6 +145,7 @@ impl Office {
             tokens: None,
             findings: Vec::new(),
             data: None,
+            model: None,
         })]);
     }
 

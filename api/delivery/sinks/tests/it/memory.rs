@@ -394,6 +394,7 @@ impl Memory {
             tokens: None,
             findings: Vec::new(),
             data: None,
+            model: None,
         };
         self.record(vec![Record::Completion(completion)]);
     }

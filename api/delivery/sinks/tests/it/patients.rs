@@ -38,6 +38,7 @@ async fn signed_export_without_an_agreement_pauses_and_loses_no_event() {
         tokens: None,
         findings: Vec::new(),
         data: Some(Box::new(DataAccess { classes, ..DataAccess::default() })),
+        model: None,
     })]);
 
     let (runner, head) = (memory.runner(0), memory.state().chain.index.0);

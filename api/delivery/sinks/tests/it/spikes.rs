@@ -52,6 +52,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         tags: Default::default(),
         agent: None,
         agent_session: String::new(),
+        key: None,
     };
     let mut records = memory.cost_records.lock();
     let at = TimestampMs(NOW_MS - days_ago * DAY_MS + records.len() as u64);

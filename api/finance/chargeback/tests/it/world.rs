@@ -202,6 +202,7 @@ impl World {
             tags: Default::default(),
             agent: None,
             agent_session: String::new(),
+            key: None,
         }))
     }
 

@@ -105,6 +105,7 @@ impl World {
             tags: BTreeMap::new(),
             agent: None,
             agent_session: String::new(),
+            key: None,
         };
         let record = CostRecord {
             tenant: self.tenant.clone(),

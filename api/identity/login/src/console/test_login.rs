@@ -126,8 +126,8 @@ impl TestReport {
         Self { problem: shortened(problem), ..Self::default() }
     }
 
-    fn of(provider: &Provider, person: &Person) -> Self {
-        let (mapped, mut groups) = (named(provider, &person.groups), person.groups.clone());
+    fn of(state: &only1mcp_domain::State, provider: &Provider, person: &Person) -> Self {
+        let (mapped, mut groups) = (named(state, provider, &person.groups), person.groups.clone());
         groups.sort_by_cached_key(|group| (!mapped.contains(group), group.clone()));
         groups.dedup();
         let (count, mut bytes) = (groups.len(), 0);
@@ -176,7 +176,8 @@ impl BrowserFlow {
         if provider.id.as_str() != test.provider {
             return asked.fail_test(site, "the response came from another provider");
         }
-        let ((state, now), mut report) = (self.port.state(), TestReport::of(provider, person));
+        let (state, now) = self.port.state();
+        let mut report = TestReport::of(&state, provider, person);
         match self.store.owner(&state, provider, person, now) {
             Ok((id, _)) => {
                 let known = state.principals.get(&(provider.tenant.clone(), id)).map(|record| &record.value);
@@ -207,7 +208,11 @@ mod tests {
             let groups: Vec<String> = (0..count).map(|number| format!("{number:032}")).collect();
             let last = groups[count - 1].clone();
             provider.roles = [(last.clone(), "viewer".to_owned())].into();
-            let report = TestReport::of(&provider, &Person { groups, ..Person::default() });
+            let report = TestReport::of(
+                &only1mcp_domain::State::default(),
+                &provider,
+                &Person { groups, ..Person::default() },
+            );
             assert_eq!(
                 (&report.groups[0], report.groups.len(), report.groups_omitted),
                 (&last, 100, omitted)

@@ -191,6 +191,7 @@ async fn cost_center_and_team_follow_the_claims_of_each_login() {
         team: String::new(),
         cost_center_attribute: "unit".to_owned(),
         team_attribute: "team".to_owned(),
+        group: String::new(),
     });
     setup.script().respond("/userinfo", 200, json!({"sub": "u1"}));
     for (claims, expected) in [
@@ -201,7 +202,8 @@ async fn cost_center_and_team_follow_the_claims_of_each_login() {
         setup.script().claims = claims;
         setup.succeeds().await;
         let ((state, _), person) = (setup.world.cluster.state(), setup.world.person());
-        let spender = Spender { tenant: &tenant, principal: &person.id, project: None, key: None };
+        let spender =
+            Spender { tenant: &tenant, principal: &person.id, project: None, key: None, groups: &[] };
         let owner = CostOwner::of(&state, &tenant, spender, || Some(person.attributes.clone()));
         assert_eq!((owner.cost_center.as_str(), owner.team.as_str()), expected);
     }

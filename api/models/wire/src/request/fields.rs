@@ -22,12 +22,25 @@ impl<'a> Fields<'a> {
     pub fn read(
         cursor: &mut Cursor<'a>,
         known: &[&[&'static str]],
+        member: impl FnMut(&mut Cursor<'a>, &'static str) -> Result<(), RequestError>,
+    ) -> Result<Self, RequestError> {
+        Self::read_all(cursor, known, member, |_| ())
+    }
+
+    /// Like [`Self::read`]. `other` gets each unknown key.
+    pub fn read_all(
+        cursor: &mut Cursor<'a>,
+        known: &[&[&'static str]],
         mut member: impl FnMut(&mut Cursor<'a>, &'static str) -> Result<(), RequestError>,
+        mut other: impl FnMut(Value<'a>),
     ) -> Result<Self, RequestError> {
         let mut found: Vec<(&'static str, Value<'a>)> = Vec::new();
         let object = cursor.spanned(|cursor| {
             cursor.object::<RequestError>(|cursor, key| {
-                let Some(name) = recognize(key, known)? else { return Ok(cursor.skip()?) };
+                let Some(name) = recognize(key, known)? else {
+                    other(key);
+                    return Ok(cursor.skip()?);
+                };
                 if found.iter().any(|(earlier, _)| *earlier == name) {
                     return Err(RequestError::Ambiguous(format!("`{name}` appears twice. Send it once.")));
                 }
@@ -45,6 +58,10 @@ impl<'a> Fields<'a> {
             return Err(RequestError::expected(name, "an object"));
         }
         Self::read(&mut value.cursor(), &[known], |cursor, _| Ok(cursor.skip()?)).map(Some)
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.object.raw().len() as u64
     }
 
     /// A member, unless it is null.
@@ -122,7 +139,7 @@ fn recognize(key: Value<'_>, known: &[&[&'static str]]) -> Result<Option<&'stati
 
 /// A key as the laxest parsers compare it: Go ignores case, also of `ſ` and the Kelvin sign; Protobuf accepts camel
 /// case; and C stops at a NUL.
-fn folded(key: &str) -> String {
+pub fn folded(key: &str) -> String {
     let letters = key.chars().take_while(|c| *c != '\0').filter(|c| !matches!(c, '_' | '-'));
     let fold = |c: char| match c {
         '\u{17f}' => 's',

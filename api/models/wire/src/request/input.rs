@@ -1,16 +1,18 @@
 //! Walks messages and their blocks for media, cache writes and references to stored objects. Tool arguments and schemas
 //! are the caller's own data, and are not entered.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use super::fields::Fields;
 use super::items::{ID_FIELDS, Items};
 use super::tool_calls::CallLimit;
 use super::{CacheWrite, RequestError};
 use crate::Endpoint;
-use crate::json::Cursor;
+use crate::json::{Cursor, Value};
 
 const TYPE_BYTES_MAX: usize = 128;
+/// A turn adds fewer messages to its conversation.
+const TURNS_MAX: usize = 128;
 const NESTED: &[&str] =
     &["content", "output", "source", "file", "image_url", "environment", "edits", "tool_changes"];
 const PLAIN: &[&str] = &[
@@ -39,8 +41,26 @@ pub struct InputSize {
     pub built_in_tools: u64,
     /// The request turns compaction on.
     pub compacts: bool,
-    /// It has the result of an earlier compaction, whose size only the provider knows.
-    pub has_encrypted_summary: bool,
+    /// The results of earlier compactions, whose size only the provider knows.
+    pub encrypted_summaries: u64,
+    /// The provider fetches an image or a document, which may change.
+    pub has_remote_media: bool,
+    /// The definitions of tools that become input only when a message loads them.
+    pub deferred_tool_bytes: u64,
+}
+
+impl InputSize {
+    /// Returns what was added after `earlier`.
+    pub fn since(&self, earlier: &Self) -> Self {
+        Self {
+            media_bytes: self.media_bytes.saturating_sub(earlier.media_bytes),
+            images: self.images - earlier.images,
+            documents: self.documents - earlier.documents,
+            built_in_tools: self.built_in_tools - earlier.built_in_tools,
+            encrypted_summaries: self.encrypted_summaries - earlier.encrypted_summaries,
+            ..*self
+        }
+    }
 }
 
 /// What has been found in a request's messages and tools.
@@ -54,6 +74,8 @@ pub struct Input {
     pub call_limits: Vec<CallLimit>,
     /// A web tool may run code over its results, in further iterations.
     pub filters_results: bool,
+    /// The end of each of the conversation's last messages, and the size up to there.
+    pub turns: VecDeque<(usize, InputSize)>,
     is_in_settings: bool,
 }
 
@@ -69,6 +91,7 @@ impl Input {
             provider_tools: BTreeSet::new(),
             call_limits: Vec::new(),
             filters_results: false,
+            turns: VecDeque::new(),
             is_in_settings: false,
         }
     }
@@ -80,6 +103,18 @@ impl Input {
             Some(b'{') => self.block(cursor, is_item),
             _ => Ok(cursor.skip()?),
         }
+    }
+
+    /// Consumes the list of messages or items.
+    pub fn conversation(&mut self, cursor: &mut Cursor<'_>, is_item: bool) -> Result<(), RequestError> {
+        cursor.array(|cursor| {
+            let end = cursor.spanned(|cursor| self.content(cursor, is_item))?.span().end;
+            if self.turns.len() == TURNS_MAX {
+                self.turns.pop_front();
+            }
+            self.turns.push_back((end, self.size));
+            Ok(())
+        })
     }
 
     /// Consumes `context_management`.
@@ -115,7 +150,7 @@ impl Input {
         }
         if kind.starts_with("compact") {
             self.size.compacts |= self.is_in_settings || kind != "compaction";
-            self.size.has_encrypted_summary |= block.any_set(&["encrypted_content"]).is_some();
+            self.size.encrypted_summaries += u64::from(block.any_set(&["encrypted_content"]).is_some());
         }
         if let Some(encoded) = self.count_media(&kind, &block)?.and_then(|name| block.get(name)) {
             // Assigned, so that media nested in media is not subtracted from the text twice.
@@ -142,6 +177,7 @@ impl Input {
             _ => return Ok(None),
         };
         *count += 1;
+        self.size.has_remote_media |= !member.and_then(|name| block.get(name)).is_some_and(is_inline);
         Ok(member)
     }
 
@@ -162,4 +198,11 @@ impl Input {
         }
         Ok(())
     }
+}
+
+/// Whether the member that encodes an image or a document has the data itself.
+fn is_inline(member: Value<'_>) -> bool {
+    let [kind, url, data] = member.pick(["type", "url", "file_data"]);
+    let is_base64 = kind.is_some_and(|kind| kind.is("base64"));
+    url.or(data).unwrap_or(member).raw().starts_with(b"\"data:") || (is_base64 && url.is_none())
 }

@@ -6,6 +6,7 @@ mod input;
 mod items;
 mod parse;
 mod parsed;
+mod prefix;
 mod refused;
 mod rewrite;
 mod tool_calls;
@@ -13,5 +14,6 @@ mod tools;
 
 pub use error::RequestError;
 pub use parsed::{CacheWrite, ModelRequest, Searches};
+pub use prefix::Prefix;
 pub use rewrite::Rewrite;
 pub use tool_calls::ToolCalls;

@@ -34,20 +34,36 @@ const SETTINGS: &[&str] = &[
     "modalities",
     "cache_control",
     "prompt_cache_options",
+    "compaction",
 ];
-const KNOWN: &[&[&str]] =
-    &[SETTINGS, CONTENT, LIMITS, &Tier::FIELDS, refused::OVERRIDES, refused::UNMETERED, refused::STORED];
+const KNOWN: &[&[&str]] = &[
+    SETTINGS,
+    CONTENT,
+    LIMITS,
+    &Tier::FIELDS,
+    refused::OVERRIDES,
+    refused::UNMETERED,
+    refused::STORED,
+    refused::MODES,
+];
 
 impl ModelRequest {
     /// Reads a request in one pass. Fields that no decision depends on are only checked to be JSON.
     pub fn parse(endpoint: Endpoint, body: Bytes) -> Result<Self, RequestError> {
         std::str::from_utf8(&body).map_err(|error| Malformed(error.valid_up_to()))?;
         let (mut cursor, mut input) = (Cursor::new(&body, DEPTH_MAX), Input::new(endpoint));
-        let fields = Fields::read(&mut cursor, KNOWN, |cursor, name| match name {
+        let mut unknown_fields = Vec::new();
+        let member = |cursor: &mut Cursor<'_>, name| match name {
             "tools" | "functions" => input.tools(cursor),
             "context_management" => input.context_settings(cursor),
+            _ if endpoint.conversation_field() == Some(name) && cursor.peek() == Some(b'[') => {
+                input.conversation(cursor, name == "input")
+            }
             _ if CONTENT.contains(&name) => input.content(cursor, name == "input"),
             _ => Ok(cursor.skip()?),
+        };
+        let fields = Fields::read_all(&mut cursor, KNOWN, member, |key| {
+            refused::note_unknown(&mut unknown_fields, key)
         })?;
         cursor.finish()?;
         let model =
@@ -56,6 +72,7 @@ impl ModelRequest {
         input.items.request_container(&fields)?;
         input.cache_options(&fields)?;
         input.implied_tools(&fields)?;
+        input.size.compacts |= fields.any_set(&["compaction"]).is_some();
 
         let stream = fields.flag("stream")?;
         if stream && !endpoint.generates() {
@@ -112,7 +129,11 @@ impl ModelRequest {
             item_ids: input.items.ids,
             stores,
             deployment_bound: input.deployment_bound,
+            unbounded_mode: refused::unbounded_mode(&fields)?,
+            unknown_fields,
             body: body.clone(),
+            turns: input.turns,
+            counted: None,
             size: input.size,
             slots: Box::new(slots),
         })

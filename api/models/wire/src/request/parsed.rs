@@ -1,7 +1,10 @@
 //! A request that has been read and accepted.
 
+use std::collections::VecDeque;
+
 use bytes::Bytes;
 
+use super::Prefix;
 use super::input::InputSize;
 use super::rewrite::Slots;
 use crate::usage::BYTES_PER_TOKEN;
@@ -22,6 +25,7 @@ const MEDIA_TOKENS_TYPICAL: u64 = 1_500;
 const OPAQUE_ITEM_TOKENS: u64 = 16_384;
 /// The same for stored input of unknown size.
 const STORED_RESPONSE_TOKENS: u64 = 131_072;
+const DENSE_BYTES_MIN: usize = 4 << 10;
 const RESPONSES_OUTPUT_TOKENS_MIN: u64 = 16;
 const THINKING_TOKENS_MIN: u64 = 1_024;
 
@@ -51,7 +55,14 @@ pub struct ModelRequest {
     pub stores: bool,
     /// It has encrypted items, which only the deployment that issued them can read.
     pub deployment_bound: bool,
+    /// The field that turns on a mode whose usage has no bound.
+    pub unbounded_mode: Option<&'static str>,
+    /// The top-level fields whose effect on usage is unknown.
+    pub unknown_fields: Vec<String>,
     pub(super) body: Bytes,
+    pub(super) turns: VecDeque<(usize, InputSize)>,
+    /// A prefix, and the tokens that the provider has counted for it.
+    pub(super) counted: Option<(Prefix, u64)>,
     pub(super) size: InputSize,
     pub(super) slots: Box<Slots>,
 }
@@ -80,6 +91,19 @@ impl ModelRequest {
         &self.body
     }
 
+    /// Bounds and estimates the input by the `tokens` that the provider has counted for one of [`Self::prefixes`].
+    pub fn set_counted(&mut self, prefix: Prefix, tokens: u64) {
+        self.counted = Some((prefix, tokens));
+    }
+
+    /// Returns the tokens that are counted, and the text and other size of the rest.
+    fn parts(&self) -> (u64, u64, &InputSize) {
+        match &self.counted {
+            Some((prefix, tokens)) => (*tokens, prefix.rest_text_bytes, &prefix.rest),
+            None => (0, self.text_bytes(), &self.size),
+        }
+    }
+
     /// An upper bound of the input of the first iteration, from the rule that a token has at least one byte. If
     /// `context_tokens` is 0 (unknown), it does not cover what the provider adds.
     pub fn input_tokens_max(&self, context_tokens: u64) -> u64 {
@@ -87,11 +111,14 @@ impl ModelRequest {
             Dialect::OpenAi => OPENAI_IMAGE_TOKENS_MAX,
             Dialect::Anthropic => ANTHROPIC_IMAGE_TOKENS_MAX,
         };
-        let sent = self.text_bytes()
+        let (counted, text_bytes, size) = self.parts();
+        let sent = text_bytes
+            + if self.counted.is_some() { self.size.deferred_tool_bytes } else { 0 }
             + TEMPLATE_TOKENS_MAX
-            + self.size.images * image_tokens
+            + size.images * image_tokens
             + u64::from(self.size.has_tools) * TOOL_PROMPT_TOKENS_MAX
-            + (self.size.built_in_tools + self.provider_tools.len() as u64) * BUILT_IN_TOOL_TOKENS_MAX;
+            + (size.built_in_tools + self.provider_tools.len() as u64) * BUILT_IN_TOOL_TOKENS_MAX;
+        let sent = sent.saturating_add(counted);
         // Each input of an embeddings request has a context of its own.
         if context_tokens == 0 || self.endpoint == Endpoint::Embeddings {
             sent
@@ -104,8 +131,8 @@ impl ModelRequest {
 
     /// Whether the body's size says nothing about the input of the first iteration.
     pub fn provider_adds_input(&self) -> bool {
-        self.size.has_encrypted_summary
-            || self.size.documents > 0
+        let (.., size) = self.parts();
+        size.encrypted_summaries + size.documents > 0
             || self.previous_response_id.is_some()
             || self.has_references()
             || self.tool_calls.is_some_and(|tools| tools.result_tokens_max.is_none())
@@ -130,14 +157,28 @@ impl ModelRequest {
 
     /// The likely input, without what the provider adds.
     pub fn input_tokens_estimate(&self) -> u64 {
-        self.text_bytes().div_ceil(BYTES_PER_TOKEN)
-            + (self.size.images + self.size.documents) * MEDIA_TOKENS_TYPICAL
+        let (counted, text_bytes, size) = self.parts();
+        counted.saturating_add(
+            text_bytes.div_ceil(BYTES_PER_TOKEN) + (size.images + size.documents) * MEDIA_TOKENS_TYPICAL,
+        )
+    }
+
+    /// What [`Self::input_tokens_estimate`] misses if the text is dense, as digits are. `body_tokens` estimates the body.
+    pub fn dense_text_tokens(&self, body_tokens: u64) -> u64 {
+        // Encoded media is dense without being text, and so is the syntax around a short prompt.
+        if self.size.media_bytes > 0 || self.body.len() < DENSE_BYTES_MIN {
+            return 0;
+        }
+        let (_, text_bytes, _) = self.parts();
+        let tokens = (body_tokens.saturating_mul(text_bytes) / self.body.len() as u64).min(text_bytes);
+        tokens.saturating_sub(text_bytes.div_ceil(BYTES_PER_TOKEN))
     }
 
     /// An estimate of what the provider adds to the first iteration.
     pub(crate) fn added_tokens_estimate(&self, stored_tokens: Option<u64>) -> u64 {
         let unknown = if self.previous_response_id.is_some() { STORED_RESPONSE_TOKENS } else { 0 };
-        let items = self.size.documents + u64::from(self.size.has_encrypted_summary);
+        let (.., size) = self.parts();
+        let items = size.documents + size.encrypted_summaries;
         let referenced = u64::from(self.has_references()) * STORED_RESPONSE_TOKENS;
         stored_tokens.unwrap_or(unknown).saturating_add(referenced + items * OPAQUE_ITEM_TOKENS)
     }

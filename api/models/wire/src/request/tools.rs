@@ -22,6 +22,7 @@ const PLAIN: &[&str] = &[
     "remove",
     "cache_control",
     "max_uses",
+    "defer_loading",
     "execution",
     "environment",
     "container",
@@ -76,6 +77,9 @@ impl Input {
             if NESTED.contains(&name) { self.tools(cursor) } else { Ok(cursor.skip()?) }
         })?;
         self.size.has_tools = true;
+        if tool.any_set(&["defer_loading"]).is_some() {
+            self.size.deferred_tool_bytes += tool.bytes();
+        }
         self.cache_options(&tool)?;
         self.check_stored(&tool)?;
         let Some(written) = tool.text("type", TYPE_BYTES_MAX)? else {

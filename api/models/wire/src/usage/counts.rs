@@ -23,7 +23,7 @@ pub struct TokenUsage {
     pub model: Option<String>,
     /// The provider's final counts did not arrive.
     pub estimated: bool,
-    /// An error took the place of the answer, and no token was used.
+    /// An error or an unbilled refusal took the place of the answer.
     pub is_rejected: bool,
     /// The parts of these counts, if the provider lists them.
     pub iterations: Vec<TokenUsage>,

@@ -18,6 +18,10 @@ const MODEL_BYTES_MAX: usize = 128;
 /// The estimate for the result of a tool that the provider runs.
 const TOOL_RESULT_TOKENS: u64 = 8_192;
 
+/// Anthropic does not bill a refusal before any output if it has one of these categories, or none.
+/// Source: Anthropic, "Refusals and fallback pricing".
+const UNBILLED_REFUSALS: [&str; 3] = ["cryptanalysis", "cyber", "general_harms"];
+
 /// Events that do not show that the model has read the request.
 const STATUS_EVENTS: &[&[u8]] = &[
     b"",
@@ -52,6 +56,13 @@ pub struct UsageReader {
     /// The current output item is already in the estimate.
     is_item_counted: bool,
     output_max: u64,
+    /// The part of the estimate that is neither reasoning nor its summary.
+    answer_tokens: u64,
+    /// The current content block is reasoning.
+    is_thinking: bool,
+    blocks: u64,
+    has_content: bool,
+    is_unbilled_refusal: bool,
     searches_seen: u64,
     provider_calls_seen: u64,
     reported: Counts,
@@ -82,6 +93,11 @@ impl UsageReader {
             input_estimate: request.input_tokens_estimate().saturating_add(added),
             provider_calls_seen: 0,
             is_item_counted: false,
+            answer_tokens: 0,
+            is_thinking: false,
+            blocks: 0,
+            has_content: false,
+            is_unbilled_refusal: false,
             output_estimate: OutputEstimate::default(),
             output_max: request.output_limit.map_or(u64::MAX, |limit| limit.saturating_mul(request.choices)),
             // A chat completion does not report its search.
@@ -100,9 +116,14 @@ impl UsageReader {
         }
     }
 
+    /// Raises the estimate of the input.
+    pub fn with_more_input(self, tokens: u64) -> Self {
+        Self { input_estimate: self.input_estimate.saturating_add(tokens), ..self }
+    }
+
     /// Reads the next event of a stream.
     pub fn event(&mut self, event: &SseEvent) -> EventKind {
-        let data = event.data();
+        let (data, before) = (event.data(), self.output_estimate.tokens());
         let kind = if self.endpoint == Endpoint::Chat {
             self.chat_chunk(&data)
         } else {
@@ -110,6 +131,9 @@ impl UsageReader {
             let name = event.name().filter(|name| *name != "message").map(str::as_bytes);
             self.named_event(name.or_else(|| data.get("type")?.unquoted()).unwrap_or_default(), data)
         };
+        if !self.is_thinking {
+            self.answer_tokens += self.output_estimate.tokens() - before;
+        }
         self.output_is_complete |= kind == EventKind::Last;
         self.ended |= matches!(kind, EventKind::Last | EventKind::Error);
         self.failed |= kind == EventKind::Error;
@@ -126,6 +150,9 @@ impl UsageReader {
     pub fn usage(&self) -> TokenUsage {
         if self.endpoint.counts() || (self.failed && !self.started) {
             return TokenUsage { is_rejected: self.failed, ..TokenUsage::default() };
+        }
+        if self.is_unbilled_refusal && !self.has_content && self.reported.output.unwrap_or(0) == 0 {
+            return TokenUsage { is_rejected: true, model: self.model.clone(), ..TokenUsage::default() };
         }
         let mut counts = self.reported;
         let is_final = self.is_final();
@@ -152,6 +179,21 @@ impl UsageReader {
     /// Whether a stream has carried generated output.
     pub fn has_output(&self) -> bool {
         self.output_estimate.tokens() > 0
+    }
+
+    /// An estimate of the output so far that is neither reasoning nor its summary.
+    pub fn answer_tokens(&self) -> u64 {
+        self.answer_tokens
+    }
+
+    /// The content blocks or output items that a stream has begun.
+    pub fn blocks(&self) -> u64 {
+        self.blocks
+    }
+
+    /// Whether the provider has reported its input, and run no tool that adds to it.
+    pub fn knows_input(&self) -> bool {
+        self.reported.disjoint(self.endpoint.dialect()).input_total() > 0 && self.provider_calls_seen == 0
     }
 
     /// Whether an error followed the status 200.
@@ -209,6 +251,10 @@ impl UsageReader {
             return EventKind::Error;
         }
         self.started |= !STATUS_EVENTS.contains(&name);
+        self.blocks += u64::from(matches!(name, b"content_block_start" | b"response.output_item.added"));
+        if self.endpoint == Endpoint::Responses {
+            self.is_thinking = name.starts_with(b"response.reasoning");
+        }
         match name {
             b"message_start" => {
                 self.name_model(data.get("message").and_then(|message| message.get("model")));
@@ -216,6 +262,7 @@ impl UsageReader {
             }
             b"message_delta" => {
                 self.report(data.get("usage"), None);
+                self.is_unbilled_refusal = data.get("delta").is_some_and(is_unbilled_refusal);
                 self.output_is_complete = true;
             }
             b"message_stop" => return EventKind::Last,
@@ -224,6 +271,7 @@ impl UsageReader {
                 self.searches_seen += u64::from(block.or(item).is_some_and(is_search));
                 self.provider_calls_seen += u64::from(block.or(item).is_some_and(is_provider_call));
                 if let Some(block) = block {
+                    (self.has_content, self.is_thinking) = (true, block.has("type", "thinking"));
                     self.is_item_counted = false;
                     self.output_without_deltas(block.pick(["text", "thinking", "input"]));
                 }
@@ -282,7 +330,10 @@ impl UsageReader {
             self.failed |= usage.is_none() && is_bare_error(answer);
             return;
         };
-        self.started |= output.items().next().is_some();
+        self.has_content |= output.items().next().is_some();
+        self.started |= self.has_content;
+        self.is_unbilled_refusal =
+            self.endpoint == Endpoint::Messages && !self.has_content && is_unbilled_refusal(answer);
         self.searches_seen =
             self.searches_seen.max(output.items().filter(|item| is_search(*item)).count() as u64);
         let calls = output.items().filter(|item| is_provider_call(*item)).count() as u64;
@@ -331,6 +382,12 @@ fn is_bare_error(message: Value<'_>) -> bool {
             Some(object) => object.as_str().is_some_and(|name| name == "error"),
             None => detail.is_some() && kind.is_none(),
         }
+}
+
+fn is_unbilled_refusal(message: Value<'_>) -> bool {
+    let category = || message.get("stop_details")?.get("category");
+    message.has("stop_reason", "refusal")
+        && category().is_none_or(|category| UNBILLED_REFUSALS.iter().any(|name| category.is(name)))
 }
 
 /// Whether an output item is a call of a tool that the provider runs, whose result becomes input.

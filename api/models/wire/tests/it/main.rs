@@ -11,6 +11,7 @@ mod answers;
 mod bounds;
 mod items;
 mod kit;
+mod prefixes;
 mod requests;
 mod rewrites;
 mod sse;

@@ -14,8 +14,9 @@ use crate::node::NodePort;
 use crate::warnings::follows_access;
 
 /// The kinds that these steps read.
-const KINDS: [&str; 13] = [
+const KINDS: [&str; 14] = [
     "budget",
+    "budget_override",
     "price",
     "metering",
     "discount",

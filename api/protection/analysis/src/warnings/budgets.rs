@@ -14,7 +14,6 @@ use only1mcp_domain::time::TimestampMs;
 
 use super::outages::Outage;
 use super::review::Review;
-use super::wording::quantity;
 use crate::lint::RecordEdit;
 
 /// The opening balances of budgets, by subject.
@@ -80,9 +79,9 @@ impl Review {
                 *sum = sum.saturating_add(account.posted);
             }
         }
-        used.retain(|_, sum| *sum >= budget.amount);
+        used.retain(|subject, sum| *sum >= self.after.amount_for(budget, subject));
         let [amount, most] =
-            [budget.amount, *used.values().max()?].map(|units| quantity(budget.measure, units));
+            [budget.amount, *used.values().max()?].map(|units| budget.measure.quantity(units));
         let extent = match budget.per {
             _ if !sees_costs => String::new(),
             None => format!(", with {most} in this period"),

@@ -12,6 +12,7 @@ mod overridden_prices;
 mod reach;
 mod review;
 mod second_factors;
+mod uncounted;
 mod unpriced;
 mod wording;
 

@@ -67,6 +67,7 @@ impl<'r> Reach<'r> {
                 match AttributionTarget::parse(one.id.as_str()) {
                     Some(AttributionTarget::Principal(id)) => scope.principal = PrincipalId::new(id).ok(),
                     Some(AttributionTarget::Project(id)) => scope.project = ProjectId::new(id).ok(),
+                    Some(AttributionTarget::Group(_)) => scope.group = Some(one.group.clone()),
                     Some(AttributionTarget::Key(_) | AttributionTarget::Tenant) | None => {}
                 }
                 self.everything = true;
@@ -124,8 +125,7 @@ impl<'r> Reach<'r> {
     }
 
     fn add_scope(&mut self, scope: BudgetScope) {
-        let singles_out = scope.principal.is_some() || scope.project.is_some() || scope.cost_center.is_some();
-        if singles_out && self.scopes.last() != Some(&scope) {
+        if scope.selects_callers() && self.scopes.last() != Some(&scope) {
             self.scopes.push(scope);
         }
     }

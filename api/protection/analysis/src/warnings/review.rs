@@ -150,6 +150,7 @@ impl Review {
         found.texts.extend(self.lifted_rules(tenant, edits));
         found.texts.extend(self.escaped_rules(tenant, edits));
         found.texts.extend(edits.iter().filter_map(|edit| self.duplicate_budget(edit)));
+        found.texts.extend(edits.iter().flat_map(|edit| self.uncounted(edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.overridden_price(tenant, edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.missing_second_factor(tenant, edit)));
         found

@@ -3,8 +3,7 @@
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{Measure, RecordName};
-use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::model::RecordName;
 use only1mcp_enforcer::{LimitUse, Obstacle};
 use only1mcp_proto::admin as pb;
 
@@ -15,14 +14,6 @@ use crate::lint::item_list;
 
 /// The items that one outage lists.
 const ITEMS_MAX: usize = 1_000;
-
-pub(super) fn quantity(measure: Measure, units: i128) -> String {
-    match measure {
-        Measure::Cost => format!("{} USD", PicoUsd(units)),
-        _ if units == 1 => format!("1 {}", measure.text().trim_end_matches('s')),
-        _ => format!("{units} {}", measure.text()),
-    }
-}
 
 /// Returns the record that sets a limit, and what the limit is called there.
 fn source_of(used: &LimitUse) -> (RecordName, &'static str) {
@@ -75,7 +66,7 @@ impl Review {
             (Reason::NoPrice, _) => format!("A hard {noun} needs a price for every call. Set the missing prices, which can be free{or_soft}"),
             (Reason::NoBound, _) => format!("A hard {noun} needs the most that one call can use. Declare that in the metering or the model{or_soft}"),
             (Reason::BudgetExceeded | Reason::ConcurrencyExceeded, Some(LimitUse { limit, used, .. })) => {
-                let [amount, spent] = [limit.amount, *used].map(|units| quantity(limit.measure, units));
+                let [amount, spent] = [limit.amount, *used].map(|units| limit.measure.quantity(units));
                 let usage = if *used > 0 && limit.amount > 0 { format!(" after {spent} in this period") } else { String::new() };
                 format!("The {noun} of {amount} has no room for one call{usage}. Raise it{or_soft}")
             }

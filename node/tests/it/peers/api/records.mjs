@@ -71,6 +71,7 @@ export const plain = {
   mask: [{ id, tools, remove: ['/a'], rowsMax: 1 }],
   accessOffer: [{ id, roles: ['viewer'], tools: [tools], forMsMax: 3_600_000 }],
   attribution: [{ id: 'project/a', costCenter: 'a', team: 'b' }],
+  budgetOverride: [{ id, budget: 'stored', subject: 'developer', amount: '2' }],
   statementPolicy: [{ id: 'default' }],
   schedule: [
     { id, frequency: 'monthly', report: 'cost_report', sinks: ['stored'] },
@@ -106,6 +107,7 @@ export const stored = {
     { id: 'llm', enabled: false, transport: { http: url }, models: { models: [{ name: 'large' }] } },
   ],
   providers: [{ id: 'stored', type: 'password', address: url }],
+  budgets: [{ id: 'stored', per: 'principal', measure: 'calls', period: 'day', amount: 1_000_000 }],
   login_policies: [{ own_keys_max: 4 }],
   prices: [{ id: 'stored', tools: 'demo__echo', lines: [{ meter: 'call', price: '2' }] }],
   sinks: [{ id: 'stored', type: 'slack', secret: url }],

@@ -42,16 +42,16 @@ for (const [type, stream] of [['text/html', false], ['text/html', true], ['text/
 script.push(page('text/plain'));
 assert.match(await (await chat({ stream: true })).text(), /^key \[redacted\]/);
 
-// An answer that was generated but cannot be read costs the output that was held.
+// An answer that was generated but cannot be read costs what its time allows, within its output limit.
 const cut = '{"choices":[{"message":{"content":"The', json = { 'content-type': 'application/json' };
 for (const [max_tokens, stream, answer] of [
-  [1_000, false, (response) => response.writeHead(200, { ...json, 'content-length': 999 }).write(cut, () => response.socket.end())],
-  [2_000, false, (response) => response.writeHead(200, json).end(cut)],
-  [3_000, true, (response) => response.writeHead(200, json).end(cut)],
+  [10, false, (response) => response.writeHead(200, { ...json, 'content-length': 999 }).write(cut, () => response.socket.end())],
+  [20, false, (response) => response.writeHead(200, json).end(cut)],
+  [30, true, (response) => response.writeHead(200, json).end(cut)],
 ]) {
-  script.push(answer);
+  script.push((response) => setTimeout(() => answer(response), 1_200));
   await refused(chat({ max_tokens, stream }), 502, 'upstream_failed', true);
-  await until(async () => (await costs()).some(({ micros }) => micros > 10 * max_tokens && micros < 10 * max_tokens + 100));
+  await until(async () => (await costs()).some(({ micros, estimated }) => estimated && micros > 10 * max_tokens && micros < 10 * max_tokens + 100));
 }
 
 // LiteLLM #22651, Higress #3841: a continuation went to another deployment.

@@ -1,7 +1,7 @@
 // Traces, dedicated nodes and clusters, and a node that drains. Node 3 has a collector.
 import assert from 'node:assert/strict';
 import { at, bodyOf, ctl, dev, listen, port, reply, until } from '../mcp/kit.mjs';
-import { DONE, END, answers, begin, chat, data, delta, ok, open, prompt, receipt, refused, script, seen, send, tenant, url, usage } from './kit.mjs';
+import { DONE, END, answers, begin, chat, data, delta, ok, open, own, prompt, put, receipt, refused, script, seen, send, tenant, url, usage } from './kit.mjs';
 
 const spans = [], [trace, parent] = ['1234'.repeat(8), '5678'.repeat(4)];
 await listen(async (request, response) => {
@@ -37,10 +37,14 @@ await ctl(`tenant update globex --dedicated-cluster ${url} --wait`);
 await ok(send('/t/globex/v1/messages', { large }));
 assert.deepEqual([seen.at(-1).url, seen.at(-1).body.large.length], ['/t/globex/v1/messages', large.length]);
 
+await put({ budgets: [{ id: 'day', amount: 25, period: 'day', measure: 'cost' }] });
 const running = await open({}, { node: 2 });
 process.kill(dev.nodes[1].pid, 'SIGTERM');
 await until(async () => !(await fetch(at(2, '/health/ready'))).ok);
 await until(async () => receipt(await ok(chat({}, { node: 2 }))).node !== 2);
 running.server.end(END);
 assert.equal(await running.rest(), DONE);
+// It returns what it has not spent.
+await until(async () => (await own('budget show day'))[0].lent.every(({ node }) => node !== 2));
+assert.equal((await own('budget show day'))[0].posted, '0.0006');
 process.exit();

@@ -10,6 +10,9 @@ async function isEstimated(stream) {
   assert(estimated && micros >= 1_000 && micros < 1_500, `400 characters cost ${micros}`);
 }
 
+// A hosted provider finishes an answer that is not streamed, so the node waits for its usage.
+const hosted = provider('a');
+await put({ upstreams: [{ ...hosted, models: { ...hosted.models, preset: 'openai' } }] });
 const client = new AbortController(), waiting = new Promise((resolve) => script.push(resolve));
 chat({}, { signal: client.signal }).catch(() => {});
 const late = await waiting;
@@ -18,6 +21,15 @@ await sleep(200);
 reply(late, 200, { usage });
 await until(async () => (await costs()).length);
 assert.equal((await costs())[0].micros, COST);
+
+// Its silence may be reasoning, which must not be free.
+const silent = await open();
+await sleep(1_500);
+silent.abort();
+await silent.closed;
+const [afterSilence, isMarked] = await charged(silent);
+assert(isMarked && afterSilence >= 2_500 && afterSilence <= 40_100, `400 characters and a pause cost ${afterSilence}`);
+await put({ upstreams: [provider('a')] });
 
 for (const [more, end] of [[{}, DONE], [{ stream_options: { include_usage: true } }, END]]) {
   const stream = await open(more);
@@ -39,15 +51,10 @@ for (const [fail, expected] of [
   assert.equal(seen.length, requests, 'a fallback after the first byte');
 }
 
-// A node reads 64 abandoned streams of a tenant to their end, and charges the next its output limit. See LiteLLM #36008.
-const abandoned = [];
-for (let count = 0; count <= 64; count++) abandoned.push(await open());
-abandoned.forEach((stream) => stream.abort());
-const cut = await Promise.race(abandoned.map((stream) => stream.closed.then(() => stream)));
-abandoned.forEach((stream) => stream.server.end(END));
-const [held] = await charged(cut);
-assert(held > 40_000 && held < 40_100, `4,000 tokens cost ${held}`);
-await until(async () => (await costs()).filter(({ micros, estimated }) => micros === COST && !estimated).length === 3 + 64);
+const abandoned = await open();
+abandoned.abort();
+await abandoned.closed;
+await isEstimated(abandoned);
 
 const key = await keyOf('ann'), unaffected = await open();
 for (const [options, revoke] of [

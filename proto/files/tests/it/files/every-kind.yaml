@@ -202,3 +202,5 @@ processing_activities:
   - { id: support, purpose: Answer customers, legal_basis: Contract, upstreams: [crm], gateway: true, data_subjects: [customers] }
 model_aliases:
   - { id: smart, description: With a fallback, targets: [llm__large, llm__small] }
+budget_overrides:
+  - { id: month/ann, budget: month, subject: ann, amount: 1500.5, expires_at: 2099-01-01T00:00:00Z }

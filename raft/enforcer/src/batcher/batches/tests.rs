@@ -133,6 +133,7 @@ fn the_journal_keeps_what_a_restart_needs() {
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     };
     batches.queue(Item { record: Record::Completion(end), urgent: true, progress: None }, now);
     let sequence = journal(&mut batches, now, 9);

@@ -7,6 +7,7 @@ use only1mcp_domain::row::RowValue;
 use super::*;
 use crate::local_allowances::asking::may_ask;
 use crate::local_allowances::next_period::DUE_PER_ROUND_MAX;
+use crate::local_allowances::table::StateAt;
 
 /// A simulated cluster at its start, with no records to send.
 async fn quiet() -> World {
@@ -362,7 +363,8 @@ async fn due_per_round_max() {
     for number in 0..=DUE_PER_ROUND_MAX {
         let account = AccountKey { subject: number.to_string().into(), ..key(MINUTE) };
         let need = Need { account, end: START, amount: 1 };
-        world.nodes[0].local_allowances.table.lock().ask_part(Instant::now(), &need);
+        let now = StateAt { state: world.state(), at: Instant::now() };
+        world.nodes[0].local_allowances.table.lock().ask_part(now, &need);
     }
     for left in [1, 0] {
         world.look_ahead(0);

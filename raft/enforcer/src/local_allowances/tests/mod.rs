@@ -606,6 +606,7 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
         tokens: None,
         findings: Vec::new(),
         data: None,
+        model: None,
     })
 }
 

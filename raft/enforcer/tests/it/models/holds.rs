@@ -5,6 +5,7 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::model::{Glob, Measure, PeriodKind, Quota, ResourceQuotas, TenantTier};
+use only1mcp_domain::price::ServiceMode;
 use tokio::time::{Duration, Instant};
 
 use super::setup::*;
@@ -24,7 +25,10 @@ async fn hold_follows_the_request() {
         (ModelDemand { cache_write: true, ..small() }, 5_500, same),
         (ModelDemand { service: tier("priority"), ..small() }, 9_000, same),
         // LiteLLM #27509: a request without an output limit held the whole budget.
-        (request(1_000, None), 963_000, limits(64_000, false)),
+        (request(1_000, None), 248_760, limits(16_384, true)),
+        (request(80_000, None), 540_000, limits(20_000, true)),
+        (request(200_000, None), 1_091_520, limits(32_768, true)),
+        (ModelDemand { service: ServiceMode::default(), ..small() }, 4_500, same),
         (request(1_000, u64::MAX), 963_000, limits(64_000, true)),
         // LiteLLM #40002: holds ignored long-context rates.
         (request(272_000, 100), 817_500, same),
@@ -59,10 +63,28 @@ async fn output_is_lowered_to_the_remainder_but_not_below_its_minimum() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn model_without_a_usable_output_limit_gets_a_default() {
-    for (context, output, sent) in [(0, 0, 4_096), (8_000, 0, 2_000), (100_000, 100_000, 25_000)] {
+async fn added_output_limit_fits_the_window_beside_the_prompt() {
+    for (context, output, bytes, sent) in [
+        (0, 0, 100, 4_096),
+        (8_000, 8_000, 100, 7_900),
+        (8_000, 8_000, 24_000, 1_000),
+        (100_000, 100_000, 100, 16_384),
+    ] {
         let world = world(1_000_000, |state| declare_limits(state, context, output)).await;
-        assert_eq!(admitted(&world, request(100, None)).await.held_limits(), limits(sent, true));
+        assert_eq!(admitted(&world, request(bytes, None)).await.held_limits(), limits(sent, true));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn providers_record_sets_the_default_tier_and_output_limit() {
+    let world = world(1_000_000, |state| {
+        let provider = provider_of(state);
+        (provider.default_service_tier, provider.default_output_tokens) = ("priority".to_owned(), 100);
+    })
+    .await;
+    for (service, hold) in [(ServiceMode::default(), 9_000), (tier("default"), 4_500)] {
+        let call = admitted(&world, ModelDemand { service, ..request(1_000, None) }).await;
+        assert_eq!((held(&call), call.held_limits()), (hold, limits(100, true)));
     }
 }
 
@@ -135,7 +157,7 @@ async fn token_rate_limit_is_retryable_unless_the_request_can_never_fit() {
     let too_large = refused(&world, request(240_000, 1_000)).await;
     assert_eq!((too_large.reason, too_large.rate_limit_ends_at()), (Reason::BudgetExceeded, None));
     pass(60).await;
-    assert_eq!(admitted(&world, request(400, None)).await.held_limits(), limits(59_900, true));
+    assert_eq!(admitted(&world, request(400, 64_000)).await.held_limits(), limits(59_900, true));
 }
 
 #[tokio::test(start_paused = true)]

@@ -101,9 +101,12 @@ pub fn budget_of<'a>(state: &'a mut State, id: &str) -> &'a mut Budget {
     &mut state.budgets.get_mut(&(acme(), BudgetId::new(id).unwrap())).unwrap().value
 }
 
+pub fn provider_of(state: &mut State) -> &mut ModelProvider {
+    state.upstreams.get_mut(&(acme(), cloud())).unwrap().value.handling.models.as_mut().unwrap()
+}
+
 pub fn declare_limits(state: &mut State, context: u64, output: u64) {
-    let provider = state.upstreams.get_mut(&(acme(), cloud())).unwrap().value.handling.models.as_mut();
-    let model = &mut provider.unwrap().models[0];
+    let model = &mut provider_of(state).models[0];
     (model.context_tokens_max, model.output_tokens_max) = (context, output);
 }
 

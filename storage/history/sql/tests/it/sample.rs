@@ -80,6 +80,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         month: at,
         agent: None,
         agent_session: String::new(),
+        key: None,
     };
     CostRecord {
         tenant: tenant(),

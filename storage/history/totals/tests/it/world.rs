@@ -213,6 +213,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         month: TimestampMs(0),
         agent: (pico % 3 == 1).then(|| only1mcp_domain::agent::AgentId::named("bot")),
         agent_session: if pico % 5 < 2 { String::new() } else { format!("run-{}", pico % 5) },
+        key: None,
     };
     let charges = [
         charge("budget/a", Measure::Cost, pico),

@@ -36,16 +36,28 @@ const PERIODS: &Choices<PeriodKind> = &[
 const SHARES: &Choices<Option<Dimension>> = &[
     ("", "Everybody together", None),
     ("per-person", "Each person or service account", Some(Dimension::Principal)),
+    ("per-group", "Each group", Some(Dimension::Group)),
+    ("per-team", "Each team", Some(Dimension::Team)),
+    ("per-key", "Each API key", Some(Dimension::Key)),
     ("per-project", "Each project", Some(Dimension::Project)),
     ("per-cost-center", "Each cost center", Some(Dimension::CostCenter)),
     ("per-server", "Each server", Some(Dimension::Upstream)),
 ];
 const IS_SOFT: &Choices<bool> =
     &[("", "Refuse further calls (hard)", false), ("soft", "Only report it (soft)", true)];
-/// The fields of the scope that have suggestions, with their labels.
-const PICKERS: [(&str, &str); 4] =
-    [("upstream", "Server"), ("tool", "Tool"), ("project", "Project"), ("cost_center", "Cost center")];
-const API_FIELDS: [(&str, &str); 9] = [
+/// The fields of the scope that have suggestions, with their labels and hints.
+const PICKERS: [(&str, &str, &str); 6] = [
+    ("group", "Group", "A group of your identity provider."),
+    ("team", "Team", ""),
+    ("cost_center", "Cost center", ""),
+    ("upstream", "Server", ""),
+    ("tool", "Tool", ""),
+    ("project", "Project", "Only calls that name the project in the header X-Only1MCP-Project count."),
+];
+const API_FIELDS: [(&str, &str); 12] = [
+    ("scope.group", "group"),
+    ("scope.team", "team"),
+    ("scope.key", "key"),
     ("amount", "amount"),
     ("budget.amount", "amount"),
     ("description", "name"),
@@ -78,9 +90,12 @@ async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
     let text = |name: &str, label: &str| {
         Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name))
     };
-    let lists = join_all(PICKERS.map(|(kind, _)| suggestions(ctx, kind))).await;
-    let is_scoped =
-        PICKERS.iter().map(|(name, _)| *name).chain(["person"]).any(|name| !ctx.form.get(name).is_empty());
+    let lists = join_all(PICKERS.map(|(kind, ..)| suggestions(ctx, kind))).await;
+    let is_scoped = PICKERS
+        .iter()
+        .map(|(name, ..)| *name)
+        .chain(["person", "key"])
+        .any(|name| !ctx.form.get(name).is_empty());
     html! {
         (rejection.callout)
         input type="hidden" name=(SUFFIX_FIELD) value=(format!("{:.6}", random_id()));
@@ -95,8 +110,11 @@ async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
         details open[is_scoped] {
             summary { "Count only some calls" }
             div.fields {
-                @for ((name, label), known) in PICKERS.into_iter().zip(lists) { (text(name, label).placeholder("Any").suggestions(known)) }
+                @for ((name, label, hint), known) in PICKERS.into_iter().zip(lists) {
+                    (text(name, label).placeholder("Any").hint(hint).suggestions(known))
+                }
                 (text("person", "Person").placeholder("Anybody").hint("An email address, or the ID of a service account."))
+                (text("key", "API key").placeholder("Any").hint("The ID of a key. The keys that replace it count too."))
             }
         }
         p.field-hint {
@@ -136,7 +154,7 @@ fn read_form(ctx: &Context) -> Result<pb::Budget, Rejection> {
         (chosen(ctx, "measure", MEASURES)?, chosen(ctx, "period", PERIODS)?);
     let ((each, per), (_, soft)) = (chosen(ctx, "per", SHARES)?, chosen(ctx, "mode", IS_SOFT)?);
     // An id stays in the audit log, so it never contains the person.
-    let subject = PICKERS.iter().find_map(|(name, _)| given(name)).unwrap_or_default();
+    let subject = PICKERS.iter().find_map(|(name, ..)| given(name)).unwrap_or_default();
     let scope = BudgetScope {
         project: given("project"),
         principal: given("person"),
@@ -144,6 +162,9 @@ fn read_form(ctx: &Context) -> Result<pb::Budget, Rejection> {
         upstream: given("upstream"),
         model: None,
         cost_center: given("cost_center"),
+        group: given("group"),
+        team: given("team"),
+        key: given("key"),
     };
     Ok(pb::Budget {
         tenant: ctx.tenant.clone(),

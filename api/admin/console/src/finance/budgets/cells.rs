@@ -56,6 +56,9 @@ pub(super) fn subject_label(budget: &pb::Budget) -> Option<&'static str> {
         Dimension::Upstream => "Upstream",
         Dimension::Model => "Model",
         Dimension::CostCenter => "Cost center",
+        Dimension::Group => "Group",
+        Dimension::Team => "Team",
+        Dimension::Key => "Key",
     })
 }
 
@@ -85,6 +88,9 @@ pub(super) fn scope_text(budget: &pb::Budget, names: &Names) -> String {
     let principal = scope.principal.as_deref().map(|id| names.text(id).to_owned());
     let parts = [
         ("Person", principal),
+        ("Group", scope.group),
+        ("Team", scope.team),
+        ("Key", scope.key),
         ("Cost center", scope.cost_center),
         ("Project", scope.project),
         ("Upstream", scope.upstream),

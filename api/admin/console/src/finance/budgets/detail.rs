@@ -64,6 +64,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let forecasts =
         if cells::has_forecast(&budget) { cells::forecasts(ctx, request).await? } else { Vec::new() };
     let edit = ctx.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
+    let overrides =
+        html! { @if budget.per.is_some() { (ctx.link_button("records/budget_override", "", "Overrides")) } };
     let zone = Some(budget.zone.as_str()).filter(|zone| !["", "UTC"].contains(zone));
     let description = html! {
         (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
@@ -76,7 +78,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .parent("Budgets", ctx.url("budgets"))
         .badge(cells::enforcement(&budget))
         .description(description)
-        .action(html! { @if ctx.may(&pb::budgets_methods::PUT_BUDGET) { (edit) } });
+        .action(html! { @if ctx.may(&pb::budgets_methods::PUT_BUDGET) { (overrides) (edit) } });
     if let Some(forecast) = forecasts.first().filter(|_| budget.per.is_none()) {
         let current = listed.accounts.iter().find(|account| is_current(account, forecast));
         page = page.add(figures(ctx, &budget, forecast, current));
@@ -101,7 +103,10 @@ fn costs_url(ctx: &Context, budget: &pb::Budget, account: &pb::Account) -> Optio
     let scope =
         Scope::new(Period::since(ctx, start_ms(account), account.period_end_ms)).on_budget(&budget.id);
     let of = |by: By| scope.with(by, subject(account)).report_url(ctx, None);
-    (budget.measure() == Measure::Cost).then(|| match budget.per() {
+    Some(match budget.per() {
+        _ if budget.measure() != Measure::Cost => return None,
+        // Cost reports have no groups or keys.
+        Dimension::Group | Dimension::Key => return None,
         Dimension::Unspecified => scope.report_url(ctx, None),
         Dimension::Principal => {
             scope.with(By::Principal, principal_of(subject(account))).report_url(ctx, None)
@@ -112,6 +117,7 @@ fn costs_url(ctx: &Context, budget: &pb::Budget, account: &pb::Account) -> Optio
         Dimension::Tool => of(By::Tool),
         Dimension::Upstream => of(By::Upstream),
         Dimension::CostCenter => of(By::CostCenter),
+        Dimension::Team => of(By::Team),
         // An account names a model without its provider, and a report with it.
         Dimension::Model => scope.report_url(ctx, Some(By::Model.into())),
     })
@@ -170,10 +176,14 @@ fn table(
             account.period_end_ms.map(|end_ms| Period::between(&calendar, start_ms(account), end_ms).label());
         let used = amount_text(budget, &account.posted);
         let forecast = forecasts.iter().find(|forecast| is_current(account, forecast));
+        let amount = forecast.map_or(&budget.amount, |forecast| &forecast.amount);
         table.push(name.into_iter().chain([
             sort_value(start_ms(account), period.as_deref().unwrap_or("All time")),
             html! { @if let Some(url) = costs_url(ctx, budget, account) { a href=(url) { (used) } } @else { (used) } },
-            cells::use_meter(&account.posted, &budget.amount),
+            html! {
+                (cells::use_meter(&account.posted, amount))
+                @if *amount != budget.amount { span.subtext { "of " (amount_text(budget, amount)) } }
+            },
             forecast.map(|forecast| cells::projection_cell(budget, forecast)).unwrap_or_default(),
             forecast.map(|forecast| cells::runs_out_cell(forecast, ctx.now_ms)).unwrap_or_default(),
         ]));

@@ -1,0 +1,70 @@
+// What a request must reserve, and the requests that cannot be bounded.
+import assert from 'node:assert/strict';
+import { until } from '../mcp/kit.mjs';
+import { answers, bob, chat, costOf, ok, open, own, prompt, provider, put, refused, script, seen, send, url } from './kit.mjs';
+
+const large = (id, more) => {
+  const record = provider(id), [model] = record.models.models;
+  return { ...record, models: { ...record.models, models: [{ ...model, context_tokens_max: 1_000_000, output_tokens_max: 128_000 }], ...more } };
+};
+const limit = (amount) => put({ budgets: [{ id: 'day', amount, period: 'day', measure: 'cost' }] });
+await put({ upstreams: [large('a'), large('b', { default_output_tokens: 2_000, refused_fields: ['options.turbo'] })] });
+await own('price set m --model p/m --line uncached_input=1/1M --line cache_read=0.1/1M --line output=10/1M');
+await ok(chat({ multi_agent: { enabled: true } }));
+await limit(1);
+
+for (const [model, expected] of [['a/m', 16_384], ['b/m', 2_000]]) {
+  await ok(chat({ model }));
+  assert.equal(seen.at(-1).body.max_tokens ?? seen.at(-1).body.max_completion_tokens, expected);
+}
+
+for (const more of [{ multi_agent: { enabled: true } }, { reasoning: { mode: 'pro' } }]) {
+  const { error } = await refused(send('/v1/responses', { model: 'a/m', input: 'hi', ...more }), 403, 'no_bound');
+  assert.match(error.message, /(multi_agent|reasoning\.mode).*budget\/day/);
+}
+await ok(chat({ multi_agent: { enabled: false }, options: { turbo: true } }));
+await own(`model provider add b --preset vllm --url ${url}/b/v1 --no-test --no-api-key --replace --wait`);
+await ok(chat({ model: 'b/m', options: { turbo: false } }));
+assert.match((await refused(chat({ model: 'b/m', Options: { turbo: 1 } }), 400, 'unsupported_request')).error.message, /options\.turbo/);
+
+// 400,000 bytes are held as 0.40 USD until the provider has counted them as 0.05.
+const first = prompt('word'.repeat(100_000)).messages, next = [...first, { role: 'assistant', content: 'a' }, { role: 'user', content: 'b' }];
+script.push(answers(200, { usage: { prompt_tokens: 50_000, completion_tokens: 1 } }));
+await ok(chat({ messages: first, max_tokens: 1_000 }));
+await limit(0.43);
+const turn = await ok(chat({ messages: next, max_tokens: 1_000 }, { node: 2 }));
+assert.equal(turn.headers.get('x-only1mcp-budget'), 'budget/day');
+assert.match(turn.headers.get('x-only1mcp-budget-remaining'), /^0\.37\d+ USD$/);
+assert(Date.parse(turn.headers.get('x-only1mcp-budget-reset')) > Date.now());
+for (const [more, options] of [
+  [{ messages: [{ role: 'system', content: 'x' }, ...next] }],
+  [{ messages: next, tools: [{ type: 'function', function: { name: 'f' } }] }],
+  [{ messages: next, model: 'b/m' }],
+  [{ messages: next, model: 'b/m' }, { key: bob }],
+]) {
+  const { error } = await refused(chat({ ...more, max_tokens: 1_000 }, options), 429, 'budget_exceeded');
+  assert.match(error.message, /budget\/day.*0\.37\d+ USD left; resets at \d{4}-/);
+}
+
+// A stopped turn is charged as cached if the one before it was.
+await limit(10);
+const later = [...next, { role: 'assistant', content: 'c' }, { role: 'user', content: 'd' }];
+script.push(answers(200, { usage: { prompt_tokens: 50_000, prompt_tokens_details: { cached_tokens: 49_000 }, completion_tokens: 1 } }));
+await ok(chat({ messages: later, max_tokens: 1_000 }));
+for (const [messages, least] of [[[...later, ...next.slice(1)], 6_000], [[...first, ...later.slice(3)], 51_000]]) {
+  const stopped = await open({ messages, max_tokens: 1_000 });
+  stopped.abort();
+  const { micros, estimated } = await costOf(stopped);
+  assert(estimated && micros >= least && micros < least + 500, `a stopped turn cost ${micros}`);
+}
+
+const refusal = (category) => ({ type: 'message', content: [], stop_reason: 'refusal', stop_details: { category }, usage: { input_tokens: 10, output_tokens: 0 } });
+for (const [category, micros] of [['bio', 10], ['cyber', 0]]) {
+  script.push(answers(200, refusal(category)));
+  assert.equal((await costOf(await ok(send('/v1/messages', { ...prompt(), max_tokens: 10 })))).micros, micros, category);
+}
+
+script.push(answers(200, { usage: { prompt_tokens: 5_000, completion_tokens: 1 } }));
+await ok(chat({ max_tokens: 1, temperature: 0, best_of_agents: 9 }));
+await until(async () => JSON.stringify(await own('audit query --where action=budget.overrun')).includes('best_of_agents'));
+process.exit();

@@ -1,0 +1,102 @@
+//! Finds the directory groups of a caller, for the budgets and attributions that depend on groups.
+//!
+//! SCIM reports all groups by name. Of a login, only fingerprints are stored, so those groups are found among the names
+//! that records have.
+
+use std::collections::BTreeSet;
+
+use crate::ids::{PrincipalId, TenantId};
+use crate::lookup::{self, members_of_tenant, of_tenant};
+use crate::model::{Provider, ScimGroup};
+use crate::state::State;
+
+/// Whether a name matches a pattern, in which one `*` stands for any text.
+pub fn matches_group(pattern: &str, name: &str) -> bool {
+    match pattern.split_once('*') {
+        Some((start, end)) => name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
+        None => pattern == name,
+    }
+}
+
+impl State {
+    /// Returns the names and patterns of groups that a tenant's budgets and attributions have.
+    pub fn groups_in_use<'s>(&'s self, tenant: &'s TenantId) -> BTreeSet<&'s str> {
+        members_of_tenant(&self.lookup.groups_in_use, tenant).map(|(_, name, _)| name.as_str()).collect()
+    }
+
+    /// Returns the names of a principal's groups, sorted. Empty if no record of its tenant depends on groups.
+    pub fn groups_of(&self, tenant: &TenantId, principal: &PrincipalId) -> Vec<String> {
+        let in_use = self.groups_in_use(tenant);
+        if in_use.is_empty() {
+            return Vec::new();
+        }
+        let providers = of_tenant(&self.plain.providers, tenant);
+        let all: BTreeSet<&str> =
+            providers.flat_map(|provider| self.groups_at(provider, principal, &in_use)).collect();
+        all.into_iter().map(str::to_owned).collect()
+    }
+
+    fn groups_at<'s>(
+        &'s self,
+        provider: &'s Provider,
+        principal: &PrincipalId,
+        in_use: &BTreeSet<&'s str>,
+    ) -> BTreeSet<&'s str> {
+        let subject = self.subjects.get(&(provider.tenant.clone(), principal.clone()));
+        let mut names = BTreeSet::new();
+        if let Some(reported) = subject.map(|subject| &subject.login_groups).filter(|all| !all.is_empty()) {
+            let has_pattern = in_use.iter().any(|name| name.contains('*'));
+            let mapped = provider.roles.keys().chain(provider.projects.keys()).take_while(|_| has_pattern);
+            let candidates = in_use.iter().copied().chain(mapped.map(String::as_str));
+            names.extend(candidates.filter(|name| reported.contains(&provider.group_fingerprint(name))));
+        }
+        let Some(user) = self.scim_user(provider, principal) else { return names };
+        // The last login can be months old, so SCIM decides for the groups that it knows.
+        if !names.is_empty() {
+            for group in self.scim_groups(provider) {
+                names.remove(group.name.as_str());
+                names.remove(group.external_id.as_str());
+            }
+        }
+        for group in user.value.groups.iter().filter_map(|id| self.scim_group(provider, id)) {
+            names.insert(&group.value.name);
+            names.extend(in_use.get(group.value.external_id.as_str()));
+            // A renamed group stays in the budgets and attributions that only a former name matches.
+            let is_lost = |name: &&str| {
+                in_use.iter().any(|one| matches_group(one, name) && !matches_group(one, &group.value.name))
+            };
+            names.extend(self.former_names(&group.value).filter(is_lost));
+        }
+        names
+    }
+
+    /// Returns the subject under which `--each group` counts a group: its first name, so that renaming changes nothing.
+    pub fn group_account<'s>(&'s self, tenant: &TenantId, name: &'s str) -> &'s str {
+        let (renamed, owned) = (&self.lookup.renamed_groups, name.to_owned());
+        let groups = lookup::of(renamed, tenant, &owned)
+            .filter_map(|id| self.plain.scim_groups.get(&(tenant.clone(), id.clone())));
+        let mut groups = groups.map(|group| &group.value);
+        let group =
+            groups.find(|group| group.name == name || self.former_names(group).any(|former| former == name));
+        group.and_then(|group| self.former_names(group).next()).unwrap_or(name)
+    }
+
+    /// Returns the former names of a group that no other group has taken, oldest first.
+    fn former_names<'s>(&'s self, group: &'s ScimGroup) -> impl Iterator<Item = &'s str> {
+        group.former_names.iter().map(String::as_str).filter(|name| {
+            lookup::of(&self.lookup.groups_named, &group.tenant, &name.to_ascii_lowercase())
+                .all(|id| *id == group.id)
+        })
+    }
+
+    /// Whether [`Self::groups_of`] returns the same in both states. It may return false although it does.
+    pub fn has_same_groups(&self, other: &Self) -> bool {
+        let (in_use, records) = (&self.lookup.groups_in_use, &self.plain);
+        (in_use.is_empty() && other.lookup.groups_in_use.is_empty())
+            || (in_use.ptr_eq(&other.lookup.groups_in_use)
+                && self.subjects.ptr_eq(&other.subjects)
+                && records.providers.ptr_eq(&other.plain.providers)
+                && records.scim_users.ptr_eq(&other.plain.scim_users)
+                && records.scim_groups.ptr_eq(&other.plain.scim_groups))
+    }
+}
