@@ -13,6 +13,7 @@ use only1mcp_node_protocols::listed::{certificate, seek};
 use only1mcp_node_protocols::listener::listen;
 use only1mcp_node_protocols::members::feature_level::StoredLevel;
 use only1mcp_node_protocols::members::identity::Identity;
+use only1mcp_node_protocols::members::quorum::check_removal;
 use only1mcp_node_protocols::members::{first_entry, form, join, leave, timing_change};
 use only1mcp_node_protocols::phase::Phase;
 use only1mcp_ports::{DeferredRoutes, Threads};
@@ -362,6 +363,10 @@ impl Node {
                 }
                 asked = self.asked.recv() => match asked {
                     Some((ControlRequest::Leave, answer)) => {
+                        if let Err(why) = check_removal(&member.handle, member.handle.node()).await {
+                            drop(answer.send(failed("MEMBERSHIP_REFUSED", why)));
+                            continue;
+                        }
                         self.readiness.set(Phase::Draining);
                         let left = member.leave(Instant::now() + patience, &self.front).await;
                         drop(answer.send(match &left {

@@ -129,6 +129,26 @@ async fn last_voter_continues_after_its_leader_is_removed() {
     assert!(status.contains("leader node 1,"), "{status}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_no_removal_takes_the_quorum_away() {
+    let mut cluster = Cluster::start(62).await;
+    cluster.ctl(1, &["cluster", "transfer", "node-1"]).await;
+    cluster.kill(3);
+    for line in ["cluster remove node-2 --lose-journal", "cluster replace node-2 --although-it-answers"] {
+        let refused =
+            cluster.try_ctl(1, &cluster.root_key(), &Vec::from_iter(line.split(' '))).await.unwrap_err();
+        assert!(
+            refused.contains("MEMBERSHIP_REFUSED") && refused.contains("majority without node-3"),
+            "{refused}"
+        );
+    }
+    let (left, output) = run(&["leave", "--config", cluster.path("node-2.yaml").to_str().unwrap()]).await;
+    assert!(!left && output.contains("(node-2) would stop the cluster"), "{output}");
+    let removed = cluster.ctl_text("cluster remove node-3 --lose-journal").await;
+    assert!(removed.contains("(node-3) is removed"), "{removed}");
+    cluster.ctl(2, &["principal", "create", "later", "--tenant", "acme"]).await;
+}
+
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_election_times_change_while_the_cluster_runs() {

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::capacity;
 use super::clock;
+use super::member::Member;
 use super::replace;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
@@ -27,10 +28,10 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
-    /// Permanently removes a node and rejects its certificate.
+    /// Permanently removes a node and rejects its certificate. Refused if the rest would lack a majority.
     Remove {
-        /// The node's id, as `ctl cluster status` shows it.
-        node: u64,
+        /// The node's name or id, as `ctl cluster status` shows them.
+        node: String,
         /// Remove the node even if the cluster lacks the end of its journal. Events that exist only on its disk are
         /// lost, and the audit trail records the loss.
         #[arg(long)]
@@ -40,13 +41,13 @@ pub(crate) enum Command {
     },
     /// Transfers leadership to a voter.
     Transfer {
-        /// The node's id, as `ctl cluster status` shows it.
-        node: u64,
+        /// The node's name or id, as `ctl cluster status` shows them.
+        node: String,
     },
     /// Promotes a learner to voter.
     Promote {
-        /// The node's id, as `ctl cluster status` shows it.
-        node: u64,
+        /// The node's name or id, as `ctl cluster status` shows them.
+        node: String,
         #[command(flatten)]
         write: WriteArgs,
     },
@@ -153,18 +154,19 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Status => status(session).await,
         Command::JoinToken { ttl, write } => join_token(session, ttl, write).await,
         Command::Remove { node, lose_journal, write } => {
-            let request = pb::RemoveNodeRequest { options: write.options(), node, lose_journal };
-            session.report_write(
-                &format!("node {node} is removed"),
-                session.send(request).await?.result,
-                json!({"node": node}),
-            )
+            let node = Member::find(session, &node).await?;
+            let request = pb::RemoveNodeRequest { options: write.options(), node: node.id, lose_journal };
+            let result =
+                session.send(request).await.inspect_err(|_| eprintln!("cannot remove {node}"))?.result;
+            session.report_write(&format!("{node} is removed"), result, json!({"node": node.id}))
         }
         Command::Transfer { node } => {
+            let node = Member::find(session, &node).await?.id;
             let answer = session.call_once(pb::TransferLeaderRequest { node }).await?;
             session.printer.done(&format!("node {} leads", answer.leader), &json!({"leader": answer.leader}))
         }
         Command::Promote { node, write } => {
+            let node = Member::find(session, &node).await?.id;
             let request = pb::PromoteNodeRequest { options: write.options(), node };
             session.report_write(
                 &format!("node {node} is a voter"),

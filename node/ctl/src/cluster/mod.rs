@@ -6,6 +6,7 @@ mod command;
 mod derived;
 mod doctor;
 mod findings;
+mod member;
 mod probe;
 mod replace;
 mod support;

@@ -141,6 +141,7 @@ impl MembershipService {
 
     async fn remove_node(&self, node: NodeId, lose_journal: bool) -> Result<peer::LeaveResponse, Status> {
         let handle = self.handle()?;
+        super::quorum::check_removal(&handle, node).await.map_err(Status::failed_precondition)?;
         let entry = node_entry(node, Command::RemoveNode { node, lose_journal });
         let removed = remove(&handle, entry, node, Instant::now() + CHANGE_TIMEOUT).await;
         let removed = removed.map_err(|error| Status::unavailable(error.to_string()))?;

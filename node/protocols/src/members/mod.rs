@@ -9,5 +9,6 @@ pub mod leadership;
 pub mod leave;
 pub mod node_record;
 pub mod own;
+pub mod quorum;
 pub mod recall;
 pub mod timing_change;

@@ -26,6 +26,7 @@ use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_models::discover;
+use only1mcp_node_protocols::members::quorum::check_removal;
 use only1mcp_node_protocols::members::{recall, timing_change};
 use only1mcp_outbound::{Connector, Requester};
 use only1mcp_proto::admin::{MemberMetrics, ModelInfo};
@@ -384,6 +385,9 @@ impl ClusterPort for AdminCluster {
                     detail: "expected a command that removes a node".to_owned(),
                 });
             };
+            check_removal(&self.handle, node)
+                .await
+                .map_err(|detail| WriteFailure::MembershipRefused { detail })?;
             let committed = self.handle.propose(entry, deadline).await?;
             if committed.outcome.is_ok() {
                 self.handle.remove(node, deadline).await?;
