@@ -20,8 +20,8 @@ pub struct ClusterConfig {
     /// The IDs of removed nodes whose names may rejoin.
     #[serde(default)]
     pub readmit: Vec<u64>,
-    /// Where the first peer writes the first administrator key. The first peer requires this or
-    /// `administrator_key_secret`.
+    /// Where the first peer writes the first administrator key. While the file has a key, no new cluster forms. The
+    /// first peer requires this or `administrator_key_secret`.
     pub administrator_key_file: Option<PathBuf>,
     /// A Secret in the pod's namespace that receives that key as `key`, along with `ca.pem`.
     pub administrator_key_secret: Option<String>,

@@ -30,7 +30,17 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
             let epoch = handle.state().cluster.as_ref().map(|formed| formed.epoch);
             let made = match (key.take(), epoch) {
                 (Some(made), _) => made,
-                (None, None) => Zeroizing::new(form::form(config, handle, ADMINISTRATOR).await?.0),
+                (None, None) => {
+                    if let Some(file) = cluster.administrator_key_file.as_deref().filter(|file| has_key(file))
+                    {
+                        anyhow::bail!(
+                            "{} has the key of an earlier cluster, but the data directory is empty: mount or restore the \
+                             data and restart the node, or remove that file to form a new cluster",
+                            file.display()
+                        );
+                    }
+                    Zeroizing::new(form::form(config, handle, ADMINISTRATOR).await?.0)
+                }
                 (None, Some(1)) => {
                     Zeroizing::new(form::recover_administrator(handle, ADMINISTRATOR).await?.0)
                 }
@@ -53,8 +63,12 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
     }
 }
 
+fn has_key(file: &Path) -> bool {
+    file.metadata().is_ok_and(|found| found.is_file() && found.len() > 0)
+}
+
 async fn store(config: &NodeConfig, cluster: &ClusterConfig, key: &str) -> anyhow::Result<()> {
-    if let Some(file) = &cluster.administrator_key_file {
+    if let Some(file) = cluster.administrator_key_file.as_deref().filter(|file| !has_key(file)) {
         pki::write_private(file, &Zeroizing::new(format!("{key}\n")))?;
         tracing::info!(file = %file.display(), "the first administrator's key is stored");
     }

@@ -83,6 +83,14 @@ async fn cluster_forms_heals_and_never_begins_anew() {
     readmit(&site, 3, ids).await;
     assert_eq!(site.whole().await[2], ids[2]);
     site.ctl(2, &["tenant", "show", "acme"]).await.unwrap();
+
+    // No disk is mounted.
+    for node in 1..=3 {
+        lose_disk(&mut site, node).await;
+    }
+    (1..=3).for_each(|node| site.start(node));
+    site.waits(1, "the first administrator's key").await;
+    assert!(site.read("node-1.log").contains("has the key of an earlier cluster"));
     assert_eq!(site.read("root.key"), key);
 }
 
