@@ -20,6 +20,15 @@ groups:
         annotations:
           summary: 'No node of {{ $labels.job }} reaches a majority: calls are refused'
           runbook_url: deploy/manual/operations/runbooks.md#noquorum
+      - alert: Only1mcpNoNodeReady
+        expr: |
+          max by (job, namespace) (only1mcp_ready) == 0
+          unless min by (job, namespace) (only1mcp_freshness_seconds) > 5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No node of {{ $labels.job }} is ready: the load balancer sends no calls'
+          runbook_url: deploy/manual/operations/runbooks.md#nonodeready
       - alert: Only1mcpQuorumAtRisk
         expr: |
           sum by (job, namespace) (only1mcp_raft_voter * only1mcp_ready)

@@ -32,6 +32,22 @@ tests:
             exp_annotations:
               summary: 'No node of only1mcp reaches a majority: calls are refused'
               runbook_url: deploy/manual/operations/runbooks.md#noquorum
+  - name: NoNodeReady
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_ready{job="only1mcp", instance="a"}', values: 1 1 1 0x6 }
+      - { series: 'only1mcp_ready{job="only1mcp", instance="b"}', values: 0x9 }
+      - { series: 'only1mcp_freshness_seconds{job="only1mcp", instance="a"}', values: 0x5 60x3 }
+    alert_rule_test:
+      - { alertname: Only1mcpNoNodeReady, eval_time: 2m }
+      - alertname: Only1mcpNoNodeReady
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: only1mcp }
+            exp_annotations:
+              summary: 'No node of only1mcp is ready: the load balancer sends no calls'
+              runbook_url: deploy/manual/operations/runbooks.md#nonodeready
+      - { alertname: Only1mcpNoNodeReady, eval_time: 8m }
   - name: QuorumAtRisk
     interval: 1m
     input_series:
