@@ -253,6 +253,11 @@ pub trait ClusterPort: Send + Sync + 'static {
     /// Returns the log time of the newest cost record that has left this node's disk for the archive; 0 if none has.
     fn costs_archived_until(&self) -> TimestampMs;
 
+    /// Removes this node's copies of archived files, if it has an archive.
+    fn empty_archive_cache(&self) -> BoxFuture<'_, Result<(), AuditReadError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
     /// Asks every member to return the allowances of the tenant's limits that no call holds, or only those of `limit`.
     fn recall<'a>(
         &'a self,

@@ -187,15 +187,15 @@ async fn extended_old_segments_move_to_a_bucket_and_stay_usable() {
         "{with_few}"
     );
 
-    // The store accepts connections and never responds. A restart empties the cache.
+    // The store accepts connections and never responds. Verification does not use what it has cached before.
     store.signal("STOP");
+    let refused = cluster.try_ctl(3, &cluster.root_key(), &["audit", "verify"]).await.unwrap_err();
+    assert!(refused.contains("ARCHIVE_UNREACHABLE"), "{refused}");
     restart(&mut cluster, 3).await;
     let mut client = cluster.client(3, &cluster.key("admin")).await;
     let free = ["price", "delete", "echo", "--tenant", "acme", "--wait"];
     cluster.ctl(1, &free).await;
     assert!(client.call("demo__echo", json!({"text": "during the outage"})).await.receipt().is_some());
-    let refused = cluster.try_ctl(3, &cluster.root_key(), &["audit", "verify"]).await.unwrap_err();
-    assert!(refused.contains("ARCHIVE_UNREACHABLE"), "{refused}");
     store.signal("CONT");
 
     (1..=3).for_each(|number| cluster.kill(number));

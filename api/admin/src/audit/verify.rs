@@ -31,6 +31,8 @@ pub(crate) async fn verify(
     if to > head.index.0 || from > to.saturating_add(1) {
         return Err(AdminError::invalid("to_index", format!("the chain ends at {}", head.index)));
     }
+    // A cached copy would vouch for an archive that has lost it.
+    core.ports.cluster.empty_archive_cache().await.map_err(|failure| super::read_error(failure, from, to))?;
     let (verified, fault) = verify_range(core, head, from, to).await?;
     let next = verified.index.0 + 1;
     let own = Trail::Of(call.identity.tenant.clone());

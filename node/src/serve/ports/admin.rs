@@ -295,6 +295,10 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move { Ok(self.handle.cost_records(&tenant, from, to, limit).await?) })
     }
 
+    fn empty_archive_cache(&self) -> BoxFuture<'_, Result<(), AuditReadError>> {
+        Box::pin(async move { Ok(self.handle.empty_archive_cache().await?) })
+    }
+
     fn costs_archived_until(&self) -> TimestampMs {
         self.handle.costs_archived_until()
     }

@@ -50,6 +50,13 @@ impl Handle {
         read()
     }
 
+    /// Removes the local copies of archived files, so that the next read shows whether the archive still has them.
+    pub async fn empty_archive_cache(&self) -> Result<(), TrailError> {
+        let trail = self.trail();
+        let _cache = trail.archive.cache.lock().await;
+        Ok(trail.trim_cache(0, 0)?)
+    }
+
     /// Downloads a file of the segment that begins with `first`, unless it is on this node or no longer current.
     pub(crate) async fn download(&self, first: AuditIndex, address: Digest) -> Result<(), TrailError> {
         let trail = self.trail();
