@@ -239,6 +239,9 @@ pub async fn request(path: &Path, request: &ControlRequest) -> anyhow::Result<Co
     serde_json::from_str(&line).context("the node's answer is not readable")
 }
 
+/// How long a node may take to open its socket. After that it probably does not run.
+const SOCKET_WAIT_MAX: Duration = Duration::from_secs(10);
+
 /// Like [`request`], but repeats the request for up to `patience` while the node is starting. `on_wait` gets the first reason.
 pub async fn request_once_started(
     path: &Path,
@@ -247,17 +250,29 @@ pub async fn request_once_started(
     on_wait: impl FnOnce(&str),
 ) -> anyhow::Result<ControlAnswer> {
     let (deadline, mut on_wait) = (Instant::now() + patience, Some(on_wait));
+    let socket_deadline = Instant::now() + patience.min(SOCKET_WAIT_MAX);
     loop {
-        match request(path, sent).await? {
-            ControlAnswer::Failed { code, message } if code == "NOT_READY" && Instant::now() < deadline => {
-                if let Some(report) = on_wait.take() {
-                    report(&message);
-                }
-                sleep(Duration::from_millis(50)).await;
+        let reason = match request(path, sent).await {
+            Ok(ControlAnswer::Failed { code, message })
+                if code == "NOT_READY" && Instant::now() < deadline =>
+            {
+                message
             }
-            answer => return Ok(answer),
+            Err(error) if is_not_listening(&error) && Instant::now() < socket_deadline => {
+                "the node has not started".to_owned()
+            }
+            answer => return answer,
+        };
+        if let Some(report) = on_wait.take() {
+            report(&reason);
         }
+        sleep(Duration::from_millis(50)).await;
     }
+}
+
+fn is_not_listening(error: &anyhow::Error) -> bool {
+    let kind = error.downcast_ref::<std::io::Error>().map(std::io::Error::kind);
+    matches!(kind, Some(std::io::ErrorKind::NotFound | std::io::ErrorKind::ConnectionRefused))
 }
 
 #[cfg(test)]
@@ -284,6 +299,18 @@ mod tests {
             request_once_started(&path, &ControlRequest::Leave, ANSWER_TIMEOUT, |why| reason.push_str(why))
                 .await;
         assert!(matches!(answer, Ok(ControlAnswer::Left)) && reason == "starting");
+    }
+
+    #[tokio::test]
+    async fn a_request_waits_for_the_socket() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("control.sock");
+        let ((sender, mut asked), mut socket) = (mpsc::channel::<PendingRequest>(1), None);
+        tokio::spawn(async move { asked.recv().await.unwrap().1.send(ControlAnswer::Left).unwrap() });
+        let open =
+            |_: &str| socket = Some(ControlSocket::open(&path, sender, &Supervisor::default()).unwrap());
+        let answer = request_once_started(&path, &ControlRequest::Leave, ANSWER_TIMEOUT, open).await;
+        assert!(matches!(answer, Ok(ControlAnswer::Left)));
     }
 
     #[tokio::test]
