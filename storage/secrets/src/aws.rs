@@ -62,7 +62,11 @@ fn parse(status: StatusCode, body: &Value) -> Result<Secret, Failure> {
         "ThrottlingException" | "ExpiredTokenException" | "RequestExpired" => (Unavailable, OUTAGE),
         // Without a code, the response may be that of a proxy.
         _ if code.is_empty() || !matches!(status.as_u16(), 400..=403) => (Unavailable, OUTAGE),
-        _ => (Denied, "AWS denies the node access: check its credentials and secretsmanager:GetSecretValue"),
+        "AccessDeniedException" => {
+            (Denied, "AWS denies the node access: check secretsmanager:GetSecretValue")
+        }
+        // A wrong clock, or credentials that are being replaced, say nothing about the secret.
+        _ => (Unavailable, "AWS does not accept the node's request: check its credentials and its clock"),
     };
     Err(Failure::new(state, problem).caused_by(format!("HTTP {} {code}", status.as_u16())))
 }
@@ -75,7 +79,8 @@ mod tests {
     fn refusals_are_not_outages() {
         for (status, code, state) in [
             (400, "AccessDeniedException", Denied),
-            (400, "UnrecognizedClientException", Denied),
+            (400, "UnrecognizedClientException", Unavailable),
+            (400, "InvalidSignatureException", Unavailable),
             (400, "prefix#ResourceNotFoundException", Missing),
             (400, "ThrottlingException", Unavailable),
             (500, "InternalServiceError", Unavailable),

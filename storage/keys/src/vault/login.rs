@@ -63,6 +63,12 @@ impl Login {
             Err(error @ VaultError::Unavailable(_)) => return Err(error),
             Err(error) => {
                 let detail = error.to_string().replace(credential.as_str(), "[redacted]");
+                // Vault also refuses a login when it cannot reach the Kubernetes API.
+                if auth.kubernetes.is_some() && self.0.is_some() {
+                    return Err(VaultError::Unavailable(format!(
+                        "a login that worked before is refused: {detail}"
+                    )));
+                }
                 if auth.approle.is_none() || !matches!(error, VaultError::Invalid(_)) {
                     return Err(VaultError::Login(detail));
                 }

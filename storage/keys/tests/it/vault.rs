@@ -104,7 +104,19 @@ async fn extended_logins_are_reused_repeated_and_never_locked_out() {
     let jwt = [json!({"alg": "RS256"}), claims, json!("sample")]
         .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
     std::fs::write(file, jwt.join(".")).unwrap();
-    works(&with(&section, "auth", json!({"kubernetes": {"role": "nodes", "token_file": file}}))).await;
+    let in_pod = with(&section, "auth", json!({"kubernetes": {"role": "nodes", "token_file": file}}));
+    works(&in_pod).await;
+
+    // The pod's token is renewed while the Kubernetes API is down.
+    let down = serve(|_| "503 Service Unavailable\r\n\r\n".to_owned());
+    vault.root(
+        "POST",
+        "auth/kubernetes/config",
+        json!({"kubernetes_host": down, "disable_local_ca_jwt": true}),
+    );
+    std::fs::write(file, format!("{}.{}.cmVuZXdlZA", jwt[0], jwt[1])).unwrap();
+    let error = service(&in_pod).generate(&context()).await.unwrap_err();
+    assert!(matches!(error, KeyError::Unavailable { .. }), "{error}");
 }
 
 #[tokio::test]
