@@ -213,6 +213,10 @@ impl RecordContext<'_> {
 
     /// A new webhook without a secret gets one. An existing one keeps its own.
     fn webhook(&self, mut message: pb::Webhook) -> Result<Built, AdminError> {
+        if message.url.contains(REDACTED) {
+            let problem = "is redacted, because it was read without CostBudgetSet. Give the whole URL, or omit this webhook";
+            return Err(AdminError::invalid("webhook.url", problem));
+        }
         let reference = message.secret.take_if(|text| is_reference(text));
         let given = message.secret.take().map(|text| webhook_key(&text)).transpose()?;
         let made = Secret32(self.core.random());

@@ -9,6 +9,7 @@ use only1mcp_proto::log::any_record::Kind as Stored;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
 
+use super::defaults::RecordContext;
 use super::secret_references::{displayed, with_references};
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -78,7 +79,8 @@ impl RecordPresenter<'_> {
                 prices::rates::to_wire(&unversioned(record)).rate.map(Kind::ExchangeRate)
             }
             AnyRecord::Webhook(record) => {
-                let shown = webhooks::definitions::to_wire(self.view, &unversioned(record)).webhook;
+                let context = RecordContext { core: self.core, call: self.call, view: self.view };
+                let shown = webhooks::definitions::redacted(&context, &unversioned(record)).webhook;
                 let key = secret::format_webhook_secret(&record.key);
                 let fingerprint = (self.secrets == Secrets::Fingerprints).then(|| self.fingerprint(&key));
                 let secret = displayed(&record.key_reference).or(fingerprint);

@@ -137,7 +137,7 @@ pub(crate) fn to_wire(view: &View, record: &Versioned<Webhook>) -> pb::WebhookRe
 }
 
 /// Redacts the URL unless the caller may change the webhook, because many receivers expect their key in the URL.
-fn redacted(context: &RecordContext<'_>, record: &Versioned<Webhook>) -> pb::WebhookRecord {
+pub(crate) fn redacted(context: &RecordContext<'_>, record: &Versioned<Webhook>) -> pb::WebhookRecord {
     let RecordContext { core, call, view } = context;
     let mut shown = to_wire(view, record);
     // Later pages come from an older state, but the newest one decides what the caller may see.

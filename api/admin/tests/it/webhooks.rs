@@ -73,6 +73,15 @@ async fn webhook_address_is_redacted_without_permission() {
         for record in [&got, &list.records[0]] {
             assert_eq!(record.webhook.as_ref().unwrap().url, shown, "{role}");
         }
+        let name = Some(pb::RecordName { kind: "webhook".into(), tenant: String::new(), name: "ops".into() });
+        let get = pb::GetRecordRequest { name, ..Default::default() };
+        let record =
+            world.records(world.key(role)).get_record(get).await.unwrap().into_inner().record.unwrap().record;
+        let kind = record.as_ref().and_then(|record| record.kind.as_ref());
+        assert!(matches!(kind, Some(pb::record::Kind::Webhook(webhook)) if webhook.url == shown), "{role}");
+        let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+        let apply = pb::ApplyRequest { records, ..Default::default() };
+        assert_eq!(world.records(world.key("acme/admin")).apply(apply).await.is_ok(), shown == url, "{role}");
     }
 }
 
