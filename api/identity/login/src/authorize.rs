@@ -76,9 +76,12 @@ pub(crate) async fn ask(
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
     let client = if asked.client.is_empty() { "An application".to_owned() } else { visible(&asked.client) };
     let (wants, access) = if asked.resource.ends_with(ADMINISTRATION) {
-        ("administer", "Everything that your roles allow, including tools")
+        ("administer", "Everything that your roles allow, including tools and models")
     } else {
-        ("use the tools of", "The tools that your roles let you use")
+        (
+            "use the tools and models of",
+            "All tools and models that your roles let you use, charged to your budgets",
+        )
     };
     let target = match &asked.redirect {
         Some(url) if is_private_scheme(url) => {

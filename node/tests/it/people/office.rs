@@ -100,7 +100,7 @@ impl Office {
 
     /// A new client sends the person here, who agrees and chooses a provider.
     pub async fn connect(&mut self, provider: &str) -> String {
-        has(self.order(&["connect"]).await, &["Editor wants to use the tools"]);
+        has(self.order(&["connect"]).await, &["Editor wants to use the tools and models"]);
         self.press(provider, &[]).await
     }
 
