@@ -244,7 +244,9 @@ proptest! {
             entry.variants = vec![factor("/fast", "1")];
             entry.lines.push(PriceLine { meter: CacheWrite1h, tier_from: 0, unit: per, price: Exact::ONE });
         }
-        let mut bounds = bounds(units[..4].iter().sum(), "/fast");
+        // Priority is served only if the request or the provider's record names it.
+        let requested = if served.starts_with("priority") && !is_flat { "priority/fast" } else { "/fast" };
+        let mut bounds = bounds(units[..4].iter().sum(), requested);
         (bounds.output_tokens, bounds.cache_write_1h) = (units[4] + units[5], true);
         let meters = [UncachedInput, CacheRead, CacheWrite, CacheWrite1h, Output, Reasoning];
         let used: Vec<_> = meters.into_iter().zip(units).collect();
