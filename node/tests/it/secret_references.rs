@@ -160,6 +160,11 @@ async fn header_follows_vault(cluster: &Cluster, vault: &Vault) {
     vault.token("node", POLICY);
     wait_for_state(cluster, "web", "current").await;
 
+    std::fs::write(cluster.path("vault.token"), "hvs.expired-sample").unwrap();
+    wait_for_state(cluster, "web", "stale").await;
+    std::fs::write(cluster.path("vault.token"), vault.token("node", POLICY)).unwrap();
+    wait_for_state(cluster, "web", "current").await;
+
     vault.seal();
     wait_for_state(cluster, "web", "stale").await;
     wait_for_answer(&mut client, "web__who", SAMPLES[2]).await;

@@ -41,6 +41,10 @@ fn failure(error: VaultError) -> Failure {
             (Unavailable, "Vault is unreachable or sealed; the node's log has the cause")
         }
         VaultError::Login(_) => (Denied, "the node cannot log in to Vault; its log has the cause"),
+        // Vault does not say whether the token has expired or was revoked.
+        VaultError::Denied(ref detail) if detail.contains("invalid token") => {
+            (Unavailable, "Vault does not accept the node's token: renew it")
+        }
         VaultError::Denied(_) => (Denied, "Vault denies the node access: check its policy and token"),
         VaultError::NotFound(_) => (Missing, "Vault has no such KV version 2 secret, or it is deleted"),
         VaultError::Invalid(_) => (Invalid, "Vault rejects the request; the node's log has the cause"),
