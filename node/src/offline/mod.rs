@@ -13,6 +13,7 @@ mod install;
 pub(crate) mod output;
 mod recover;
 mod restore;
+mod revived;
 mod single_node;
 mod source;
 pub(crate) mod stores;

@@ -14,7 +14,7 @@ use super::choose::{ChoiceArgs, warn_of_omitted_recordings};
 use super::install::Backup;
 use super::output::Output;
 use super::source::SourceArgs;
-use super::{drill, stores, tenant_keys};
+use super::{drill, revived, stores, tenant_keys};
 use crate::config::NodeConfig;
 use crate::keys::table_context;
 use crate::print;
@@ -30,7 +30,8 @@ const COMMAND: &str = "only1mcp restore";
 /// tokens are invalid. Budget allowances of the old members count as spent, because their use is unknown, but no
 /// statement bills them. The audit trail records all of this after the backup's last event.
 ///
-/// Changes made in the old cluster after the backup are lost. Make sure that none of its nodes is running.
+/// Changes made in the old cluster after the backup are lost, revocations too, so it lists the credentials that are
+/// valid again. Make sure that none of the old nodes is running.
 ///
 /// The configured data directory must be empty, apart from `lost+found`. An interrupted restore starts over.
 #[derive(Args, Debug)]
@@ -119,13 +120,15 @@ async fn create_node(config: &NodeConfig, backup: &Backup, output: Output) -> an
     identity.write(&directory)?;
     stores::end(&directory)?;
     Box::pin(tenant_keys::warn_of_locked(config, &state)).await;
+    let credentials = revived::credentials(&state);
+    print::progress(revived::warning(&credentials, manifest.created_at_ms));
     match output {
         Output::Json => println!(
             "{:#}",
             json!({
                 "backup": manifest.name(), "cluster_id": cluster.id.to_string(), "epoch": cluster.epoch,
                 "node": node.0, "log_index": state.last_applied, "audit_index": state.chain.index.0,
-                "audit_hash": state.chain.hash.to_string(),
+                "audit_hash": state.chain.hash.to_string(), "credentials": credentials,
             })
         ),
         Output::Table => println!(
