@@ -252,6 +252,11 @@ impl Rotation {
         Some(self.ring().await.open_available(&file).await.ok()?.generations)
     }
 
+    /// Returns the generations whose dedicated key the key service no longer has.
+    pub async fn lost_generations(&self) -> Vec<u32> {
+        self.ring().await.lost_generations(self.source.provider.as_ref()).await
+    }
+
     /// Removes the generation keys before `oldest` forever.
     pub async fn forget_generations(&self, oldest: u32) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;

@@ -39,7 +39,7 @@ const KEYS_PER_ENTRY: usize = 200;
 pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
     let mut pause = CHECK_INTERVAL;
     loop {
-        if let Err(error) = keys.follow_key_file().await {
+        if let Err(error) = keys.follow_key_file().await.and(keys.wrap_lost_keys().await) {
             log_waiting(&error);
         }
         pause = match next_step(&handle, &keys).await {

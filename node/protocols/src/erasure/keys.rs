@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use only1mcp_consensus::Handle;
@@ -105,6 +106,7 @@ pub struct PersonalKeys {
     residents: Residents,
     contexts: SessionContexts,
     locate: OnceLock<Locate>,
+    may_have_lost_keys: AtomicBool,
 }
 
 impl PersonalKeys {
@@ -124,6 +126,7 @@ impl PersonalKeys {
             residents,
             contexts: SessionContexts::default(),
             locate: OnceLock::new(),
+            may_have_lost_keys: AtomicBool::default(),
         })
     }
 
@@ -222,6 +225,28 @@ impl PersonalKeys {
             if let Some(key) = self.generation(generation).xor(in_file.remove(&generation)) {
                 self.keep(generation, key).await?;
                 tracing::info!(generation, "the key file was replaced; it now opens this generation");
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks for [`PersonalKeys::wrap_lost_keys`], because a restart would not open every generation.
+    pub fn suspect_lost_keys(&self) {
+        self.may_have_lost_keys.store(true, Ordering::Relaxed);
+    }
+
+    /// Stores again each generation that is still in memory, but whose key the key service has lost.
+    pub(super) async fn wrap_lost_keys(&self) -> anyhow::Result<()> {
+        let is_due = self.may_have_lost_keys.swap(false, Ordering::Relaxed);
+        let Some(rotation) = self.store.rotation().filter(|_| is_due) else { return Ok(()) };
+        for generation in rotation.lost_generations().await {
+            if let Some(key) = self.generation(generation) {
+                self.keep(generation, key).await?;
+                tracing::warn!(
+                    code = "KEY_WRAPPED_AGAIN",
+                    generation,
+                    "the key service has lost this generation's key; it now has a new one"
+                );
             }
         }
         Ok(())

@@ -69,6 +69,9 @@ fn certificate(files: &TlsFiles, now_ms: u64) -> anyhow::Result<String> {
     }
 }
 
+pub(super) const WITHOUT_PERSONAL_DATA: &str =
+    "they open the data directory; personal data needs another member or the key table";
+
 /// Checks that the keys open the data directory or, for a new directory, that the key source gives keys.
 pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Result<String> {
     config.keys.read_previous().context("keys.previous")?;
@@ -99,7 +102,7 @@ pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Re
         Ok(if ring.locked_generations(&opened.generations).is_empty() {
             "they open the data directory"
         } else {
-            "they open the data directory; personal data needs another member or the key table"
+            WITHOUT_PERSONAL_DATA
         })
     };
     let result = timeout(KEYS_TIMEOUT, asked).await.context("the key service does not answer")??;

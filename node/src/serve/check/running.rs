@@ -65,7 +65,7 @@ pub fn records(next: &NodeConfig) -> anyhow::Result<()> {
     stored::records(&directory(next))
 }
 
-/// With a key service, sends one request for each key in the ring.
-pub async fn keys(next: &NodeConfig) -> anyhow::Result<()> {
-    files::keys(next, &directory(next)).await.map(drop)
+/// Returns whether they open personal data too. With a key service, sends one request for each key in the ring.
+pub async fn keys(next: &NodeConfig) -> anyhow::Result<bool> {
+    files::keys(next, &directory(next)).await.map(|opened| opened != files::WITHOUT_PERSONAL_DATA)
 }

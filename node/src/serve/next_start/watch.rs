@@ -81,7 +81,10 @@ impl Watch {
                 if opened.is_err() {
                     opened = running::keys(&next).await;
                 }
-                record(&mut costly, "keys", opened);
+                if next.keys.uses_service() && !matches!(opened, Ok(true)) {
+                    status.lock().personal.upgrade().inspect(|personal| personal.suspect_lost_keys());
+                }
+                record(&mut costly, "keys", opened.map(drop));
                 record(&mut costly, "keys.tenants", self.tenant_keys(&next).await);
             }
             let began = Instant::now();

@@ -68,6 +68,17 @@ impl KeyRing {
         self.generations().into_iter().filter(|generation| !opened.contains_key(generation)).collect()
     }
 
+    /// Returns the generations whose dedicated key the provider reports as gone.
+    pub async fn lost_generations(&self, provider: &dyn KeyProvider) -> Vec<u32> {
+        let mut lost = Vec::new();
+        for entry in self.keys.iter().filter(|entry| entry.own) {
+            if provider.is_gone(&entry.key).await == Ok(true) {
+                lost.extend(entry.generation);
+            }
+        }
+        lost
+    }
+
     /// Removes locked generations forever. The ring is stored on return.
     pub fn discard_generations(
         &mut self,
