@@ -24,6 +24,8 @@ use crate::host::HostClock;
 pub struct LastBackup {
     file: PathBuf,
     at_ms: AtomicU64,
+    /// The time before that, which counts again if the backup then fails on the archive.
+    earlier_ms: AtomicU64,
     /// How many manifests this node's last scheduled run could not read. Not persisted.
     unreadable: AtomicU64,
     /// Whether that run opened its location through `keys.previous`. Not persisted.
@@ -37,6 +39,7 @@ impl LastBackup {
         Arc::new(Self {
             file,
             at_ms: AtomicU64::new(at_ms.unwrap_or(0)),
+            earlier_ms: AtomicU64::new(at_ms.unwrap_or(0)),
             unreadable: AtomicU64::new(0),
             needs_previous_keys: AtomicBool::new(false),
         })
@@ -64,9 +67,13 @@ impl LastBackup {
     }
 
     async fn note(&self) {
-        let now_ms = HostClock.now_ms();
-        self.at_ms.store(now_ms, Ordering::Relaxed);
-        if let Err(error) = tokio::fs::write(&self.file, format!("{now_ms}\n")).await {
+        self.earlier_ms.store(self.at_ms(), Ordering::Relaxed);
+        self.store(HostClock.now_ms()).await;
+    }
+
+    async fn store(&self, at_ms: u64) {
+        self.at_ms.store(at_ms, Ordering::Relaxed);
+        if let Err(error) = tokio::fs::write(&self.file, format!("{at_ms}\n")).await {
             tracing::warn!(%error, "the time of this backup is not stored: a restart forgets it");
         }
     }
@@ -77,6 +84,18 @@ pub struct NodeBackup {
     pub handle: Handle,
     pub last: Arc<LastBackup>,
     pub recorder: Arc<Recorder>,
+}
+
+impl NodeBackup {
+    async fn read_chunk(&self, read: ChunkRead) -> Result<Option<ReadSegmentResponse>, AuditReadError> {
+        let ChunkRead { first, address, offset, accept_compressed } = read;
+        if accept_compressed && let Some(frame) = self.handle.segment_frame(first, address, offset).await? {
+            let CompressedFrame { payload: chunk, uncompressed_bytes } = frame;
+            return Ok(Some(ReadSegmentResponse { chunk, uncompressed_bytes }));
+        }
+        let chunk = self.handle.segment_chunk(first, address, offset).await?;
+        Ok(chunk.map(|chunk| ReadSegmentResponse { chunk, uncompressed_bytes: 0 }))
+    }
 }
 
 impl BackupPort for NodeBackup {
@@ -105,16 +124,13 @@ impl BackupPort for NodeBackup {
     }
 
     fn segment(&self, read: ChunkRead) -> BoxFuture<'_, Result<Option<ReadSegmentResponse>, AuditReadError>> {
-        let ChunkRead { first, address, offset, accept_compressed } = read;
         Box::pin(async move {
-            if accept_compressed
-                && let Some(frame) = self.handle.segment_frame(first, address, offset).await?
-            {
-                let CompressedFrame { payload: chunk, uncompressed_bytes } = frame;
-                return Ok(Some(ReadSegmentResponse { chunk, uncompressed_bytes }));
+            let result = self.read_chunk(read).await;
+            // No other node has that file either.
+            if matches!(&result, Err(AuditReadError::Fetching { code, .. }) if code.starts_with("ARCHIVE_")) {
+                self.last.store(self.last.earlier_ms.load(Ordering::Relaxed)).await;
             }
-            let chunk = self.handle.segment_chunk(first, address, offset).await?;
-            Ok(chunk.map(|chunk| ReadSegmentResponse { chunk, uncompressed_bytes: 0 }))
+            result
         })
     }
 }
