@@ -3,10 +3,10 @@
 use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 
 use crate::audit::{Export, assert_same_chain};
-use crate::cluster::{Cluster, eventually};
+use crate::cluster::{BINARY, Cluster, eventually};
 use crate::costs::{export, groups, posted, priced, report, sum, usd};
 use crate::load::Load;
-use crate::upgrade::{finish, level, restart_as};
+use crate::upgrade::{finish, level};
 
 /// The path of the released binary.
 const RELEASE: &str = "ONLY1MCP_RELEASE_BIN";
@@ -31,14 +31,24 @@ async fn rolling_upgrade_keeps_every_call_and_cost() {
     let mut answers = vec![load.end().await];
     let old_records = export(&cluster, 1).await;
 
-    for restarted in [3, 2, 1] {
+    // Node 2 is rolled back after all have run the new version, and then upgraded again.
+    for (restarted, program) in [(3, BINARY), (2, BINARY), (1, BINARY), (2, &release), (2, BINARY)] {
         // A restart closes the node's sessions, so the callers use the other two.
         let others: Vec<usize> = NODES.into_iter().filter(|node| *node != restarted).collect();
         let load = Load::start(&cluster, &others, 2).await;
         load.more(CALLS_PER_STEP).await;
-        restart_as(&mut cluster, restarted, &[]).await;
+        cluster.signal(restarted, "TERM");
+        cluster.wait_ended(restarted).await;
+        cluster.spawn_program(program, restarted, &[]);
+        cluster.wait_ready(restarted).await;
         load.more(CALLS_PER_STEP).await;
         answers.push(load.end().await);
+        if program == release {
+            assert_eq!(finish(&cluster).await, old_level, "the level rose although a node was rolled back");
+            let load = Load::start(&cluster, &[restarted], 2).await;
+            load.more(CALLS_PER_STEP).await;
+            answers.push(load.end().await);
+        }
     }
     let load = Load::start(&cluster, &NODES, 2).await;
     assert_eq!(level(&cluster).await, old_level);
