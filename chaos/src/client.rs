@@ -64,6 +64,8 @@ pub enum Job {
     },
     /// Adds a learner, and may promote or remove it.
     Change(u64),
+    /// Asks random nodes to remove, promote or hand leadership to any voter but this one, which is down.
+    Mismanage(u64),
     /// Transfers leadership occasionally.
     Transfer,
     /// Raises the feature level to the highest.

@@ -40,6 +40,8 @@ pub enum Fault {
     Cut(u64, u64),
     /// No messages pass from the first node to the second.
     CutOneWay(u64, u64),
+    /// Nobody can call the node, while its own connections work (`true`), or it is reachable again.
+    Unreachable(u64, bool),
     /// Messages are delayed until the link is healed.
     Hold(u64, u64),
     /// Messages take this long. Units: milliseconds.
@@ -82,6 +84,7 @@ impl Fault {
             Fault::Crash(_) => "crash",
             Fault::Cut(..) => "cut",
             Fault::CutOneWay(..) => "cut one way",
+            Fault::Unreachable(_, true) => "unreachable",
             Fault::Hold(..) => "hold",
             Fault::Slow(..) => "slow link",
             Fault::Lossy(..) => "lossy link",
@@ -99,7 +102,11 @@ impl Fault {
             Fault::RotForGood(_, part) => part.rot(),
             Fault::Lied(..) => "lying disk",
             Fault::Lost(_) => "lost for good",
-            Fault::Restart(_) | Fault::Heal(..) | Fault::Clock(..) | Fault::Stall(_, false) => return None,
+            Fault::Restart(_)
+            | Fault::Heal(..)
+            | Fault::Clock(..)
+            | Fault::Stall(_, false)
+            | Fault::Unreachable(_, false) => return None,
         })
     }
 }

@@ -13,6 +13,9 @@ use crate::node::{Answer, Request};
 use crate::oracle::Life;
 use crate::shared::locked;
 
+pub const REFUSED_REMOVAL: &str = "removal that would take the quorum";
+const MISMANAGED_COMMANDS: u64 = 24;
+
 impl Client {
     /// Removes the lost node with its journal, and admits a new one.
     pub async fn replace(mut self, replaced_node: u64, new: u64) {
@@ -45,6 +48,27 @@ impl Client {
             }
             self.retry_until_done(&Request::Remove(new), new).await;
             locked(&self.shared.oracle).removed_learner = Some(new);
+        }
+        locked(&self.shared.oracle).changed = true;
+    }
+
+    /// Sends random membership commands about the two voters that run. Neither may be removed while `down` is.
+    pub async fn mismanage(mut self, down: u64) {
+        for _ in 0..MISMANAGED_COMMANDS {
+            sleep(self.rng.ms(20, 600)).await;
+            let (node, about) = (self.pick_node(), self.pick_node());
+            let request = match self.rng.between(0, 3) {
+                _ if node == down => continue,
+                0 => Request::Transfer(about),
+                1 => Request::Promote(about),
+                _ if about == down => continue,
+                _ => Request::Remove(about),
+            };
+            let answer = send_request(node, &request).await;
+            self.trace_answer(node, &request, answer);
+            if matches!(request, Request::Remove(_)) && answer == Some(Answer::Rejected) {
+                locked(&self.shared.oracle).count_fault(REFUSED_REMOVAL);
+            }
         }
         locked(&self.shared.oracle).changed = true;
     }

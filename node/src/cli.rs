@@ -298,7 +298,10 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::Left => {
-            print::progress("the node has left the cluster; its data directory can be removed");
+            print::progress(format!(
+                "{} has left the cluster; its data directory can be removed",
+                config.name
+            ));
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::Status { phase, node, ready, why_not } => {

@@ -106,6 +106,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.model.v1.AccessOffer.issued_by")
         .boxed(".only1mcp.model.v1.ApiKeyInfo.terms")
         .boxed(".only1mcp.model.v1.Credential.issued_by")
+        .boxed(".only1mcp.model.v1.Credential.open_invitation")
+        .boxed(".only1mcp.model.v1.Credential.accepted_invitation")
         .boxed(".only1mcp.model.v1.Constraints.calls")
         .boxed(".only1mcp.model.v1.DenyRule.when")
         .boxed(".only1mcp.model.v1.ToolRestriction.when")

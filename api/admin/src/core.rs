@@ -281,6 +281,10 @@ impl Core {
         let decision = self.record_refusal(call, view, &tenant, permission, denial.reason);
         Err(AdminError::Denied {
             reason: denial.reason,
+            ask: match denial.reason {
+                Reason::CrossTenant if tenant.is_system() => Reason::ASK_AN_OPERATOR.into(),
+                _ => denial.ask().into(),
+            },
             decision,
             revision: denial.revision,
             method: call.method,

@@ -30,9 +30,10 @@ pub enum AdminError {
     Unauthenticated { reason: Reason },
     #[error("no valid credentials: send `authorization: Bearer <API key>` or use a client certificate")]
     NoCredentials,
-    #[error("{method} needs {} in tenant {tenant}: {}; decision {decision}", permission.text(), reason.ask())]
+    #[error("{method} needs {} in tenant {tenant}: {ask}; decision {decision}", permission.text())]
     Denied {
         reason: Reason,
+        ask: Box<str>,
         decision: DecisionId,
         revision: Revision,
         method: &'static str,

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -253,8 +254,8 @@ pub trait ClusterPort: Send + Sync + 'static {
     /// Returns the log time of the newest cost record that has left this node's disk for the archive; 0 if none has.
     fn costs_archived_until(&self) -> TimestampMs;
 
-    /// Removes this node's copies of archived files, if it has an archive.
-    fn empty_archive_cache(&self) -> BoxFuture<'_, Result<(), AuditReadError>> {
+    /// Removes this node's copies of archived files, and checks the archived cost files of these events.
+    fn recheck_archive(&self, _events: RangeInclusive<u64>) -> BoxFuture<'_, Result<(), AuditReadError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{AnyRecord, ModelPreset, RecordName, ToolPin, Transport, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
@@ -17,6 +18,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::model_info::PriceMatcher;
+use crate::outlook::known_items;
 use crate::page::Listing;
 use crate::ports::{UpstreamTest, UpstreamTestFailure, View};
 use crate::records::{RecordContext, delete_handler};
@@ -188,11 +190,20 @@ pub(crate) async fn set_tool_enabled(
 ) -> Result<pb::SetToolEnabledResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let upstream = wire::id("upstream", &message.upstream)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
+    let mut warning = None;
+    let write = core.write(call, &message, tenant.clone(), |_, view| {
         let (tool, enabled) = (message.tool.clone(), message.enabled);
+        let known =
+            upstream_in(&view.state, &tenant, &upstream).and_then(|found| known_items(core, view, found));
+        if !enabled && known.is_some_and(|items| !items.contains(&format!("{upstream}__{tool}"))) {
+            warning =
+                Some(format!("{upstream} does not list {tool} at present: check the name with `ctl tools`"));
+        }
         Ok(Command::SetToolEnabled { tenant, upstream, tool, enabled })
     });
-    Ok(pb::SetToolEnabledResponse { result: write.await? })
+    let mut result = write.await?;
+    result.iter_mut().for_each(|result| result.warnings.extend(warning.take()));
+    Ok(pb::SetToolEnabledResponse { result })
 }
 
 pub(crate) async fn reset_upstream(

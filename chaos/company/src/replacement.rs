@@ -31,7 +31,8 @@ impl Cluster {
         old.propose_own(Command::CloseJournal { node: old_id }).await?;
         compare_states(&old, &self.node).await?;
         old.handle.transfer_leader(new_id, deadline()).await?;
-        self.send(&self.operator, Command::RemoveNode { node: old_id, lose_journal: false }).await??;
+        self.send(&self.operator, Command::RemoveNode { node: old_id, lose_journal: false, voters: 0 })
+            .await??;
         self.node.handle.remove(old_id, deadline()).await?;
 
         let directory = old.config.data_dir.clone();

@@ -1,5 +1,6 @@
 //! Log time only advances to a time that the clocks of most voters have reached. So a single clock that is wrong, even
-//! by a year, cannot move it. It goes back only in an audited adjustment.
+//! by a year, cannot move it. If they are behind it, it advances no faster than they do. It goes back only in an audited
+//! adjustment.
 //!
 //! Source: DESIGN, "The replicated state machine", log time.
 
@@ -8,6 +9,7 @@ use std::collections::BTreeMap;
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
+use only1mcp_domain::query::clock::voters_time;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::history::Step;
@@ -30,6 +32,11 @@ impl LogTime {
             return Err(format!("log time went back from {} to {}", before.0, now.0));
         }
         if now <= before || step.before.cluster.is_none() {
+            return Ok(());
+        }
+        if let (Some(from), Some(to)) = (step.before.slewing_toward(), voters_time(step.after))
+            && now.since_ms(before) <= to.since_ms(from)
+        {
             return Ok(());
         }
         let nodes = || step.after.nodes.iter().filter(|(_, record)| record.value.role == NodeRole::Voter);

@@ -151,7 +151,7 @@ pub fn force_close(node: NodeId) -> Entry {
 }
 
 pub fn remove(node: NodeId) -> Entry {
-    entry(Command::RemoveNode { node, lose_journal: true })
+    entry(Command::RemoveNode { node, lose_journal: true, voters: 0 })
 }
 
 pub fn batch(records: Vec<Record>) -> Entry {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_consensus::MembershipError;
 use only1mcp_consensus::{Handle, ProposeError};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::command::{Command, Entry};
@@ -220,13 +221,14 @@ impl ClientPort {
     }
 
     async fn remove(&self, node: NodeId) -> Option<Answer> {
-        let command = Command::RemoveNode { node, lose_journal: true };
-        let answer = self.propose(fixtures::write(operation(1, node), command).ok()?).await;
-        if answer != Answer::Done {
-            return Some(answer);
-        }
-        let removed = self.handle.remove(node, Instant::now() + WRITE_WITHIN).await;
-        Some(if removed.is_ok() { Answer::Done } else { Answer::Unknown })
+        let command = Command::RemoveNode { node, lose_journal: true, voters: 0 };
+        let mut entry = fixtures::write(operation(1, node), command).ok()?;
+        entry.observed_at.0 = self.host.clock.now_ms();
+        Some(match self.handle.remove_member(entry, Instant::now() + WRITE_WITHIN).await {
+            Ok(committed) if committed.outcome.is_ok() => Answer::Done,
+            Ok(_) | Err(MembershipError::Refused { .. }) => Answer::Rejected,
+            Err(_) => Answer::Unknown,
+        })
     }
 
     async fn admit(&self, node: NodeId) -> Option<Answer> {

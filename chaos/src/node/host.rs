@@ -65,6 +65,8 @@ pub struct SimHost {
     pub crash_points: Mutex<CrashPoints>,
     /// Whether appends to log and journal wait for the disk, while the process runs.
     pub is_stalled: AtomicBool,
+    /// Whether the connections that peers open to it fail.
+    pub is_unreachable: Arc<AtomicBool>,
     /// Whether an operator is about to run `cluster accept-log-loss` here.
     pub accepts_log_loss: AtomicBool,
 }
@@ -102,6 +104,7 @@ impl SimHost {
             disk_times: Mutex::new(rng.fork()),
             crash_points: Mutex::default(),
             is_stalled: AtomicBool::new(false),
+            is_unreachable: Arc::default(),
             accepts_log_loss: AtomicBool::new(false),
         }
     }

@@ -3,6 +3,8 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -40,6 +42,7 @@ impl Connector for SimConnector {
 pub struct PeerConnection {
     stream: TcpStream,
     identity: PeerIdentity,
+    is_unreachable: Arc<AtomicBool>,
 }
 
 impl Connected for PeerConnection {
@@ -56,6 +59,9 @@ impl AsyncRead for PeerConnection {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if self.is_unreachable.load(Ordering::Relaxed) {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+        }
         Pin::new(&mut self.stream).poll_read(cx, buf)
     }
 }
@@ -75,13 +81,17 @@ impl AsyncWrite for PeerConnection {
 }
 
 /// Accepts peers after they have sent their names.
-pub fn peers(listener: TcpListener) -> ReceiverStream<io::Result<PeerConnection>> {
+pub fn peers(
+    listener: TcpListener,
+    is_unreachable: Arc<AtomicBool>,
+) -> ReceiverStream<io::Result<PeerConnection>> {
     let (sender, receiver) = mpsc::channel(WAITING_MAX);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            let sender = sender.clone();
+            let (sender, is_unreachable) = (sender.clone(), is_unreachable.clone());
             tokio::spawn(async move {
-                if let Ok(Some(peer)) = tokio::time::timeout(NAME_WITHIN, named(stream)).await {
+                if let Ok(Some(peer)) = tokio::time::timeout(NAME_WITHIN, named(stream, is_unreachable)).await
+                {
                     // Sending fails only when the node's server has ended.
                     let _ = sender.send(Ok(peer)).await;
                 }
@@ -91,13 +101,13 @@ pub fn peers(listener: TcpListener) -> ReceiverStream<io::Result<PeerConnection>
     ReceiverStream::new(receiver)
 }
 
-async fn named(mut stream: TcpStream) -> Option<PeerConnection> {
+async fn named(mut stream: TcpStream, is_unreachable: Arc<AtomicBool>) -> Option<PeerConnection> {
     let mut name = Vec::new();
     while name.len() < NAME_BYTES_MAX {
         match stream.read_u8().await.ok()? {
             b'\n' => {
                 let identity = PeerIdentity { name: String::from_utf8(name).ok()?, node: None };
-                return Some(PeerConnection { stream, identity });
+                return Some(PeerConnection { stream, identity, is_unreachable });
             }
             byte => name.push(byte),
         }

@@ -171,7 +171,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let listener = TcpListener::bind(("0.0.0.0", PEER_PORT)).await.map_err(|error| text(&error))?;
     let server = tonic::transport::Server::builder()
         .add_service(consensus.peer_service(Handlers::default()))
-        .serve_with_incoming(peers(listener));
+        .serve_with_incoming(peers(listener, host.is_unreachable.clone()));
     tokio::spawn(server);
     tokio::spawn(observer::observe(host.clone(), life, handle.clone()));
     tokio::spawn(observer::read_lease(host.clone(), handle.clone()));

@@ -7,6 +7,7 @@ mod damaged_voter;
 mod disk_stall;
 mod failover;
 mod flow;
+mod healthy_majority;
 mod lease_clocks;
 mod leases;
 mod migration;
@@ -47,10 +48,13 @@ pub enum Scenario {
     Overwritten,
     DiskStall,
     Models,
+    Unreachable,
+    ClocksBack,
+    Membership,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 18] = [
+    const ALL: [(Self, &'static str); 21] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -69,6 +73,9 @@ impl Scenario {
         (Self::Overwritten, "overwritten"),
         (Self::DiskStall, "disk-stall"),
         (Self::Models, "models"),
+        (Self::Unreachable, "unreachable"),
+        (Self::ClocksBack, "clocks-back"),
+        (Self::Membership, "membership"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -115,6 +122,9 @@ impl Scenario {
             "rollback-unnoticed" => Self::OldDisk,
             "overwrite-unnoticed" => Self::Overwritten,
             "stall-unnoticed" => Self::DiskStall,
+            "unreachable-leader-stays" => Self::Unreachable,
+            "log-time-stops" => Self::ClocksBack,
+            "removal-unchecked" => Self::Membership,
             name if name.starts_with("model-") => Self::Models,
             _ => Self::Storm,
         }
@@ -140,6 +150,9 @@ impl Scenario {
             Self::Overwritten => play_to_end(world, damaged_voter::undetectable),
             Self::DiskStall => play_to_end(world, disk_stall::play),
             Self::Models => play_to_end(world, models::play),
+            Self::Unreachable => play_to_end(world, healthy_majority::unreachable_leader),
+            Self::ClocksBack => play_to_end(world, healthy_majority::clocks_step_back),
+            Self::Membership => play_to_end(world, healthy_majority::membership),
         }
     }
 }

@@ -51,6 +51,7 @@ async fn run(client: Client, job: Job) {
         Job::Replace { replaced_node, new } => client.replace(replaced_node, new).await,
         Job::Change(new) => client.change(new).await,
         Job::RaiseLevel { after_ms } => client.raise_level(after_ms).await,
+        Job::Mismanage(down) => client.mismanage(down).await,
         Job::Transfer => client.transfer().await,
         Job::SetUpModels(mode) => client.set_up_models(mode).await,
         Job::RevokeModels(principal, what) => client.revoke_models(principal, what).await,

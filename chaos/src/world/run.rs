@@ -383,6 +383,11 @@ impl World {
                     host.is_stalled.store(*is_stalled, Ordering::Relaxed);
                 }
             }
+            Fault::Unreachable(node, is_unreachable) => {
+                if let Some(host) = self.host(*node) {
+                    host.is_unreachable.store(*is_unreachable, Ordering::Relaxed);
+                }
+            }
             Fault::Pause(node, ms) => {
                 if let Some(host) = self.host(*node) {
                     host.pause(*ms);

@@ -39,3 +39,10 @@ fn extended_trust_in_wrong_clocks_and_damaged_logs_is_caught() {
     );
     assert!(output.status.success(), "{}", text(&output));
 }
+
+#[cfg(feature = "mutants")]
+#[test]
+fn extended_outages_of_a_healthy_majority_are_caught() {
+    let output = fuzz("--mutants 3 --only unreachable-leader-stays,log-time-stops,removal-unchecked");
+    assert!(output.status.success(), "{}", text(&output));
+}

@@ -188,3 +188,18 @@ fn extended_node_with_overwritten_entries_stops() {
 fn extended_leader_with_a_stalled_disk_steps_aside() {
     crate::must_hold("--seeds 1 --jobs 1 --scenario disk-stall");
 }
+
+#[test]
+fn extended_leader_that_nobody_can_reach_steps_aside() {
+    crate::must_hold("--seeds 2 --jobs 1 --scenario unreachable");
+}
+
+#[test]
+fn extended_log_time_goes_on_when_all_clocks_step_back() {
+    crate::must_hold("--seeds 2 --jobs 1 --scenario clocks-back");
+}
+
+#[test]
+fn extended_no_membership_command_takes_the_quorum_away() {
+    crate::must_hold("--seeds 2 --jobs 1 --scenario membership");
+}

@@ -34,8 +34,8 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
                     if let Some(file) = cluster.administrator_key_file.as_deref().filter(|file| has_key(file))
                     {
                         anyhow::bail!(
-                            "{} has the key of an earlier cluster, but the data directory is empty: mount or restore the \
-                             data and restart the node, or remove that file to form a new cluster",
+                            "{} has the key of an earlier cluster, but the data directory has no cluster: mount its disk, \
+                             or stop the node, empty the directory and restore a backup, or remove that file to form a new cluster",
                             file.display()
                         );
                     }

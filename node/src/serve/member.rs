@@ -488,6 +488,7 @@ impl Joined {
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);
         let router = gateway.router().merge(login).merge(scraped).merge(console.http);
+        tracing::debug!(?router, "serving the HTTP routes");
         let _ = later.set((gateway.clone(), models, router));
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use only1mcp_cluster::{Tasks, Watchdog};
+use only1mcp_consensus::Handle;
 use only1mcp_node_protocols::encryption::archive_key;
 use only1mcp_node_protocols::encryption::reencrypt::Reencryptor;
 use only1mcp_node_protocols::encryption::rotate::Rotation;
@@ -13,7 +14,6 @@ use only1mcp_node_protocols::listed::{certificate, seek};
 use only1mcp_node_protocols::listener::listen;
 use only1mcp_node_protocols::members::feature_level::StoredLevel;
 use only1mcp_node_protocols::members::identity::Identity;
-use only1mcp_node_protocols::members::quorum::check_removal;
 use only1mcp_node_protocols::members::{first_entry, form, join, leave, timing_change};
 use only1mcp_node_protocols::phase::Phase;
 use only1mcp_ports::{DeferredRoutes, Threads};
@@ -138,6 +138,13 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     let _ = tokio::time::timeout(LAST_REPAIR_TIMEOUT, readiness.next_start().repair(directory)).await;
     stop.cancel();
     result
+}
+
+async fn check_leave(handle: &Handle) -> Result<(), String> {
+    match handle.check_removal(handle.node()).await? {
+        1 => Err("this node is the only voter: add another one first".to_owned()),
+        _ => Ok(()),
+    }
 }
 
 fn start_watchdog(threads: &Threads, tasks: &mut Tasks) {
@@ -363,7 +370,7 @@ impl Node {
                 }
                 asked = self.asked.recv() => match asked {
                     Some((ControlRequest::Leave, answer)) => {
-                        if let Err(why) = check_removal(&member.handle, member.handle.node()).await {
+                        if let Err(why) = check_leave(&member.handle).await {
                             drop(answer.send(failed("MEMBERSHIP_REFUSED", why)));
                             continue;
                         }
@@ -371,11 +378,12 @@ impl Node {
                         let left = member.leave(Instant::now() + patience, &self.front).await;
                         drop(answer.send(match &left {
                             Ok(()) => ControlAnswer::Left,
-                            Err(error) => failed("LEAVE_FAILED", format!("{error:#}; the node is exiting; restart it to retry")),
+                            Err(error) => failed("LEAVE_FAILED", format!("{error:#}; the node is still a member, and restarts")),
                         }));
                         // Gives the answer time to reach the client.
                         tokio::time::sleep(Duration::from_millis(100)).await;
-                        return left.map(|()| Next::End);
+                        // A voter that stayed down could cost the cluster its quorum.
+                        return Ok(if left.is_ok() { Next::End } else { Next::Restart });
                     }
                     Some((ControlRequest::RotateKeys, answer)) => {
                         // Runs as its own task, because a key provider may be slow.

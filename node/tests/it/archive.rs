@@ -108,6 +108,36 @@ async fn restore(cluster: &mut Cluster, from: &str, config: &str) -> Result<(), 
     Ok(())
 }
 
+async fn lost_cost_file_fails_verification_and_backups(cluster: &Cluster) {
+    const COST_FILE_PREFIX: &str = "6f316d6370637374";
+    let bucket = format!("http://127.0.0.1:{}/buckets/history/prod/", STORE_PORTS + 3);
+    let list = format!("{bucket}?limit=1000");
+    let listed = http::send(Method::GET, &list, &[("accept", "application/json")], "").await.unwrap().json();
+    let mut names =
+        listed["Entries"].as_array().unwrap().iter().filter_map(|entry| entry["FullPath"].as_str());
+    let name =
+        names.find_map(|path| path.rsplit('/').next().filter(|name| name.starts_with(COST_FILE_PREFIX)));
+    let object = format!("{bucket}{}", name.unwrap());
+    let content = http::get(&object, None).await.unwrap().body;
+    http::send(Method::DELETE, &object, &[], "").await.unwrap();
+
+    let mut backed_up_at = Vec::new();
+    for number in 1..=3 {
+        let refused = cluster.try_ctl(number, &cluster.root_key(), &["audit", "verify"]).await.unwrap_err();
+        assert!(refused.contains("ARCHIVE_OBJECT_MISSING"), "{refused}");
+        backed_up_at.push(cluster.metric(number, "only1mcp_backup_timestamp_seconds").await);
+    }
+    let to = cluster.path("failed").display().to_string();
+    cluster
+        .try_ctl(1, &cluster.root_key(), &["backup", "create", "--plaintext", "--to", &to])
+        .await
+        .unwrap_err();
+    for (number, before) in (1..).zip(backed_up_at) {
+        assert!(cluster.metric(number, "only1mcp_backup_timestamp_seconds").await <= before);
+    }
+    http::send(Method::PUT, &object, &[], content).await.unwrap();
+}
+
 async fn lost_object_fails_a_drill_until_it_is_imported(cluster: &Cluster, referring: &str, full: &str) {
     let manifest = cluster.path("full/manifests").read_dir().unwrap().next().unwrap().unwrap().path();
     let manifest: Value = serde_json::from_slice(&std::fs::read(manifest).unwrap()).unwrap();
@@ -186,6 +216,8 @@ async fn extended_old_segments_move_to_a_bucket_and_stay_usable() {
         with_few["segments_sent"].as_u64() <= Some(3) && with_few["without_archived"] == true,
         "{with_few}"
     );
+
+    lost_cost_file_fails_verification_and_backups(&cluster).await;
 
     // The store accepts connections and never responds. Verification does not use what it has cached before.
     store.signal("STOP");

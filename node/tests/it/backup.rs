@@ -133,6 +133,7 @@ async fn destroyed_cluster_is_restored_from_its_backup() {
     cluster.restart_demo().await;
     let (restored, output) = run(&["restore", "--from", at, "--config", config.to_str().unwrap()]).await;
     assert!(restored, "{output}");
+    assert!(output.contains("key acme/developer k") && output.contains("ctl key revoke"), "{output}");
     cluster.restart(1).await;
     assert_eq!(epoch(&cluster, 1).await, 2);
     assert_eq!(account(&cluster, 1).await, (spent, 0), "exactly what was lent counts as spent");

@@ -305,12 +305,16 @@ impl Cluster {
 
     /// Like [`Self::spawn`], with additional environment variables.
     pub fn spawn_in(&mut self, number: usize, environment: &[(&str, &str)]) {
+        self.spawn_program(BINARY, number, environment);
+    }
+
+    pub fn spawn_program(&mut self, program: &str, number: usize, environment: &[(&str, &str)]) {
         let log = std::fs::OpenOptions::new()
             .create(true)
             .append(true)
             .open(self.path(&format!("node-{number}.log")))
             .unwrap();
-        let child = Command::new(BINARY)
+        let child = Command::new(program)
             .args(["serve", "--until-stdin-closes", "--config"])
             .arg(self.path(&format!("node-{number}.yaml")))
             .env(KEEP_PRIORITY, "true")

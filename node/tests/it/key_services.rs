@@ -123,6 +123,19 @@ async fn extended_cluster_moves_to_vault_and_an_hsm() {
         "{after:?}"
     );
 
+    // Somebody tidies up in Vault. SIGHUP runs the checks for the next start.
+    for key in &after {
+        vault.root("POST", &format!("transit/keys/{key}/config"), json!({"deletion_allowed": true}));
+        vault.root("DELETE", &format!("transit/keys/{key}"), Value::Null);
+    }
+    for number in [1, 2] {
+        site.cluster.signal(number, "HUP");
+        let log = format!("node-{number}.log");
+        eventually("the lost key is replaced", async || site.cluster.log(&log).contains("KEY_WRAPPED_AGAIN"))
+            .await;
+    }
+    assert_eq!(dedicated().len(), 2);
+
     vault.seal();
     site.cluster.end(1).await;
     site.spawn(1);

@@ -109,6 +109,7 @@ mod records;
 mod regions;
 mod residency;
 mod rolling;
+mod route_gates;
 mod runbooks;
 #[cfg(feature = "sql")]
 mod sample_data;

@@ -147,6 +147,17 @@ async fn extended_no_removal_takes_the_quorum_away() {
     let removed = cluster.ctl_text("cluster remove node-3 --lose-journal").await;
     assert!(removed.contains("(node-3) is removed"), "{removed}");
     cluster.ctl(2, &["principal", "create", "later", "--tenant", "acme"]).await;
+
+    // Whichever is refused, before or after it has drained, keeps serving.
+    let leave = async |number: usize| {
+        run(&["leave", "--config", cluster.path(&format!("node-{number}.yaml")).to_str().unwrap()]).await
+    };
+    let outputs: [_; 2] = tokio::join!(leave(1), leave(2)).into();
+    for (number, (_, output)) in (1..).zip(&outputs).filter(|(_, (left, _))| !left) {
+        assert!(output.contains("MEMBERSHIP_REFUSED") || output.contains("restarts"), "{output}");
+        cluster.wait_ready(number).await;
+    }
+    assert!(outputs.iter().any(|(left, _)| !left), "{outputs:?}");
 }
 
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.

@@ -7,7 +7,8 @@ use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescri
 pub(crate) const STAMPS: [&str; 7] =
     ["created_at_ms", "created_by", "updated_at_ms", "reset_at_ms", "next_at_ms", "version", "status"];
 /// Fields that only stored records have, such as encrypted data. Files omit them too.
-pub(crate) const INTERNAL: [&str; 5] = ["value_digest", "personal", "key", "secrets", "issued_by"];
+pub(crate) const INTERNAL: [&str; 7] =
+    ["value_digest", "personal", "key", "secrets", "issued_by", "open_invitation", "accepted_invitation"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
 pub(crate) const DEFAULTS: [(&str, &str, &str); 16] = [

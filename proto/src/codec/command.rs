@@ -40,8 +40,8 @@ fn write(command: &Command) -> Kind {
         Command::SetNodeRole { node, role } => {
             Kind::SetNodeRole(log::SetNodeRole { node: node.0, role: model::NodeRole::from(*role).into() })
         }
-        Command::RemoveNode { node, lose_journal } => {
-            Kind::RemoveNode(log::RemoveNode { node: node.0, lose_journal: *lose_journal })
+        Command::RemoveNode { node, lose_journal, voters } => {
+            Kind::RemoveNode(log::RemoveNode { node: node.0, lose_journal: *lose_journal, voters: *voters })
         }
         Command::UpdateNode { node, peer_address, admin_address, http_address, region, zone, version } => {
             Kind::UpdateNode(log::UpdateNode {
@@ -98,6 +98,11 @@ fn write(command: &Command) -> Kind {
         Command::RevokeApiKey { tenant, key } => {
             Kind::RevokeApiKey(log::RevokeApiKey { tenant: tenant.to_wire(), key: key.to_wire() })
         }
+        Command::RevokeLeakedKey { tenant, key, since } => Kind::RevokeLeakedKey(log::RevokeLeakedKey {
+            tenant: tenant.to_wire(),
+            key: key.to_wire(),
+            since_ms: since.0,
+        }),
         Command::RecoverAdmin { key } => Kind::RecoverAdmin(key.into()),
         Command::LogIn(login) => Kind::LogIn((&**login).into()),
         Command::RenewLogin(renewal) => Kind::RenewLogin((&**renewal).into()),
@@ -423,7 +428,9 @@ impl TryFrom<log::Command> for Command {
                 node: NodeId(c.node),
                 role: enumeration::<model::NodeRole, _>("SetNodeRole.role", c.role)?,
             },
-            Kind::RemoveNode(c) => Self::RemoveNode { node: NodeId(c.node), lose_journal: c.lose_journal },
+            Kind::RemoveNode(c) => {
+                Self::RemoveNode { node: NodeId(c.node), lose_journal: c.lose_journal, voters: c.voters }
+            }
             Kind::UpdateNode(c) => Self::UpdateNode {
                 node: NodeId(c.node),
                 peer_address: c.peer_address,
@@ -469,6 +476,11 @@ impl TryFrom<log::Command> for Command {
             Kind::RevokeApiKey(c) => Self::RevokeApiKey {
                 tenant: text("RevokeApiKey.tenant", &c.tenant)?,
                 key: text("RevokeApiKey.key", &c.key)?,
+            },
+            Kind::RevokeLeakedKey(c) => Self::RevokeLeakedKey {
+                tenant: text("RevokeLeakedKey.tenant", &c.tenant)?,
+                key: text("RevokeLeakedKey.key", &c.key)?,
+                since: TimestampMs(c.since_ms),
             },
             Kind::RecoverAdmin(c) => Self::RecoverAdmin { key: c.try_into()? },
             Kind::PutRole(c) => Self::Record(RecordCommand::PutRole {

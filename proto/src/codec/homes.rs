@@ -19,7 +19,7 @@ pairs! {
 }
 
 messages! {
-    HomeId <=> log::HomeId { owner: optional_message, tenant: text, upstream: text }
+    HomeId <=> log::HomeId { owner: optional_message, tenant: text, upstream: text, issuer: optional_text }
     ClaimHome <=> log::ClaimHome { home: home_id, directory } + generation: HomeGeneration {
         upstream_since as upstream_since_ms: number, vacated_at as vacated_at_ms: number,
     }

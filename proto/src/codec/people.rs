@@ -36,6 +36,8 @@ impl From<&Reset> for log::ResetCredential {
             factors: reset.factors,
             invitation: reset.invitation.as_ref().map(|(id, _)| id.to_wire()),
             invitation_mac: reset.invitation.as_ref().map(|(_, mac)| mac.to_wire()).unwrap_or_default(),
+            address: reset.address.clone(),
+            is_unseen: reset.is_unseen,
         }
     }
 }
@@ -51,6 +53,8 @@ impl TryFrom<log::ResetCredential> for Reset {
             principal: text("ResetCredential.principal", &wire.principal)?,
             factors: wire.factors,
             invitation: id.map(with_mac).transpose()?,
+            address: wire.address,
+            is_unseen: wire.is_unseen,
         })
     }
 }

@@ -84,7 +84,8 @@ messages! {
     }
     Credential <=> model::Credential {
         tenant: text, id: text, methods, names, version, invitation, invited_at_ms, failures, locked_until,
-        secrets: message_or_empty, issued_by: boxed_message,
+        secrets: message_or_empty, issued_by: boxed_message, open_invitation: boxed_message,
+        accepted_invitation: boxed_message,
     }
     ScimUser <=> model::ScimUser {
         tenant: text, id: text, provider: text, names, groups, active, deleted, profile: message_or_empty,
@@ -241,7 +242,8 @@ impl model::PlainRecord {
         }
         match &mut self.kind {
             Some(Kind::Credential(of)) => {
-                (of.secrets, of.names, of.invitation, of.issued_by) = Default::default()
+                (of.secrets, of.names, of.invitation, of.issued_by) = Default::default();
+                (of.open_invitation, of.accepted_invitation) = (None, None);
             }
             Some(Kind::InspectionExemption(of)) => of.value_digest = None,
             Some(Kind::AccessOffer(of)) => of.issued_by = None,

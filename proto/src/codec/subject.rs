@@ -130,6 +130,7 @@ pub(super) fn write_subject(
         login_groups: subject.login_groups.clone(),
         is_match_unconfirmed: subject.is_match_unconfirmed,
         earlier_holders: subject.earlier_holders,
+        disabled_by: subject.disabled_by.as_ref().map(ToString::to_string),
     }
 }
 
@@ -146,6 +147,7 @@ pub(super) fn read_subject(wire: log::SubjectRow) -> Decoded<RowValue> {
             login_groups: wire.login_groups,
             is_match_unconfirmed: wire.is_match_unconfirmed,
             earlier_holders: wire.earlier_holders,
+            disabled_by: wire.disabled_by.map(|id| text("SubjectRow.disabled_by", &id)).transpose()?,
         },
     })
 }

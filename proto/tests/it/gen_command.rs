@@ -115,6 +115,9 @@ impl Gen {
         entries.extend(self.correction_entries());
         entries.push(self.archive_key_entry());
         entries.extend(self.home_entries());
+        let mut separate = self.separate(59);
+        let (tenant, key, since) = (separate.tenant_id(), separate.key_id(), separate.time());
+        entries.push(separate.entry(Command::RevokeLeakedKey { tenant, key, since }));
         entries
     }
 
@@ -145,7 +148,7 @@ impl Gen {
             Command::CreateJoinToken(self.join_token()),
             Command::RegisterNode(self.register_node()),
             Command::SetNodeRole { node: self.node_id(), role: self.node_role() },
-            Command::RemoveNode { node: self.node_id(), lose_journal: self.flag() },
+            Command::RemoveNode { node: self.node_id(), lose_journal: self.flag(), voters: 0 },
             Command::UpdateNode {
                 node: self.node_id(),
                 peer_address: self.text(),

@@ -16,7 +16,7 @@ impl Gen {
         let mut g = self.separate(GROUP);
         let generation = HomeGeneration { upstream_since: g.time(), vacated_at: g.time() };
         let claim = ClaimHome { home: g.home_id(), generation, directory: g.number() };
-        let HomeId { owner, tenant, upstream } = g.home_id();
+        let HomeId { owner, tenant, upstream, .. } = g.home_id();
         let filter = DeleteHomes { tenant, upstream, owner, node: g.option(Gen::text) };
         let home = g.option(|g| g.pick(&[HomeMode::Private, HomeMode::Shared, HomeMode::PerNode]));
         let sandbox = Sandbox { home, pass_roots: g.flag(), ..Sandbox::default() };
@@ -39,6 +39,11 @@ impl Gen {
 
     fn home_id(&mut self) -> HomeId {
         let Upstream { tenant, id, .. } = self.upstream();
-        HomeId { owner: self.option(|g| (g.tenant_id(), g.principal_id())), tenant, upstream: id }
+        HomeId {
+            owner: self.option(|g| (g.tenant_id(), g.principal_id())),
+            tenant,
+            upstream: id,
+            issuer: None,
+        }
     }
 }

@@ -43,6 +43,8 @@ impl Gen {
             principal: g.principal_id(),
             factors: g.flag(),
             invitation: g.option(|g| (g.key_id(), g.digest())),
+            address: String::new(),
+            is_unseen: false,
         };
         let failed = Unauthenticated {
             causes: Vec::new(),

@@ -194,7 +194,7 @@ fn events_with_sealed_parts_keep_their_bytes() {
 }
 
 /// The bytes of a message in which every field is set, by its descriptor.
-fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
+fn full_message(message: &prost_types::DescriptorProto, issuer_fields: usize) -> Vec<u8> {
     use prost_types::field_descriptor_proto::{Label, Type};
     let mut bytes = Vec::new();
     for field in &message.field {
@@ -211,6 +211,7 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
                     let text = match field.name() {
                         "environment" => "staging".to_owned(),
                         "status" => "waiting".to_owned(),
+                        "permissions" => "GlobalRead".to_owned(),
                         "kind" if message.name() == "ToolPin" => "prompt".to_owned(),
                         name => format!("{}-{item}", name.replace('_', "-")),
                     };
@@ -237,8 +238,11 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
                 Type::Message => {
                     let name = field.type_name().rsplit('.').next().unwrap();
                     let entry = message.nested_type.iter().find(|nested| nested.name() == name).cloned();
-                    let content =
-                        full_message(&entry.unwrap_or_else(|| self::message("only1mcp.model.v1", name)));
+                    let mut nested = entry.unwrap_or_else(|| self::message("only1mcp.model.v1", name));
+                    if name == "Issuer" {
+                        nested.field.truncate(issuer_fields);
+                    }
+                    let content = full_message(&nested, issuer_fields);
                     prost::encoding::bytes::encode(number, &content, &mut bytes);
                 }
                 other => panic!("{}: extend this test by {other:?}", field.name()),
@@ -267,11 +271,11 @@ fn plain_records_keep_their_bytes() {
     kinds.retain(|kind| !typed.contains(&kind.name()));
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
-        "access_offer" => vec![9],
+        "access_offer" => vec![9, 10],
         "alert" => vec![17, 18],
         "approval" => vec![15],
         "attribution" => vec![6],
-        "credential" => vec![10],
+        "credential" => vec![10, 11],
         "login_policy" => vec![13],
         "provider" => vec![15, 37, 39],
         "schedule" => vec![22],
@@ -292,7 +296,7 @@ fn plain_records_keep_their_bytes() {
         let number = u32::try_from(kind.number()).unwrap();
         let mut form = message("only1mcp.model.v1", name);
         form.field.truncate(fields);
-        let content = full_message(&form);
+        let content = full_message(&form, if fields == usize::MAX { fields } else { 7 });
         prost::encoding::bytes::encode(number, &content, &mut record);
         prost::encoding::uint64::encode(1, &7, &mut row);
         prost::encoding::bytes::encode(2, &record, &mut row);

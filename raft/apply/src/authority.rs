@@ -13,6 +13,7 @@ use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::state::State;
 
 use crate::change::Change;
+use crate::escalation::entitlement::follows_holders;
 use crate::escalation::issuer::key_of;
 use crate::records::{self, ChangeVisitor, Kind, WriteConditions};
 
@@ -90,7 +91,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
             Via::ApiKey | Via::ClientCertificate => operator(),
         },
         // A node may leave by itself. Only an operator may remove one whose journal is lost.
-        Command::RemoveNode { node, lose_journal: false } if matches!(actor.via, Via::Node(_)) => {
+        Command::RemoveNode { node, lose_journal: false, .. } if matches!(actor.via, Via::Node(_)) => {
             Node { node: Some(*node) }
         }
         Command::AdjustClock(only1mcp_domain::model::ClockAdjustment::Return) => Node { node: None },
@@ -149,7 +150,12 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::PurgeTenant { .. } if super::purge::is_by_restore(state, actor) => LocalSocket,
         Command::SetTenantStatus { .. } | Command::PurgeTenant { .. } => operator(),
         Command::RotateApiKey { old, new, .. } => own_key(state, &new.tenant, old, actor),
-        Command::RevokeApiKey { tenant, key } => own_key(state, tenant, key, actor),
+        Command::RevokeApiKey { tenant, key } if retires(state, actor, key) => {
+            Member { tenant: tenant.clone() }
+        }
+        Command::RevokeApiKey { tenant, key } | Command::RevokeLeakedKey { tenant, key, .. } => {
+            own_key(state, tenant, key, actor)
+        }
         Command::ResetUpstream { .. } | Command::DeleteHomes(_) => operator(),
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
@@ -181,7 +187,17 @@ fn is_own_disconnect(state: &State, request: &TokenChange, actor: &Actor) -> boo
 }
 
 fn has_scoped_key(state: &State, actor: &Actor) -> bool {
-    key_of(state, actor).is_some_and(|key| key.is_scoped())
+    key_of(state, actor).is_some_and(|key| match follows_holders(state) {
+        true => !state.is_owner(key),
+        false => key.is_scoped() || !key.withheld_grants().is_empty(),
+    })
+}
+
+/// Whether `id` is the predecessor of the actor's key, or a self-service key that was created with that.
+fn retires(state: &State, actor: &Actor, id: &ApiKeyId) -> bool {
+    let parent = state.api_keys.get(id).and_then(|key| key.value.self_service.as_ref()?.parent.as_ref());
+    let used = key_of(state, actor).filter(|_| follows_holders(state));
+    used.is_some_and(|used| used.rotated_from.as_ref() == Some(id) || parent == Some(&used.id))
 }
 
 /// A principal may rotate and revoke its own keys without further permission. A scoped key may do so only to itself,
@@ -204,6 +220,16 @@ fn own_key(state: &State, tenant: &TenantId, key: &ApiKeyId, actor: &Actor) -> R
 /// Checks that the actor has the authority that the command needs.
 /// Errors: `Forbidden`, which names it. INVARIANT: P5
 pub(super) fn check(state: &State, command: &Command, actor: &Actor) -> Result<(), Rejection> {
+    if let Command::Provision(request) = command
+        && follows_holders(state)
+        && state.is_active(&request.tenant) == Some(false)
+        && state.check_credential(caller_of(actor), state.log_time).is_ok()
+    {
+        // Whoever leaves during a suspension must not get their access back when it ends.
+        let permission =
+            "to provision in a suspended tenant, which accepts only deactivations and removals,".to_owned();
+        return if request.only_removes() { Ok(()) } else { Err(Rejection::Forbidden { permission }) };
+    }
     check_needed(state, &required(state, command, actor), actor)
 }
 
@@ -294,6 +320,9 @@ fn has_valid_identity(state: &State, actor: &Actor) -> bool {
     if key_needed && actor.key.is_none() {
         return false;
     }
-    let caller = CallerId { tenant: &actor.tenant, principal: &actor.principal, key: actor.key.as_ref() };
-    state.check_caller(caller, state.log_time).is_ok()
+    state.check_caller(caller_of(actor), state.log_time).is_ok()
+}
+
+fn caller_of(actor: &Actor) -> CallerId<'_> {
+    CallerId { tenant: &actor.tenant, principal: &actor.principal, key: actor.key.as_ref() }
 }

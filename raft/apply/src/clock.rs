@@ -14,21 +14,46 @@ impl Change<'_> {
     /// The entry that forms the cluster is trusted, because there is no member yet.
     pub(super) fn update_log_time(&mut self) {
         let at = self.entry.observed_at;
+        let slewing_from = self.state.slewing_toward();
         match self.actor().via {
-            Via::Node(node) if self.state.is_member(node) => self.put_clock(node, at),
+            Via::Node(node) if self.state.is_member(node) => {
+                // Otherwise the same time would count twice.
+                let is_later =
+                    |last: &TimestampMs| (1..=limits::CLOCK_REORDER_MS).contains(&last.since_ms(at));
+                if slewing_from.is_none() || !self.state.clocks.get(&node).is_some_and(is_later) {
+                    self.put_clock(node, at);
+                }
+            }
             _ if self.state.cluster.is_none() && matches!(self.entry.command, Command::FormCluster(_)) => {
                 self.state.log_time = self.state.log_time.max(at);
             }
             _ => {}
         }
         if let Some(median) = voters_time(self.state) {
-            advance_to(self.state, median);
+            let step_ms = slewing_from.map_or(0, |from| slewed_ms(from, median));
+            let is_behind = self.state.slewing_toward().is_some();
+            advance_to(self.state, if is_behind { self.state.log_time.plus_ms(step_ms) } else { median });
         }
         #[cfg(feature = "mutants")]
         if only1mcp_domain::mutants::is(only1mcp_domain::mutants::Mutant::ApplyReadsClock) {
             self.state.log_time = self.state.log_time.plus_ms(only1mcp_domain::mutants::clock_ms() % 7);
         }
     }
+}
+
+/// Returns how far log time advances while clocks that have stepped back go `from` one time `to` another. It never goes
+/// back with them, and does not stop either. INVARIANT: P1
+fn slewed_ms(from: TimestampMs, to: TimestampMs) -> u64 {
+    #[cfg(feature = "mutants")]
+    if only1mcp_domain::mutants::is(only1mcp_domain::mutants::Mutant::LogTimeStops) {
+        return 0;
+    }
+    // A longer step is a correction of the clocks, or a downtime.
+    if to.since_ms(from) > limits::CLOCK_AGREEMENT_MS {
+        return 0;
+    }
+    let [from, to] = [from, to].map(|at| at.0 - at.0 / limits::CLOCK_SLEW_MS);
+    to.saturating_sub(from)
 }
 
 /// Moves log time forward. The horizon follows, except over a jump.

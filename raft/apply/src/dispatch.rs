@@ -9,11 +9,12 @@ use only1mcp_domain::state::State;
 
 use crate::audit::{self, Report};
 use crate::change::Change;
-use crate::escalation::{credentials, temporary_keys, withheld};
+use crate::escalation::{credentials, later_rights, temporary_keys, withheld};
 use crate::kinds::{
     agreement, alert_instance, api_key, check_result, closed_month, exposure, schedule_state, tenant,
     tool_pin, upstream, upstream_login, webhook,
 };
+use crate::people::leak;
 use crate::people::{administrators, ending, expiry, login, proof, provision};
 use crate::{
     activity, approvals, authority, clock_adjustment, cluster, cost, cost_retention, epoch, force_close,
@@ -41,6 +42,7 @@ impl Apply for State {
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
+        later_rights::follow_owners(&mut change, &grants_before, &roles_before);
         if outcome.is_ok() {
             records::sweep_due(&mut change);
             purge::advance(&mut change, time_before);
@@ -154,7 +156,10 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::AdmitListed { node, replaces } => member::admit_listed(change, node, *replaces),
         Command::RegisterNode(node) => member::register(change, node),
         Command::SetNodeRole { node, role } => member::set_role(change, *node, *role),
-        Command::RemoveNode { node, lose_journal } => member::remove(change, *node, *lose_journal),
+        Command::RemoveNode { node, lose_journal, voters } => {
+            member::check_voters(change.state, *voters)?;
+            member::remove(change, *node, *lose_journal)
+        }
         Command::UpdateNode { node, .. } => member::update(change, *node, command),
         Command::SetSigningKey { node, key } => member::set_signing_key(change, *node, *key),
         Command::Tick { .. } => Ok(Report::silent()),
@@ -170,6 +175,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
             api_key::rotate(change, old, new, *overlap_until)
         }
         Command::RevokeApiKey { tenant, key } => api_key::revoke(change, tenant, key),
+        Command::RevokeLeakedKey { tenant, key, since } => leak::revoke(change, tenant, key, *since),
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),

@@ -7,6 +7,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{NodeRecord, NodeRole};
 use only1mcp_domain::outcome::{Effect, Outcome, Rejection};
 use only1mcp_domain::state::Cluster;
+use only1mcp_domain::state::State;
 
 use crate::audit::Report;
 use crate::change::Change;
@@ -194,6 +195,17 @@ pub(super) fn update(change: &mut Change<'_>, node: NodeId, command: &Command) -
     change.put_node(new);
     change.effect(Effect::NodesChanged);
     Ok(report)
+}
+
+/// Two removals at once would each pass the proposer's check of the quorum.
+pub(super) fn check_voters(state: &State, counted: u32) -> Check {
+    let voters = state.nodes.values().filter(|record| record.value.role == NodeRole::Voter).count();
+    let is_current = counted == 0 || u32::try_from(voters) == Ok(counted);
+    ensure(
+        is_current,
+        "node",
+        "was not removed, because the voters changed meanwhile: check them, and try again",
+    )
 }
 
 /// Removes a node. INVARIANT: P3 (a journal that was not handed in is lost only if the command says so)

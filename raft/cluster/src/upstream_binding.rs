@@ -7,7 +7,7 @@ use only1mcp_domain::model::{OAuth, Upstream};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// A digest for each URL of an upstream. Its fields are stored with the secrets of a login.
+/// A digest for each URL of an upstream, with its secrets decrypted. Its fields are stored with the secrets of a login.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UpstreamBinding {
     binding: String,
@@ -24,7 +24,9 @@ fn digests(upstream: &Upstream) -> impl Iterator<Item = String> {
         let OAuth { flow, client_id, issuer, token_url, audience, .. } =
             upstream.handling.oauth.as_deref()?;
         let (tenant, id) = (upstream.tenant.as_str(), upstream.id.as_str());
-        Some(digest(&[tenant, id, url, flow.name(), client_id, issuer, token_url, audience]))
+        let mut parts = vec![tenant, id, url, flow.name(), client_id, issuer, token_url, audience];
+        parts.extend(upstream.virtual_host());
+        Some(digest(&parts))
     })
 }
 

@@ -180,6 +180,7 @@ impl Consensus {
         tasks.restarting("early_election", handle.downgrade(), move |weak| {
             early_election::run(weak, contact.clone(), timing)
         });
+        tasks.restarting("unreachable_leader", handle.downgrade(), crate::unreachable_leader::run);
         tasks.until_done("vote_gate", handle.downgrade(), recovery::run);
         tasks.restarting("disk_stall", handle.downgrade(), move |weak| disk_stall::run(weak, writes.clone()));
         tasks.restarting("discovery", handle.downgrade(), move |weak| discovery::run(weak, contacts.clone()));

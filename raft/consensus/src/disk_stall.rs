@@ -7,7 +7,7 @@ use std::fmt;
 
 use only1mcp_storage::{PendingWrites, StoreKind};
 use parking_lot::Mutex;
-use tokio::time::{Duration, Instant, sleep, timeout_at};
+use tokio::time::{Duration, sleep};
 
 use crate::handle::{Handle, WeakHandle};
 use crate::status::Role;
@@ -108,19 +108,13 @@ pub async fn run(weak: WeakHandle, writes: PendingWrites) {
         }
         // Raft still reports this node as the leader while it cannot store its successor's vote.
         let status = handle.status();
-        if status.role == Role::Leader && resigned_term != Some(status.term) && resign(&handle).await {
+        if status.role == Role::Leader
+            && resigned_term != Some(status.term)
+            && handle.resign("its disk is stalled").await
+        {
             resigned_term = Some(status.term);
         }
     }
-}
-
-/// Starts a transfer of leadership, if another voter is healthy. Heartbeats end with it, so the others elect a leader
-/// even if that voter does not take over.
-async fn resign(handle: &Handle) -> bool {
-    let deadline = Instant::now() + Duration::from_millis(handle.timing().election_ms_max.saturating_mul(2));
-    let Some(to) = handle.successor(deadline).await else { return false };
-    tracing::warn!(%to, "transferring leadership, because this node's disk is stalled");
-    matches!(timeout_at(deadline, handle.raft().trigger().transfer_leader(to.0)).await, Ok(Ok(())))
 }
 
 #[cfg(test)]

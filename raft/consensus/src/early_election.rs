@@ -14,19 +14,23 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use crate::handle::{Handle, WeakHandle};
 use crate::options::Timing;
+use crate::unreachable_leader::UnansweredCalls;
 
-/// When this node last answered an append of its leader. The lease that it granted ends no later than one
-/// `election_ms_max` afterward.
 #[derive(Default)]
-pub struct LeaderContact(Mutex<Option<Instant>>);
+pub struct LeaderContact {
+    /// When this node last answered an append of its leader. The lease that it granted ends no later than one
+    /// `election_ms_max` afterward.
+    heard: Mutex<Option<Instant>>,
+    pub calls: UnansweredCalls,
+}
 
 impl LeaderContact {
     pub fn record(&self, now: Instant) {
-        *self.0.lock() = Some(now);
+        *self.heard.lock() = Some(now);
     }
 
     pub fn last(&self) -> Option<Instant> {
-        *self.0.lock()
+        *self.heard.lock()
     }
 }
 

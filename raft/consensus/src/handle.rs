@@ -152,6 +152,10 @@ impl Handle {
         self.shared.options.journal_end
     }
 
+    pub(crate) fn promises(&self) -> &Promises {
+        &self.shared.promises
+    }
+
     pub(crate) fn leader_contact(&self) -> Arc<LeaderContact> {
         Arc::clone(&self.shared.leader_contact)
     }

@@ -37,6 +37,7 @@ mod proposals;
 mod published;
 mod reads;
 mod received_snapshot;
+mod removal;
 mod scrub;
 mod service;
 mod snapshot;
@@ -46,6 +47,7 @@ mod store;
 mod suspension;
 mod trail;
 mod types;
+mod unreachable_leader;
 mod vote_gate;
 
 pub use backup::StateImage;

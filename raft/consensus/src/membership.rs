@@ -309,6 +309,16 @@ impl Handle {
         None
     }
 
+    /// Starts a transfer of leadership, if another voter is healthy. Heartbeats end with it, so the others elect a leader
+    /// even if that voter does not take over.
+    pub(crate) async fn resign(&self, why: &str) -> bool {
+        let deadline =
+            Instant::now() + Duration::from_millis(self.timing().election_ms_max.saturating_mul(2));
+        let Some(to) = self.successor(deadline).await else { return false };
+        tracing::warn!(%to, why, "transferring leadership");
+        matches!(timeout_at(deadline, self.raft().trigger().transfer_leader(to.0)).await, Ok(Ok(())))
+    }
+
     /// Waits until `to` leads. A transfer takes at most one election timeout; after that it has failed, and the
     /// result is `None`.
     async fn wait_for_leader(&self, to: NodeId, deadline: Instant) -> Option<ChangeOutcome> {

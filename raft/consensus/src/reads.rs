@@ -81,11 +81,13 @@ impl Handle {
         use peer::read_index_response::Result as Answer;
         let target = self.target(leader)?;
         // A read is safe to repeat, so one leader is not waited for longer than the election of another takes.
-        let patience = deadline.min(Instant::now() + Duration::from_millis(self.timing().election_ms_max));
+        let election = Duration::from_millis(self.timing().election_ms_max);
+        let patience = deadline.min(Instant::now() + election);
         let request = peer::ReadIndexRequest { from: self.node().0, wait_ms: wait_ms(patience), lease };
         let mut client = self.links().client(&target, Lane::Calls);
         let answer = timeout_at(patience, client.read_index(request)).await;
         self.links().report(&target, Lane::Calls, answer.is_err());
+        self.leader_contact().calls.record(leader, matches!(answer, Ok(Ok(_))), election);
         match answer.ok()?.ok()?.into_inner().result? {
             Answer::Index(index) => Some(index),
             Answer::NotLeader(_) => None,

@@ -154,6 +154,8 @@ pub enum Command {
     RemoveNode {
         node: NodeId,
         lose_journal: bool,
+        /// How many voters the proposer counted when it checked the quorum; 0 if it did not. Feature level 36.
+        voters: u32,
     },
     /// The addresses, place and version that a node reports at each start.
     UpdateNode {
@@ -211,6 +213,12 @@ pub enum Command {
     RevokeApiKey {
         tenant: TenantId,
         key: ApiKeyId,
+    },
+    /// Also ends the credentials that requests with the key have produced since then. Feature level 36.
+    RevokeLeakedKey {
+        tenant: TenantId,
+        key: ApiKeyId,
+        since: TimestampMs,
     },
     /// Creates a new key for a `system` administrator and revokes all its other keys. Accepted from the local socket
     /// only.

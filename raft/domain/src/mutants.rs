@@ -61,10 +61,16 @@ pub enum Mutant {
     RollbackUnnoticed,
     /// A node whose committed entries were overwritten does not stop.
     OverwriteUnnoticed,
+    /// Log time stands still while the clocks are behind it.
+    LogTimeStops,
+    /// A leader that its followers cannot reach keeps leading.
+    UnreachableLeaderStays,
+    /// A voter is removed although the others have no majority without it.
+    RemovalUnchecked,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 27] = [
+    pub const ALL: [(Self, &'static str); 30] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -92,6 +98,9 @@ impl Mutant {
         (Self::LossForgotten, "loss-forgotten"),
         (Self::RollbackUnnoticed, "rollback-unnoticed"),
         (Self::OverwriteUnnoticed, "overwrite-unnoticed"),
+        (Self::LogTimeStops, "log-time-stops"),
+        (Self::UnreachableLeaderStays, "unreachable-leader-stays"),
+        (Self::RemovalUnchecked, "removal-unchecked"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

@@ -305,7 +305,8 @@ impl RowKey {
     pub fn home(home: &HomeId) -> Self {
         let (tenant, principal) =
             home.owner.as_ref().map_or(("", ""), |(tenant, id)| (tenant.as_str(), id.as_str()));
-        Self::of(Table::Homes).text(tenant).text(principal).text(&home.tenant).text(&home.upstream)
+        let key = Self::of(Table::Homes).text(tenant).text(principal).text(&home.tenant).text(&home.upstream);
+        home.issuer.iter().fold(key, Self::text)
     }
 
     pub(crate) fn of(table: Table) -> Self {

@@ -81,6 +81,11 @@ impl State {
     /// Errors: the first reason why the caller is no longer valid at `now`.
     pub fn check_caller(&self, caller: CallerId<'_>, now: TimestampMs) -> Result<(), Reason> {
         check_tenant(self.is_active(caller.tenant))?;
+        self.check_credential(caller, now)
+    }
+
+    /// Like [`State::check_caller`], whether or not the tenant is active.
+    pub fn check_credential(&self, caller: CallerId<'_>, now: TimestampMs) -> Result<(), Reason> {
         let principal = self.principals.get(&(caller.tenant.clone(), caller.principal.clone()));
         check_principal(principal.map(|record| record.value.enabled))?;
         let key = |id: &ApiKeyId| self.api_keys.get(id).map(|record| &record.value);

@@ -139,7 +139,8 @@ impl From<Reason> for NotAdmitted {
 
 impl From<Denial> for NotAdmitted {
     fn from(denial: Denial) -> Self {
-        Self { denial: Some(denial.clone()), detail: denial.clause, ..denial.reason.into() }
+        let (reason, detail) = (denial.reason, denial.clause.clone().filter(|clause| clause != denial.ask()));
+        Self { denial: Some(denial), detail, ..reason.into() }
     }
 }
 

@@ -147,7 +147,8 @@ impl Enforcer {
             denial.and_then(|d| d.rule.as_ref()).map(|rule| format!(" by rule {rule}")).unwrap_or_default();
         // The caller must not learn that it was noticed.
         let shown = if reason == Reason::DecoyTool { Reason::NoPermission } else { reason };
-        let message = format!("{item} is refused ({}){rule}: {}", shown.code(), remedy(shown, &findings));
+        let ask = denial.filter(|_| reason == Reason::KeyScope).map_or(remedy(shown, &findings), Denial::ask);
+        let message = format!("{item} is refused ({}){rule}: {ask}", shown.code());
         let refusal = Refusal {
             decision,
             caller: self.caller_in_session(facts),

@@ -1,11 +1,11 @@
 //! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass.
 
-use only1mcp_apply::offer_for;
+use only1mcp_apply::{check_usable, offer_for};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::decide::Reason;
+use only1mcp_domain::decide::{Reason, Request};
 use only1mcp_domain::hash::Sha3;
-use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
-use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob};
+use only1mcp_domain::ids::{CommandId, RecordId, RoleId, TenantId};
+use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob, Permission};
 use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
@@ -45,7 +45,14 @@ pub(crate) async fn offers(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(call, message.consistency).await?;
     let visibility = Visibility::of(core, call, &view, &tenant)?;
-    let offers = open_offers(&visibility, &tenant)?.into_iter().map(|offer| pb::OfferInfo {
+    // An offer is void if its author can give none of its roles any more. Tools are judged when they are asked for.
+    let actor = core.actor_in_context(call, &view);
+    let is_valid = |offer: &&AccessOffer| {
+        let mut roles = offer.roles.iter().cloned().map(ApprovalSubject::Role);
+        !offer.tools.is_empty()
+            || roles.any(|role| check_usable(&view.state, &actor, offer, &role, 1).is_ok())
+    };
+    let offers = open_offers(&visibility, &tenant)?.into_iter().filter(is_valid).map(|offer| pb::OfferInfo {
         id: offer.id.to_string(),
         roles: texts(&offer.roles),
         tools: offer.tools.iter().map(|tools| tools.as_str().to_owned()).collect(),
@@ -92,14 +99,26 @@ pub(crate) async fn break_glass(
     call: &AdminCall,
     message: pb::BreakGlassRequest,
 ) -> Result<pb::BreakGlassResponse, AdminError> {
-    let wanted = ApprovalSubject::BreakGlass(wire::id("role", &message.role)?);
+    let role: RoleId = wire::id("role", &message.role)?;
     let asked = AccessRequest {
         tenant: call.tenant(&message.tenant)?,
-        wanted,
+        wanted: ApprovalSubject::BreakGlass(role.clone()),
         for_ms: message.for_ms,
         reason: &message.reason,
     };
-    let pb::AskForAccessResponse { result, id, approval } = asked.propose(core, call, &message).await?;
+    let pb::AskForAccessResponse { mut result, id, approval } = asked.propose(core, call, &message).await?;
+    let view = core.ports.cluster.view();
+    let mut question = core.question(call, &view, &asked.tenant, &Permission::GlobalRead);
+    let is_member =
+        |question: &Request<'_>| view.policy.may_ask(question, std::slice::from_ref(&role)).is_ok();
+    if let Some(result) = result.as_mut().filter(|_| approval.is_some() && !is_member(&question)) {
+        question.context.mfa = true;
+        let needs = match is_member(&question) {
+            true => "a second factor, which this credential does not show: run `ctl login`",
+            false => "conditions that this request does not meet: see `ctl decide explain`",
+        };
+        result.warnings.push(format!("the role {role} is granted, but it needs {needs}"));
+    }
     Ok(pb::BreakGlassResponse { result, id, approval })
 }
 
@@ -129,8 +148,8 @@ impl AccessRequest<'_> {
             wire::check_level("approval", limits::FEATURE_LEVEL_POLICY, view)?;
             let (wanted, reason) = (self.wanted.clone(), self.reason.trim().to_owned());
             let for_ms = self.offered_ms(&visibility)?;
-            // Of offers that overlap, `apply` takes the first, and with it its approvers. So that one must be open.
-            let taken = offer_for(&view.state, (tenant, &call.identity.principal), &wanted, for_ms);
+            // Of offers that overlap, `apply` takes one, and with it its approvers. So that one must be open.
+            let taken = offer_for(&view.state, &core.actor_in_context(call, view), tenant, &wanted, for_ms);
             let is_closed =
                 taken.is_ok_and(|offer| !offer.value.break_glass && !visibility.may_ask(&offer.value));
             if is_closed {

@@ -1,7 +1,9 @@
 //! The caller's relation to a tenant's approvals, which determines what it may see and do.
 
+use only1mcp_apply::check_key_reach;
 use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request};
 use only1mcp_domain::ids::{DecisionId, PrincipalId, RecordId, TenantId};
+use only1mcp_domain::model::ApiKey;
 use only1mcp_domain::model::{AccessOffer, Approval, ApprovalStatus, Approvers, Permission};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::model as m;
@@ -23,8 +25,7 @@ pub(super) struct Visibility<'a> {
     /// The caller is of the tenant, and meets what the tenant and its own key demand of administration.
     pub(super) is_member: bool,
     reads_all: bool,
-    /// The key belongs to an impersonator, who can list approvals but cannot see arguments or decide.
-    is_run_as: bool,
+    key: Option<&'a ApiKey>,
 }
 
 impl<'a> Visibility<'a> {
@@ -35,10 +36,9 @@ impl<'a> Visibility<'a> {
         view: &'a View,
         tenant: &'a TenantId,
     ) -> Result<Self, AdminError> {
-        let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
-        let is_run_as = key.is_some_and(|key| key.value.run_as.is_some());
+        let key = call.identity.key.as_ref().and_then(|id| Some(&view.state.api_keys.get(id)?.value));
         let reads_all = core.may(call, view, tenant, &READS_ALL);
-        let mut visibility = Self { core, call, view, tenant, is_member: false, reads_all, is_run_as };
+        let mut visibility = Self { core, call, view, tenant, is_member: false, reads_all, key };
         visibility.is_member = view.policy.may_ask(&visibility.request(), &[]).is_ok();
         if !visibility.is_member {
             core.authorize_need(call, view, tenant, &READS_ALL)?;
@@ -95,15 +95,23 @@ impl<'a> Visibility<'a> {
                 || self.may_approve(approval).is_ok())
     }
 
+    /// An impersonator is no approver, and an issued key is one only if its issuer could be.
+    fn acts_as_approver(&self, approval: &Approval) -> bool {
+        let reaches = |key: &ApiKey| {
+            key.run_as.is_none() && check_key_reach(&self.view.state, key, approval.rule.as_str()).is_ok()
+        };
+        self.may_approve(approval).is_ok() && self.key.is_none_or(reaches)
+    }
+
     pub(super) fn sees_arguments(&self, approval: &Approval) -> bool {
-        !self.is_run_as && (self.has_asked(approval) || self.may_approve(approval).is_ok())
+        let is_person = self.key.is_none_or(|key| self.view.state.other_holder(key).is_none());
+        (is_person && self.has_asked(approval)) || self.acts_as_approver(approval)
     }
 
     pub(super) fn may_decide(&self, approval: &Approval) -> bool {
         approval.status == ApprovalStatus::Waiting
-            && !self.is_run_as
             && !self.has_asked(approval)
-            && self.may_approve(approval).is_ok()
+            && self.acts_as_approver(approval)
     }
 
     /// As in `apply`: the requester cannot withdraw a refusal.
@@ -111,7 +119,7 @@ impl<'a> Visibility<'a> {
         if self.has_asked(approval) {
             return approval.status != ApprovalStatus::Refused;
         }
-        !self.is_run_as && self.may_approve(approval).is_ok()
+        self.acts_as_approver(approval)
     }
 
     pub(super) fn sees_names(&self, approval: &Approval) -> bool {

@@ -32,7 +32,11 @@ pub(crate) async fn verify(
         return Err(AdminError::invalid("to_index", format!("the chain ends at {}", head.index)));
     }
     // A cached copy would vouch for an archive that has lost it.
-    core.ports.cluster.empty_archive_cache().await.map_err(|failure| super::read_error(failure, from, to))?;
+    core.ports
+        .cluster
+        .recheck_archive(from..=to)
+        .await
+        .map_err(|failure| super::read_error(failure, from, to))?;
     let (verified, fault) = verify_range(core, head, from, to).await?;
     let next = verified.index.0 + 1;
     let own = Trail::Of(call.identity.tenant.clone());

@@ -31,7 +31,8 @@ pub(crate) async fn remove_node(
     call: &AdminCall,
     message: pb::RemoveNodeRequest,
 ) -> Result<pb::RemoveNodeResponse, AdminError> {
-    let command = Command::RemoveNode { node: NodeId(message.node), lose_journal: message.lose_journal };
+    let command =
+        Command::RemoveNode { node: NodeId(message.node), lose_journal: message.lose_journal, voters: 0 };
     let write = core.write_by(WriteRoute::RemoveNode, call, &message, TenantId::system(), |_, _| Ok(command));
     Ok(pb::RemoveNodeResponse { result: write.await? })
 }

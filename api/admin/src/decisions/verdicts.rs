@@ -117,7 +117,7 @@ fn verdict(view: &View, given: &Request<'_>) -> pb::Verdict {
         Decision::Deny(denial) => pb::Verdict {
             allowed: false,
             reason: denial.reason.code().to_owned(),
-            ask: denial.reason.ask().to_owned(),
+            ask: denial.ask().to_owned(),
             policy_revision: denial.revision.0,
             path: denial.path.as_deref().map(path_to_wire),
             rule: denial.rule.as_ref().map(ToString::to_string).unwrap_or_default(),

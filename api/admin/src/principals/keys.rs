@@ -1,4 +1,4 @@
-//! API keys: create, rotate, list, revoke. A key's secret is returned once, when it is made, and is never stored.
+//! API keys: create, rotate and list. A key's secret is returned once, when it is made, and is never stored.
 
 use imbl::OrdMap;
 use only1mcp_apply::successor_expiry_max;
@@ -71,7 +71,7 @@ pub(crate) async fn create(
             .map_err(|why| AdminError::invalid("token.jwks", why))?;
     }
     let bytes = core.random::<32>();
-    let mut new_key = None;
+    let (mut new_key, warning) = (None, disabled_warning(core, &tenant, &principal));
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
         if token.is_some() {
             wire::check_level("token", limits::FEATURE_LEVEL_TOKENS, view)?;
@@ -106,7 +106,8 @@ pub(crate) async fn create(
             terms: KeyTerms { renewable_until, ..KeyTerms::default() }.boxed(),
         })))
     });
-    let result = write.await?;
+    let mut result = write.await?;
+    result.iter_mut().for_each(|result| result.warnings.extend(warning.clone()));
     let NewKey { id, text, expires_at } =
         new_key.ok_or(AdminError::Internal { detail: "a write succeeded without building a command" })?;
     Ok(pb::CreateKeyResponse {
@@ -115,6 +116,16 @@ pub(crate) async fn create(
         key: text,
         expires_at_ms: expires_at.map(|at| at.0),
     })
+}
+
+/// Returns why a new key or invitation would not work now.
+pub(super) fn disabled_warning(core: &Core, tenant: &TenantId, owner: &PrincipalId) -> Option<String> {
+    let state = core.ports.cluster.view().state;
+    if !state.is_active(tenant)? {
+        return Some(format!("tenant {tenant} is suspended, so this does not work now"));
+    }
+    let is_enabled = state.principals.get(&(tenant.clone(), owner.clone()))?.value.enabled;
+    (!is_enabled).then(|| format!("{owner} is disabled, so this does not work now"))
 }
 
 pub(crate) async fn rotate(
@@ -169,23 +180,13 @@ pub(crate) async fn rotate(
 
 /// Finds a key of `tenant`.
 /// Errors: the same for another tenant's key as for one that does not exist (P7).
-fn find_key<'a>(view: &'a View, tenant: &TenantId, id: &ApiKeyId) -> Result<&'a ApiKey, AdminError> {
+pub(super) fn find_key<'a>(
+    view: &'a View,
+    tenant: &TenantId,
+    id: &ApiKeyId,
+) -> Result<&'a ApiKey, AdminError> {
     let found = view.state.api_keys.get(id).map(|record| &record.value);
     found.filter(|key| key.tenant == *tenant).ok_or_else(|| AdminError::not_found_in("api_key", (tenant, id)))
-}
-
-pub(crate) async fn revoke(
-    core: &Core,
-    call: &AdminCall,
-    message: pb::RevokeKeyRequest,
-) -> Result<pb::RevokeKeyResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let key = wire::id("key_id", secret::without_secret(&message.key_id))?;
-    let write = core.write(call, &message, tenant.clone(), |_, view| {
-        find_key(view, &tenant, &key)?;
-        Ok(Command::RevokeApiKey { tenant, key })
-    });
-    Ok(pb::RevokeKeyResponse { result: write.await? })
 }
 
 pub(crate) async fn list(

@@ -7,6 +7,7 @@ pub(crate) mod keys;
 pub(crate) mod list;
 mod mail;
 pub(crate) mod reset;
+pub(crate) mod revoke;
 pub(crate) mod run_as;
 pub(crate) mod sessions;
 pub(crate) mod who_am_i;

@@ -1,18 +1,22 @@
 //! Helps a person in: lifts locks, invites it to choose a password, takes lost second factors away.
 
+use only1mcp_apply::check_address_change;
+use only1mcp_domain::Rejection;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{Permission, Protocol, Reset};
+use only1mcp_domain::model::{Permission, Protocol, Reset, Sender};
 use only1mcp_domain::secret;
 use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
+use super::keys::disabled_warning;
 use super::mail;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::subjects::open_principal;
 use crate::wire;
 use crate::write::derive_secret_id;
 
@@ -24,7 +28,7 @@ pub(crate) async fn reset(
     let tenant = call.tenant(&message.tenant)?;
     let principal: PrincipalId = wire::id("principal", &message.principal)?;
     let (factors, text) = (message.factors, hex::encode(&core.random::<32>()));
-    let mut link = String::new();
+    let (mut link, mut is_unseen, mut not_by_mail) = (String::new(), false, None);
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
         wire::check_level("credential", limits::FEATURE_LEVEL_PEOPLE, view)?;
         if factors && !may_take_factors(call, view, &tenant) {
@@ -32,9 +36,26 @@ pub(crate) async fn reset(
                 "can be reset only by a caller who logged in with a second factor: run `ctl login`, or ask an operator";
             return Err(AdminError::invalid("factors", problem));
         }
+        let state = &*view.state;
+        let person = state.principals.get(&(tenant.clone(), principal.clone()));
+        let email = person.map(|person| open_principal(core, state, &person.value).email).unwrap_or_default();
+        let is_bound = message.invite && state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let address = if is_bound { state.login_name(&tenant, &email) } else { String::new() };
         // The holder of the link enrolls the second factor, and must not gain privileges that their own key lacks.
-        let gives_factor = message.invite && view.state.is_asked_second_factor(&tenant, &principal);
-        if gives_factor && !may_take_factors(call, view, &tenant) {
+        let gives_factor = message.invite && state.is_asked_second_factor(&tenant, &principal) && !may_take_factors(call, view, &tenant);
+        let may_see_link = || {
+            check_address_change(state, &core.actor_in_context(call, view), &tenant, &principal).is_ok()
+                && (!gives_factor || core.decide(call, view, &tenant, &Permission::GlobalAdmin).is_allow())
+        };
+        if is_bound && !factors && !may_see_link() {
+            if email.is_empty() || state.sender(&tenant, Sender::MAIL).is_none() {
+                not_by_mail = Some("that needs their email address and a mail sender");
+            } else if !state.credential(&tenant, &principal).is_confirmed(&address) {
+                not_by_mail = Some("they have not set a password under their present address");
+            }
+            is_unseen = not_by_mail.is_none();
+        }
+        if gives_factor && !is_unseen {
             core.authorize_need(call, view, &tenant, &RequiredAuthority::InTenant(Permission::GlobalAdmin))?;
         }
         if !message.invite_to_provider.is_empty() {
@@ -59,9 +80,22 @@ pub(crate) async fn reset(
             principal: principal.clone(),
             factors,
             invitation,
+            address,
+            is_unseen,
         }))
     });
-    let result = write.await?;
+    let mut result = write.await.map_err(|error| match (error, not_by_mail) {
+        (AdminError::Rejected(Rejection::Escalation { permission }), Some(why)) => {
+            let problem = format!(
+                "{principal} has it, so the link can only be mailed, but {why}; ask an administrator"
+            );
+            Rejection::BeyondEntitlement { permission, problem }.into()
+        }
+        (other, _) => other,
+    })?;
+    if let Some(result) = result.as_mut().filter(|_| !link.is_empty()) {
+        result.warnings.extend(disabled_warning(core, &tenant, &principal));
+    }
     let by = &call.identity.principal;
     let taken = format!(
         "{by} has removed your second factors. If you did not ask for that, contact your security team.\n"
@@ -83,7 +117,11 @@ pub(crate) async fn reset(
         Some((subject, text)) => mail::notify(core, call, (tenant, principal), subject, text).await,
         None => String::new(),
     };
-    Ok(pb::ResetCredentialResponse { result, invitation: link, not_mailed })
+    Ok(pb::ResetCredentialResponse {
+        result,
+        invitation: if is_unseen { String::new() } else { link },
+        not_mailed,
+    })
 }
 
 /// Returns where a person who is invited to an identity provider logs in.

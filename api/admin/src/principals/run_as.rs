@@ -6,7 +6,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, RunAs};
 use only1mcp_proto::admin as pb;
 
-use super::keys::generate_key;
+use super::keys::{disabled_warning, generate_key};
 use super::mail;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -50,6 +50,10 @@ pub(crate) async fn run_as(
         })))
     });
     answer.result = write.await?;
+    answer
+        .result
+        .iter_mut()
+        .for_each(|result| result.warnings.extend(disabled_warning(core, &tenant, &principal)));
     let text = format!(
         "{} can act in your name for the next {} minutes.\n\nReason: {reason}\n\nThe audit trail records both of you for each such action.\n",
         by.principal,

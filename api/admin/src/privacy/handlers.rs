@@ -49,10 +49,9 @@ pub(crate) async fn export_own(
     start(core, call, view, person, Forms { json: message.json, html: message.html })
 }
 
-/// A scoped key is in the hands of a program, and a run-as key in those of another person.
 fn check_is_owner(core: &Core, call: &AdminCall, view: &View) -> Result<(), AdminError> {
     let Some(id) = &call.identity.key else { return Ok(()) };
-    if view.state.api_keys.get(id).is_some_and(|key| !key.value.is_scoped() && key.value.run_as.is_none()) {
+    if view.state.api_keys.get(id).is_some_and(|key| view.state.is_owner(&key.value)) {
         return Ok(());
     }
     let decision = core.ports.host.record_refusal(AdminRefusal {
@@ -65,7 +64,7 @@ fn check_is_owner(core: &Core, call: &AdminCall, view: &View) -> Result<(), Admi
         revision: view.state.policy_revision,
         at: TimestampMs(core.ports.host.now_ms()),
     });
-    let detail = "a scoped, self-service or run-as key cannot export its owner's data: log in to the console as that person";
+    let detail = "a key that is scoped, or that somebody else has issued or holds, cannot export its owner's data: log in to the console as that person";
     Err(AdminError::NotEntitled { code: "NOT_OWNER", detail: detail.to_owned(), decision })
 }
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_apply::check_key_reach;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{DecisionId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{AccessReview, Permission, Principal, ReviewCampaign};
+use only1mcp_domain::model::{AccessReview, ApiKey, Permission, Principal, ReviewCampaign};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -20,7 +21,7 @@ use crate::subjects::open_principal;
 #[derive(Clone)]
 pub(crate) struct Access {
     pub(super) sees_all: bool,
-    /// The caller, if it belongs to the tenant and its key is not scoped.
+    /// The caller, if it belongs to the tenant and its key is neither scoped nor from an issuer who could not review.
     caller: Option<PrincipalId>,
 }
 
@@ -29,7 +30,12 @@ impl Access {
         let permissions = [Permission::AuditView, Permission::RoleAssign];
         let sees_all = permissions.into_iter().any(|one| core.may(call, view, tenant, &InTenant(one)));
         let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
-        let may_review = call.identity.tenant == *tenant && key.is_none_or(|key| !key.value.is_scoped());
+        let reaches = |key: &ApiKey| {
+            let mut reviews = of_tenant(&view.state.plain.access_reviews, tenant);
+            !key.is_scoped()
+                && reviews.all(|review| check_key_reach(&view.state, key, review.id.as_str()).is_ok())
+        };
+        let may_review = call.identity.tenant == *tenant && key.is_none_or(|key| reaches(&key.value));
         Self { sees_all, caller: may_review.then(|| call.identity.principal.clone()) }
     }
 

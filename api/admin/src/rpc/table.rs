@@ -74,7 +74,7 @@ services! {
         unary LIST_KEYS: ReadOr(UserModify) => principals::keys::list;
         // A caller's own key needs no permission.
         unary ROTATE_KEY: OwnKeyOr(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
-        unary REVOKE_KEY: OwnKeyOr(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
+        unary REVOKE_KEY: OwnKeyOr(UserModify) => principals::revoke::revoke, write(RevokeKeyRequest);
         unary END_SESSIONS: OfCommand(UserModify) => principals::sessions::end, write(EndSessionsRequest);
         unary RESET_CREDENTIAL: InTenant(UserModify) => principals::reset::reset,
             write(ResetCredentialRequest);

@@ -1,6 +1,7 @@
 //! The upstreams at which the caller logs in with an account of its own.
 
 use std::ops::Bound;
+use std::sync::Arc;
 
 use only1mcp_cluster::{Opened, UpstreamBinding};
 use only1mcp_domain::State;
@@ -46,7 +47,10 @@ pub(crate) async fn list(
             description: upstream.description.clone(),
             connected,
             personal_key: oauth.flow == Flow::PersonalKey,
-            outdated: binding.is_some_and(|binding| !binding.covers(upstream)),
+            outdated: binding.is_some_and(|binding| {
+                let opened = core.ports.personal.upstream(&view.state, upstream);
+                opened.is_some_and(|opened| !binding.covers(&core.ports.secrets.upstream(Arc::new(opened))))
+            }),
             connect_url: connect_url.unwrap_or_default(),
         })
     });

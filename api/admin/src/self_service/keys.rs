@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::ApiKeyId;
 use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, LABEL_BYTES_MAX, OWN_KEY_MS_MIN};
 use only1mcp_domain::model::{ApiKey, Glob};
 use only1mcp_domain::query::keys::{OwnKeyRefusal, OwnKeyTerms};
@@ -30,8 +31,12 @@ pub(crate) async fn list(
     let Identity { tenant, principal, .. } = &call.identity;
     let view = core.read(call, message.consistency, tenant).await?;
     let only = scoped_key(call, &view);
-    let ids = view.state.lookup.keys_of(tenant, principal).filter(|id| only.is_none_or(|only| only == *id));
-    let mut keys: Vec<_> = ids.filter_map(|id| view.state.api_keys.get(id)).collect();
+    let mut keys: Vec<_> =
+        view.state.lookup.keys_of(tenant, principal).filter_map(|id| view.state.api_keys.get(id)).collect();
+    let is_seen = |key: &ApiKey, only: &ApiKeyId| {
+        key.id == *only || (key.self_service.is_some() && key.made_with().any(|id| id == only))
+    };
+    keys.retain(|record| only.is_none_or(|only| is_seen(&record.value, only)));
     keys.sort_by_key(|record| Reverse(record.value.created_at));
     let records = keys.into_iter().map(|record| pb::KeyRecord {
         key: Some((&crate::subjects::open_key(core, &view.state, &record.value)).into()),

@@ -5,8 +5,9 @@ use only1mcp_domain::ids::ApiKeyId;
 use crate::call::AdminCall;
 use crate::ports::View;
 
-/// Returns the caller's key if it is scoped. Such a key is handed to programs, so it sees only itself.
+/// Returns the caller's key if a program or another person may hold it. Such a key sees only itself.
 pub(super) fn scoped_key<'c>(call: &'c AdminCall, view: &View) -> Option<&'c ApiKeyId> {
-    let is_scoped = |id: &&ApiKeyId| view.state.api_keys.get(*id).is_none_or(|key| key.value.is_scoped());
+    let is_scoped =
+        |id: &&ApiKeyId| view.state.api_keys.get(*id).is_none_or(|key| !view.state.is_owner(&key.value));
     call.identity.key.as_ref().filter(is_scoped)
 }

@@ -34,7 +34,7 @@ impl Catalog {
         let tenant = call.tenant(tenant)?;
         let (caller, view) = tools::caller(core, call, &tenant, "").await?;
         let sees_decoys = core.may(call, &view, &tenant, &InTenant(Permission::GlobalRead));
-        let scope = Scope { node: core.clone(), view, tenant, sees_decoys };
+        let scope = Scope { node: core.clone(), view, tenant, sees_decoys, limits: Default::default() };
         Ok(Box::new(Self { core: core.clone(), call: call.clone(), scope, caller }))
     }
 

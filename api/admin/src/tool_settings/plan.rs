@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_analysis::tool_settings::{Plan, SettingsError, plan_change};
+use only1mcp_analysis::tool_settings::{Plan, Scope, SettingsError, plan_change};
+use only1mcp_apply::limits_to_keep;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::Permission;
+use only1mcp_domain::model::{Glob, Permission};
 use only1mcp_proto::admin as pb;
 use pb::plan_tool_change_request::Change;
 
@@ -25,7 +26,7 @@ pub(crate) async fn plan(
     call: &AdminCall,
     request: pb::PlanToolChangeRequest,
 ) -> Result<pb::PlanToolChangeResponse, AdminError> {
-    let catalog = Catalog::open(core, call, &request.tenant).await?;
+    let mut catalog = Catalog::open(core, call, &request.tenant).await?;
     let is_price = matches!(request.change, Some(Change::SetPrice(_)));
     catalog.require(if is_price { Permission::CostView } else { Permission::GlobalRead })?;
     let (names, groups) = match &request.change {
@@ -41,6 +42,10 @@ pub(crate) async fn plan(
             format!("one change can name at most {PLANNED_NAMES_MAX} tools or groups"),
         ));
     }
+    let Scope { view, tenant, .. } = &catalog.scope;
+    let wanted: Vec<_> =
+        names.iter().filter_map(|name| Glob::new(name).ok()).map(Permission::ToolExecute).collect();
+    catalog.scope.limits = limits_to_keep(&view.state, &core.actor_in_context(call, view), tenant, &wanted);
     let upstreams: BTreeSet<_> =
         names.iter().filter_map(|name| UpstreamId::new(split_item(name)?.0).ok()).collect();
     let only = upstreams.first().filter(|_| upstreams.len() == 1).cloned();

@@ -89,3 +89,22 @@ async fn dry_run_of_a_reader_compiles_no_inspection_rule() {
     assert_eq!(code(&compiled.unwrap_err()), "INVALID");
     world.records(&world.make_key("acme", "ann").await).apply(request).await.unwrap();
 }
+
+#[tokio::test]
+async fn void_offer_is_not_listed() {
+    let world = world().await;
+    let lead = |more| {
+        format!(
+            "roles: [{{id: lead, permissions: [RoleAssign{more}]}}, {{id: export, permissions: [AuditExport]}}]"
+        )
+    };
+    apply(&world, &format!("{}\ngrants: [{{principal: ann, role: lead}}]", lead(", AuditExport"))).await;
+    let author = world.make_key("acme", "ann").await;
+    apply_as(&world, &author, "access_offers: [{id: more, roles: [export], for_max: 1h}]").await.unwrap();
+    let mut asker = pb::approvals_client::ApprovalsClient::new(world.api(Some(world.key("acme/viewer"))));
+    for (permissions, count) in [(", AuditExport", 1), ("", 0)] {
+        apply(&world, &lead(permissions)).await;
+        let listed = asker.list_offers(pb::ListOffersRequest::default()).await.unwrap();
+        assert_eq!(listed.into_inner().offers.len(), count);
+    }
+}

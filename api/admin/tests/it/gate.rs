@@ -2,7 +2,7 @@
 //! an administrator, so only their limit can refuse them.
 
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY;
+use only1mcp_domain::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_MAX};
 use only1mcp_domain::model::{Tenant, TimeWindow, Weekdays};
 use only1mcp_proto::admin as pb;
 use pb::self_service_client::SelfServiceClient;
@@ -109,6 +109,48 @@ async fn assert_refused(world: &World, key: &str, reason: &str, open: &[&str]) {
     assert!(before == world.memory.state(), "a refused request changed the state");
 }
 
+/// Asserts the same of the router's other paths, except those that need no credential.
+async fn assert_other_routes_refuse(world: &World, key: &str, reason: &str) {
+    let (http, public) =
+        (JsonApi::new(world), ["/.well-known/authzen-configuration", "/grpc.health.v1.Health/{*rest}"]);
+    let paths = http.other_paths();
+    assert!(public.iter().all(|path| paths.contains(*path)), "{paths:?}");
+    for path in paths.iter().filter(|path| !public.contains(&path.as_str())) {
+        let answer = if let Some(service) = path.strip_suffix("{*rest}") {
+            let method = if service.contains("reflection") { "ServerReflectionInfo" } else { "Check" };
+            code(&call(world, Some(key), &format!("{service}{method}"), vec![0xff]).await.unwrap_err())
+        } else {
+            let send = async |method| http.raw(key, method, path, "application/json").await;
+            send("GET").await + &send("POST").await
+        };
+        assert!(answer.contains(reason), "{path}: {answer}");
+    }
+}
+
+#[tokio::test]
+async fn no_method_returns_a_stored_secret() {
+    const SECRET: &str = "whsec_U0FNUExFU0FNUExFU0FNUExFU0FNUExFU0FNUExFMTI=";
+    let world = world().await;
+    set_level(&world, FEATURE_LEVEL_MAX);
+    let url = format!("https://files.example/mcp?token={SECRET}");
+    let records = json!({
+        "upstreams": [{"id": "files", "transport": {"http": url}, "headers": {"authorization": SECRET}}],
+        "providers": [{"id": "sso", "issuer": "https://sso.example", "client_id": "c", "client_secret": SECRET,
+            "address": "https://mcp.example"}],
+        "webhooks": [{"id": "hook", "url": "https://hook.example", "secret": SECRET}],
+        "senders": [{"id": "mail", "url": "smtps://mail.example", "from": "a@example.com", "user": "a", "password": SECRET}],
+    });
+    crate::endings::apply(&world, &records.to_string()).await;
+    world.grant("acme", "viewer", "auditor").await;
+    assert!(world.memory.state().upstreams.values().any(|one| one.value.headers[0].value == SECRET));
+    for method in methods() {
+        let answer = call_sample(&world, world.key("acme/viewer"), &method).await;
+        let shown =
+            answer.map_or_else(|error| format!("{error:?}"), |bytes| String::from_utf8_lossy(&bytes).into());
+        assert!(!shown.contains(SECRET), "{method} shows a secret");
+    }
+}
+
 #[tokio::test]
 async fn scoped_keys_reach_only_methods_about_themselves() {
     let world = world().await;
@@ -143,12 +185,7 @@ async fn tenant_network_holds_for_every_method() {
         tenant.network_config.ip_allowlist = vec!["192.0.2.0/24".parse().unwrap()]
     });
     assert_refused(&world, key, "IP_NOT_ALLOWED", &OF_GATEWAY).await;
-    for path in [
-        "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
-        "/envoy.service.auth.v3.Authorization/Check",
-    ] {
-        assert_eq!(code(&call(&world, Some(key), path, vec![0xff]).await.unwrap_err()), "IP_NOT_ALLOWED");
-    }
+    assert_other_routes_refuse(&world, key, "IP_NOT_ALLOWED").await;
     call_sample(&world, &world.root_key, "AccessReviews/ListCampaigns").await.unwrap();
     change_tenant(&world, |tenant| tenant.network_config.ip_allowlist = vec!["127.0.0.0/8".parse().unwrap()]);
     call_sample(&world, key, "AccessReviews/ListCampaigns").await.unwrap();
@@ -196,6 +233,7 @@ async fn credentials_that_have_ended_reach_nothing() {
     let suspend = json!({"tenant": "acme", "status": "TENANT_STATUS_SUSPENDED"});
     as_root(&world, "Tenants/SetTenantStatus", suspend).await;
     assert_refused(&world, world.key("acme/admin"), "TENANT_SUSPENDED", &[]).await;
+    assert_other_routes_refuse(&world, world.key("acme/admin"), "TENANT_SUSPENDED").await;
 }
 
 /// Returns the RPCs that do not deny the key.

@@ -9,6 +9,7 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 use prost::Message as _;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use tonic::codegen::Service as _;
 use tonic::service::Routes;
 
@@ -44,6 +45,24 @@ impl JsonApi {
 
     pub async fn call(&self, key: Option<&str>, method: &str, body: impl Into<Body>) -> (u16, Value) {
         parse(self.send(post(key, method, "application/json"), body).await).await
+    }
+
+    /// The paths of the router, outside the admin services.
+    pub fn other_paths(&self) -> BTreeSet<String> {
+        let router = format!("{:?}", self.0);
+        let paths = router.split("): \"").skip(1).filter_map(|rest| rest.split('"').next());
+        let is_other =
+            |path: &&str| !path.starts_with("/only1mcp.admin.v1.") && !path.contains("__private__");
+        // The fallback is listed as `/`.
+        paths.filter(is_other).filter(|path| *path != "/").map(str::to_owned).collect()
+    }
+
+    /// Returns the headers and the body of the answer to an empty message.
+    pub async fn raw(&self, key: &str, method: &str, path: &str, content_type: &str) -> String {
+        let head = Request::builder().method(method).uri(path).header("content-type", content_type);
+        let response = self.send(head.header("authorization", format!("Bearer {key}")), "{}").await;
+        let (head, body) = response.into_parts();
+        format!("{:?} {}", head.headers, String::from_utf8_lossy(&to_bytes(body, 16 * MIB).await.unwrap()))
     }
 
     /// Returns the status and the stable code of a request that fails.

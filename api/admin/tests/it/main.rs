@@ -33,6 +33,7 @@ mod gate;
 mod generated_trail;
 mod json;
 mod keys;
+mod leaks;
 mod memory;
 mod memory_indexes;
 mod memory_secrets;

@@ -48,9 +48,18 @@ fn group(name: &str) -> pb::Grantee {
 
 /// Plans a change and applies it.
 async fn change(world: &World, names: &str, change: Change) -> Result<pb::PlanToolChangeResponse, Status> {
+    change_as(world, "acme/admin", names, change).await
+}
+
+async fn change_as(
+    world: &World,
+    key: &str,
+    names: &str,
+    change: Change,
+) -> Result<pb::PlanToolChangeResponse, Status> {
     let names = names.split_whitespace().map(|name| format!("files__{name}")).collect();
     let request = pb::PlanToolChangeRequest { tools: names, change: Some(change), ..Default::default() };
-    let plan = tools(world, "acme/admin").plan_tool_change(request).await?.into_inner();
+    let plan = tools(world, key).plan_tool_change(request).await?.into_inner();
     let mut request = pb::ApplyRequest::default();
     for write in plan.writes.clone() {
         match write.record {
@@ -58,8 +67,24 @@ async fn change(world: &World, names: &str, change: Change) -> Result<pb::PlanTo
             record => request.records.push(pb::WantedRecord { record, ..Default::default() }),
         }
     }
-    world.records(world.key("acme/admin")).apply(request).await.unwrap();
+    world.records(world.key(key)).apply(request).await.unwrap();
     Ok(plan)
+}
+
+#[tokio::test]
+async fn lead_gives_access_within_their_own_limits() {
+    let world = world(
+        "principals: [{id: noor}]
+roles: [{id: lead, permissions: [RoleAssign, GlobalRead, 'ToolExecute(files__*)'], constraints: {max_requests_per_hour: 70}}]
+grants: [{principal: viewer, role: lead}]",
+    )
+    .await;
+    let noor = pb::Grantee { kind: Some(Kind::Principal("noor".into())) };
+    change_as(&world, "acme/viewer", "read", Change::GiveAccess(noor)).await.unwrap();
+    let state = world.memory.state();
+    let given = state.grants.values().find(|grant| grant.value.principal.as_str() == "noor").unwrap();
+    let role = &state.roles[&(given.value.tenant.clone(), given.value.role.clone())].value;
+    assert_eq!(role.constraints.max_requests_per_hour, Some(70));
 }
 
 #[tokio::test]

@@ -42,6 +42,24 @@ async fn header_secrets_are_stored_but_never_returned() {
 }
 
 #[tokio::test]
+async fn stored_secrets_do_not_follow_another_host_header() {
+    let world = World::new().await;
+    let mut client = world.upstreams(world.key("acme/admin"));
+    let with_host = |host: Option<&str>, secret: Option<&str>| {
+        let mut record = upstream("acme", "files");
+        record.headers[0].value = secret.map(str::to_owned);
+        record.headers.push(m::HeaderSecret { name: "host".into(), value: host.map(str::to_owned) });
+        put(record)
+    };
+    client.put_upstream(put(upstream("acme", "files"))).await.unwrap();
+    client.put_upstream(with_host(Some("files.example"), None)).await.unwrap_err();
+    client.put_upstream(with_host(Some("files.example"), Some("hidden"))).await.unwrap();
+    client.put_upstream(with_host(None, None)).await.unwrap();
+    let refused = client.put_upstream(with_host(Some("other.example"), None)).await.unwrap_err();
+    assert_eq!(refused.code(), Code::InvalidArgument);
+}
+
+#[tokio::test]
 async fn tenants_see_shared_upstreams() {
     let world = World::new().await;
     world.upstreams(&world.root_key).put_upstream(put(upstream("system", "shared"))).await.unwrap();

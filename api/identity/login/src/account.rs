@@ -6,6 +6,7 @@ use axum::extract::{Path, State};
 use maud::html;
 use only1mcp_design::Tone;
 use only1mcp_design::format::time;
+use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
@@ -21,6 +22,7 @@ use crate::http_request::HttpRequest;
 use crate::own::StepError;
 use crate::page::Page;
 use crate::site::Site;
+use crate::tenant_gate::check_tenant;
 
 const ID_TOKEN: &str = "only1mcp-id-token";
 /// The cookie that names the last run-as key that was reported in this browser.
@@ -33,7 +35,7 @@ pub(crate) async fn begin(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let asked = AuthRequest::new(&site)?;
     let page = site.page("Log in to your account").text("Manage your logins and second factors.");
     Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
@@ -57,7 +59,17 @@ impl PendingLogin<'_> {
             .collect()
     }
 
+    /// A login works from anywhere, because a hosted client calls from another network than its user's browser. The
+    /// account page does not.
+    pub(crate) fn check_network(&self) -> Result<(), Answer> {
+        match check_tenant(&*self.flow.port, &self.key, self.request) {
+            Err(reason @ Reason::IpNotAllowed) => Err(self.site.refused_for(reason)),
+            _ => Ok(()),
+        }
+    }
+
     pub(crate) fn account_page(&self, alert: &str) -> Result<Answer, Answer> {
+        self.check_network()?;
         let Self { site, key, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
         let console =

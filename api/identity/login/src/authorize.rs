@@ -27,7 +27,7 @@ pub(crate) async fn ask(
     Path(tenant): Path<String>,
     http_request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &http_request)?;
+    let site = flow.store.active_site(&tenant, &http_request)?;
     let bad = |what: &str| site.problem(StatusCode::BAD_REQUEST, what);
     // No redirect before the client and its redirect URI are validated.
     let client_id = http_request.get("client_id");
@@ -123,7 +123,7 @@ pub(crate) async fn submit_consent(
     Path(tenant): Path<String>,
     http_request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &http_request)?;
+    let site = flow.store.active_site(&tenant, &http_request)?;
     let asked = site.asked(&http_request, http_request.get("request"))?;
     let Some(provider) = site.provider(http_request.get("provider")) else {
         return Ok(asked.back(

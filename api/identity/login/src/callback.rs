@@ -19,7 +19,7 @@ pub(crate) async fn with_code(
     Path((tenant, provider)): Path<(String, String)>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let asked = site.asked(&request, request.get("state"))?;
     Box::pin(flow.handle_callback(&site, &asked, (&provider, request.get("code")), &request)).await
 }
@@ -29,7 +29,7 @@ pub(crate) async fn with_assertion(
     Path((tenant, provider)): Path<(String, String)>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let (id, response) = (request.get("RelayState"), request.get("SAMLResponse"));
     // Browsers leave cookies out of a form that another site sends, so a page of this one sends it again.
     let without_request = site.provider(&provider).filter(|_| site.kept(&request, id).is_none());

@@ -84,7 +84,7 @@ impl BrowserFlow {
         asked: AuthRequest,
         request: &'g HttpRequest,
     ) -> Result<PendingLogin<'g>, Answer> {
-        let site = self.store.site(tenant, request)?;
+        let site = self.store.active_site(tenant, request)?;
         // Once a client has the login, the browser has it no more.
         let found =
             asked.login.as_ref().and_then(|id| site.login(id)).filter(|(_, login)| login.renewals == 0);
@@ -100,7 +100,7 @@ impl BrowserFlow {
         tenant: &str,
         request: &'g HttpRequest,
     ) -> Result<PendingLogin<'g>, Answer> {
-        let site = self.store.site(tenant, request)?;
+        let site = self.store.active_site(tenant, request)?;
         let asked = site.kept(request, request.get("request")).filter(|asked| asked.login.is_some());
         let asked = asked.ok_or_else(|| site.expired())?;
         // The step before may have been on another node. INVARIANT: P4
@@ -126,6 +126,9 @@ pub(crate) async fn act(
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
     let pending = flow.resume_login(&tenant, &request).await?;
+    if !pending.login.waits && !pending.asked.is_for_client() {
+        pending.check_network()?;
+    }
     match Box::pin(pending.act()).await {
         Ok(answer) => Ok(answer),
         Err(StepError::Unavailable) => Err(pending.site.unavailable()),

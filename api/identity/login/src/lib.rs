@@ -43,6 +43,7 @@ mod routes;
 mod scim;
 mod site;
 mod store;
+mod tenant_gate;
 mod token;
 mod upstream;
 

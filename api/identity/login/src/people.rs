@@ -69,7 +69,7 @@ impl LoginStore {
         person: &Person,
     ) -> Option<PrincipalId> {
         let address = person.email.as_deref().filter(|address| is_trusted(provider, address))?;
-        self.by_mail(state, provider, address, |id| state.has_never_logged_in(&provider.tenant, id))
+        self.by_mail(state, provider, address, |id| state.can_be_adopted(&provider.tenant, id))
     }
 
     /// Returns the first of the `chosen` persons who has that mail address.

@@ -131,6 +131,7 @@ impl Service {
         let path = path_of(head);
         let listed = path.strip_prefix("/models/");
         if head.method == Method::GET && (path == "/models" || listed.is_some()) {
+            self.gateway.check_network(&caller)?;
             return self.list(&caller, dialect_of(head), listed).await;
         }
         let Some(endpoint) = Endpoint::from_path(path).filter(|_| head.method == Method::POST) else {

@@ -13,7 +13,8 @@ use crate::parse::{duration, time_text};
 pub(crate) enum Command {
     /// Creates a link with which a person sets or resets their password.
     ///
-    /// It works once, within three days, and is sent by email if the tenant has a sender. Second factors are kept.
+    /// It works once, within three days, and is sent by email if the tenant has a sender. Second factors are kept. If the
+    /// person has a password and more rights than you, the link is only mailed.
     Invite {
         #[command(flatten)]
         who: PrincipalRef,
@@ -77,7 +78,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         invite_to_provider: String::new(),
     };
     let answer = session.send(request).await?;
-    let link = invite.then_some(answer.invitation);
+    let link = Some(answer.invitation).filter(|link| !link.is_empty());
+    anyhow::ensure!(
+        !invite || link.is_some() || answer.not_mailed.is_empty(),
+        "{id} has more rights than you, so the link can only be mailed, which failed: {}",
+        answer.not_mailed
+    );
+    let done = if invite && link.is_none() { "is invited by email" } else { done };
     let shown =
         link.as_ref().map(|link| format!("; the link is shown only once\n{link}")).unwrap_or_default();
     let mailed = (factors || invite) && was_mailed(&id, &answer.not_mailed);

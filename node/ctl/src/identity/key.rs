@@ -10,7 +10,7 @@ use tonic::Code;
 
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
-use crate::parse::{lifetime_ms, time_text};
+use crate::parse::{lifetime_ms, past_time, time_text};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -72,6 +72,8 @@ pub(crate) enum Command {
         write: WriteArgs,
     },
     /// Revokes a key immediately. Your own keys and logins need no permission.
+    ///
+    /// Its successors and the keys that it issued stay valid, and are named. After a leak, pass --leaked.
     #[command(visible_aliases = ["delete", "remove"])]
     Revoke {
         /// The id of the key, or the whole key.
@@ -79,6 +81,14 @@ pub(crate) enum Command {
         id: String,
         #[arg(long, default_value = "")]
         tenant: String,
+        /// Somebody else may have the key. Also end the successors, keys, invitations and passwords that it has
+        /// produced, except the credential that you use, and disconnect its owner's accounts at upstreams.
+        #[arg(long)]
+        leaked: bool,
+        /// The earliest time of the leak, such as 2026-12-31 or 3d. What the key produced before stays valid. Required
+        /// if it has issued credentials to others.
+        #[arg(long, visible_alias = "from", value_name = "TIME", value_parser = past_time, requires = "leaked")]
+        since: Option<u64>,
         #[command(flatten)]
         write: WriteArgs,
     },
@@ -192,13 +202,27 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             );
             session.report_write(&sentence, answer.result, record)
         }
-        Command::Revoke { id, tenant, write } => {
-            let request = pb::RevokeKeyRequest { options: write.options(), tenant, key_id: id.clone() };
-            session.report_write(
-                &format!("key {id} is revoked"),
-                session.send(request).await?.result,
-                json!({"id": id}),
-            )
+        Command::Revoke { id, tenant, leaked, since, write } => {
+            let request = pb::RevokeKeyRequest {
+                options: write.options(),
+                tenant,
+                key_id: id.clone(),
+                leaked,
+                since_ms: since,
+            };
+            let pb::RevokeKeyResponse { result, produced_keys, invited_people } =
+                session.send(request).await?;
+            let mut sentence = format!("key {id} is revoked");
+            for (what, ids) in [
+                ("the keys", &produced_keys),
+                ("the invitations, and any passwords set by them, of", &invited_people),
+            ] {
+                if leaked && !ids.is_empty() {
+                    sentence += &format!("; so are {what} {}", ids.join(", "));
+                }
+            }
+            let record = json!({"id": id, "leaked": leaked, "produced_keys": produced_keys, "invited_people": invited_people});
+            session.report_write(&sentence, result, record)
         }
     }
 }
@@ -256,8 +280,12 @@ pub(crate) async fn end_logins(
     let sessions_ended = Box::pin(end_sessions(session, request)).await?;
     for (position, key_id) in logins.iter().enumerate() {
         let write = if position == 0 && !sessions_ended { write } else { write.with_new_command_id() };
-        let request =
-            pb::RevokeKeyRequest { options: write.options(), tenant: tenant.clone(), key_id: key_id.clone() };
+        let request = pb::RevokeKeyRequest {
+            options: write.options(),
+            tenant: tenant.clone(),
+            key_id: key_id.clone(),
+            ..Default::default()
+        };
         session.send(request).await?;
     }
     let sentence = format!("{} logins of {principal} are ended", logins.len());
@@ -291,6 +319,8 @@ async fn list(
         ("TOOLS", "tools"),
         ("PROVEN BY TOKENS OF", "token_issuer"),
         ("LOGIN BY", "provider"),
+        ("ISSUED BY", "issued_by"),
+        ("WITHHELD GRANTS", "withheld_grants"),
     ];
     session.require_match(&records, &tenant, &principal).await?;
     session.list_with_names(&tenant, &columns, records).await

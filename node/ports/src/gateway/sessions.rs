@@ -3,11 +3,13 @@
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
-use only1mcp_domain::decide::Reason;
+use only1mcp_domain::decide::{Action, Context, Reason, Request};
 use only1mcp_domain::ids::{CommandId, Digest, McpSessionId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::Permission;
 use only1mcp_domain::standing::{CallerId, check_tenant};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_enforcer::SystemZones;
 use only1mcp_gateway::ports::{CallerInfo, Identity, Refused, SessionControl, SessionPermit};
 use tokio::time::Instant;
 
@@ -30,6 +32,27 @@ impl SessionControl for GatewayPort {
         }
         check_tenant(view.policy.is_active(&caller.tenant))?;
         self.enforcer.serves(&caller.tenant)
+    }
+
+    fn check_network(&self, caller: &CallerInfo) -> Result<(), Refused> {
+        let (view, Identity { tenant, principal, .. }) = (self.enforcer.view(), &caller.identity);
+        let context = Context {
+            now: view.now(),
+            ip: caller.ip,
+            mfa: true,
+            project: caller.project.as_ref(),
+            server: None,
+            zones: &SystemZones,
+            call: Default::default(),
+        };
+        let action = Action::Administer(&Permission::GlobalRead);
+        let question = Request { tenant, caller_tenant: tenant, principal, key: None, action, context };
+        match view.policy.may_ask(&question, &[]) {
+            Err(reason @ Reason::IpNotAllowed) => {
+                Err(self.enforcer.refuse(&facts(caller), ItemKind::Tool, "session", reason, None))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn is_session_closed(&self, session: &McpSessionId) -> bool {

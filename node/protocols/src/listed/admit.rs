@@ -62,6 +62,9 @@ impl Listed for Admissions {
         if attempt.is_empty() || there.map_err(not_now)?.attempt != attempt {
             return Err(not_now(format!("another process answers at {}", node.peer_address)));
         }
+        if let Some(lost) = replaces {
+            handle.check_removal(lost).await.map_err(not_now)?;
+        }
         let committed = propose_own(handle, Command::AdmitListed { node, replaces }, CHANGE_TIMEOUT)
             .await
             .map_err(not_now)?;

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
 use only1mcp_config::{JoinConfig, NodeConfig};
+use only1mcp_consensus::MembershipError;
 use only1mcp_consensus::{Connector, Handle, MembershipHandler, PeerIdentity, Timing, ask_to_join};
 use only1mcp_domain::State;
-use only1mcp_domain::command::{Command, Entry, RegisterNode};
+use only1mcp_domain::command::{Command, RegisterNode};
 use only1mcp_domain::ids::{ApiKeyId, NodeId};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::outcome::Outcome;
@@ -141,10 +142,13 @@ impl MembershipService {
 
     async fn remove_node(&self, node: NodeId, lose_journal: bool) -> Result<peer::LeaveResponse, Status> {
         let handle = self.handle()?;
-        super::quorum::check_removal(&handle, node).await.map_err(Status::failed_precondition)?;
-        let entry = node_entry(node, Command::RemoveNode { node, lose_journal });
-        let removed = remove(&handle, entry, node, Instant::now() + CHANGE_TIMEOUT).await;
-        let removed = removed.map_err(|error| Status::unavailable(error.to_string()))?;
+        let entry = node_entry(node, Command::RemoveNode { node, lose_journal, voters: 0 });
+        let removed = handle.remove_member(entry, Instant::now() + CHANGE_TIMEOUT).await.map_err(
+            |error| match error {
+                MembershipError::Refused { detail } => Status::failed_precondition(detail),
+                other => Status::unavailable(other.to_string()),
+            },
+        )?;
         removed.outcome.map_err(|rejection| Status::failed_precondition(rejection.to_string()))?;
         Ok(peer::LeaveResponse {})
     }
@@ -241,21 +245,6 @@ pub async fn current(handle: &Handle, deadline: Instant) -> Result<Arc<State>, S
     let unavailable = |error: only1mcp_consensus::ReadError| Status::unavailable(error.to_string());
     let index = handle.read_index(deadline).await.map_err(unavailable)?;
     handle.wait_applied(index, deadline).await.map_err(unavailable)
-}
-
-/// Removes a node, first from the replicated records and then from consensus. The first step bars its certificate, and
-/// is refused while the node's journal is not flushed.
-pub async fn remove(
-    handle: &Handle,
-    entry: Entry,
-    node: NodeId,
-    deadline: Instant,
-) -> anyhow::Result<only1mcp_consensus::Committed> {
-    let committed = handle.propose(entry, deadline).await?;
-    if committed.outcome.is_ok() {
-        handle.remove(node, deadline).await?;
-    }
-    Ok(committed)
 }
 
 impl MembershipHandler for MembershipService {

@@ -9,6 +9,5 @@ pub mod leadership;
 pub mod leave;
 pub mod node_record;
 pub mod own;
-pub mod quorum;
 pub mod recall;
 pub mod timing_change;

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_node_protocols::phase::{Phase, SharedPhase};
 use parking_lot::RwLock;
@@ -37,7 +38,7 @@ pub struct Readiness {
 }
 
 /// A wall clock further from log time than this makes a node unready.
-pub const CLOCK_OFFSET_MS_MAX: i64 = 1_000;
+const CLOCK_OFFSET_MS_MAX: i64 = 1_000;
 
 impl Readiness {
     pub fn new(phase: Phase, certificates: Certificates) -> Self {
@@ -117,14 +118,10 @@ impl Readiness {
         if !reasons.is_empty() {
             return Some(reasons.join("; "));
         }
-        let enforcer = self.enforcer.get()?;
-        let offset = clock_offset_ms(enforcer);
-        if offset.abs() > CLOCK_OFFSET_MS_MAX {
-            return Some(format!(
-                "its clock is {offset} ms from the cluster's: check time synchronization, and `ctl cluster clock show`"
-            ));
-        }
-        None
+        let offset = straying_ms(self.enforcer.get()?)?;
+        Some(format!(
+            "its clock is {offset} ms from the cluster's: check time synchronization, and `ctl cluster clock show`"
+        ))
     }
 
     /// Adds the expired certificates that may be the reason, because nodes that refuse each other have no quorum.
@@ -136,6 +133,16 @@ impl Readiness {
             None => why.to_owned(),
         }
     }
+}
+
+/// Returns [`clock_offset_ms`] if this host's clock is wrong. One that has stepped back with most others is not.
+pub fn straying_ms(enforcer: &Enforcer) -> Option<i64> {
+    let (offset, state, now) = (clock_offset_ms(enforcer), &enforcer.view().state, enforcer.now());
+    let is_with_voters = || {
+        let agreed = state.agreed_time(now).filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
+        offset < 0 && agreed.is_some_and(|at| at.since_ms(now) <= CLOCK_OFFSET_MS_MAX.unsigned_abs())
+    };
+    (offset.abs() > CLOCK_OFFSET_MS_MAX && !is_with_voters()).then_some(offset)
 }
 
 /// This host's wall clock minus log time as estimated here. Units: milliseconds.

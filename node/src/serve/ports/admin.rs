@@ -1,6 +1,7 @@
 //! Implements the ports of administration: the cluster and this node.
 
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -26,7 +27,6 @@ use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_models::discover;
-use only1mcp_node_protocols::members::quorum::check_removal;
 use only1mcp_node_protocols::members::{recall, timing_change};
 use only1mcp_outbound::{Connector, Requester};
 use only1mcp_proto::admin::{MemberMetrics, ModelInfo};
@@ -295,8 +295,8 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move { Ok(self.handle.cost_records(&tenant, from, to, limit).await?) })
     }
 
-    fn empty_archive_cache(&self) -> BoxFuture<'_, Result<(), AuditReadError>> {
-        Box::pin(async move { Ok(self.handle.empty_archive_cache().await?) })
+    fn recheck_archive(&self, events: RangeInclusive<u64>) -> BoxFuture<'_, Result<(), AuditReadError>> {
+        Box::pin(async move { Ok(self.handle.recheck_archive(events).await?) })
     }
 
     fn costs_archived_until(&self) -> TimestampMs {
@@ -383,21 +383,7 @@ impl ClusterPort for AdminCluster {
     }
 
     fn remove(&self, entry: Entry, deadline: Instant) -> BoxFuture<'_, Result<Committed, WriteFailure>> {
-        Box::pin(async move {
-            let Command::RemoveNode { node, .. } = entry.command else {
-                return Err(WriteFailure::MembershipRefused {
-                    detail: "expected a command that removes a node".to_owned(),
-                });
-            };
-            check_removal(&self.handle, node)
-                .await
-                .map_err(|detail| WriteFailure::MembershipRefused { detail })?;
-            let committed = self.handle.propose(entry, deadline).await?;
-            if committed.outcome.is_ok() {
-                self.handle.remove(node, deadline).await?;
-            }
-            Ok(committed)
-        })
+        Box::pin(async move { Ok(self.handle.remove_member(entry, deadline).await?) })
     }
 
     fn promote(&self, entry: Entry, deadline: Instant) -> BoxFuture<'_, Result<Committed, WriteFailure>> {

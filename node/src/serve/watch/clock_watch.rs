@@ -9,7 +9,7 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_node_protocols::members::leadership::hand_over;
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::serve::http::readiness::{CLOCK_OFFSET_MS_MAX, clock_offset_ms};
+use crate::serve::http::readiness::straying_ms;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,14 +22,13 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     let (mut strayed, mut hand_over_at) = (0, READINGS);
     loop {
         sleep(CHECK_INTERVAL).await;
-        let offset = clock_offset_ms(&enforcer);
         // Without a quorum, log time does not advance, so it cannot be compared with the clock.
-        let strays = offset.abs() > CLOCK_OFFSET_MS_MAX && enforcer.is_fresh();
-        enforcer.set_clock_strays(strays);
-        if !strays {
+        let offset = straying_ms(&enforcer).filter(|_| enforcer.is_fresh());
+        enforcer.set_clock_strays(offset.is_some());
+        let Some(offset) = offset else {
             (strayed, hand_over_at) = (0, READINGS);
             continue;
-        }
+        };
         strayed += 1;
         if strayed == READINGS {
             tracing::error!(offset_ms = offset, "this host's clock deviates from the cluster's");

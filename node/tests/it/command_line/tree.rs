@@ -146,7 +146,7 @@ fn every_time_range_has_the_same_flags() {
             | "ctl audit verify"
             | "ctl schedule create" => continue,
             // Their RPCs take no end time.
-            "ctl alert replay" | "ctl sink reconcile" => &ALL[..2],
+            "ctl alert replay" | "ctl key revoke" | "ctl sink reconcile" => &ALL[..2],
             "ctl statement preview" => &["period"],
             "ctl traffic" => &ALL[..3],
             _ if found.is_empty() => continue,

@@ -19,7 +19,7 @@ const LEGEND: &str =
     "# Who can use each route of acme's console: `yes`, or `-` for 403. Written by matrix.rs.\n";
 
 /// Pages are requested for records that exist. Forms name none, so that they change nothing.
-fn url(route: &RouteInfo) -> String {
+pub fn url(route: &RouteInfo) -> String {
     let is_form = route.method == Method::POST;
     let mut parent = "";
     let segments = route.path.split('/').map(|segment| {

@@ -2,7 +2,7 @@
 
 pub mod browser;
 mod markup;
-mod matrix;
+pub mod matrix;
 mod ports;
 mod revocation;
 mod sessions;

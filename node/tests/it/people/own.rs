@@ -29,10 +29,11 @@ async fn extended_people_log_in_by_passwords_and_passkeys() {
     });
     office.apply(records).await;
     office.gets(&json!(office.cluster.key("developer")), "mfa_required").await;
-    key_does_not_invite_itself_to_a_second_factor(&office).await;
+    let help_desk = key_does_not_invite_itself_to_a_second_factor(&office).await;
     follow_invitation(&mut office, &mut mailbox, "pat").await;
     every_factor_lets_pat_in(&mut office).await;
     stranger_locks_the_password_on_all_nodes(&mut office).await;
+    help_desk_resets_by_mail_without_seeing_the_link(&office, &mut mailbox, &help_desk).await;
     follow_invitation(&mut office, &mut mailbox, "kim").await;
     passkey_alone_lets_kim_in_until_it_is_reset(&mut office, &mut mailbox).await;
     administrator_acts_as_pat(&mut office, &mut mailbox).await;
@@ -143,7 +144,14 @@ async fn administrator_acts_as_pat(office: &mut Office, mailbox: &mut Script) {
     office.recorded("SessionExpired", &["acme/pat", "acme/admin"]).await;
 }
 
-async fn key_does_not_invite_itself_to_a_second_factor(office: &Office) {
+async fn help_desk_resets_by_mail_without_seeing_the_link(office: &Office, mailbox: &mut Script, key: &str) {
+    let shown = office.cluster.try_ctl(1, key, &["principal", "invite", "pat"]).await.unwrap();
+    assert!(shown["mailed"] == true && !shown.to_string().contains("secret="), "{shown}");
+    has(mailbox.line().await, &["pat@acme.example", "secret="]);
+}
+
+/// Returns the key, which is a help desk's.
+async fn key_does_not_invite_itself_to_a_second_factor(office: &Office) -> String {
     let records = json!({
         "principals": [{"id": "lee"}],
         "roles": [{"id": "helpdesk", "permissions": ["UserModify"]}],
@@ -154,4 +162,5 @@ async fn key_does_not_invite_itself_to_a_second_factor(office: &Office) {
     let invited =
         office.cluster.try_ctl(1, key["key"].as_str().unwrap(), &["principal", "invite", "lee"]).await;
     has(invited.unwrap_err(), &["GlobalAdmin"]);
+    key["key"].as_str().unwrap().to_owned()
 }

@@ -152,6 +152,10 @@ impl model::Upstream {
         if !self.same_destination(&stored.transport) || self.openapi != stored.handling.openapi {
             return;
         }
+        let host = self.headers.iter().find(|header| header.name.eq_ignore_ascii_case("host"));
+        if host.and_then(|host| host.value.as_deref().or(stored.virtual_host())) != stored.virtual_host() {
+            return;
+        }
         if !upstream_tls::same_trust(self.tls.as_deref(), stored.handling.tls.as_deref()) {
             return;
         }

@@ -2,9 +2,9 @@
 
 use only1mcp_domain::agent::{AGENT_DETAIL, AgentId};
 use only1mcp_domain::audit::Severity;
-use only1mcp_domain::command::Via;
+use only1mcp_domain::command::{Actor, Via};
 use only1mcp_domain::decide::ItemClass;
-use only1mcp_domain::ids::{Digest, PrincipalId, RuleId, TenantId};
+use only1mcp_domain::ids::{Digest, RuleId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::records_of_tenant;
 use only1mcp_domain::model::{
@@ -19,6 +19,8 @@ use crate::approvals::grants;
 use crate::approvals::step::{forbidden, is_asker, store};
 use crate::audit::Report;
 use crate::change::Change;
+use crate::escalation::entitlement::follows_holders;
+use crate::escalation::offers::check_usable;
 use crate::kinds::role;
 use crate::kinds::tenant::{already_exists, not_found};
 use crate::records::Kind as _;
@@ -68,7 +70,7 @@ pub(super) fn ask(
     for_ms: u64,
     reason: &str,
 ) -> Result<Report, Rejection> {
-    let (state, tenant, asker) = (&*change.state, &request.tenant, &change.actor().principal);
+    let (state, tenant) = (&*change.state, &request.tenant);
     stated_reason(change.state, reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     match wanted {
         ApprovalSubject::Role(id) | ApprovalSubject::BreakGlass(id) => role::known(state, tenant, id)?,
@@ -80,7 +82,10 @@ pub(super) fn ask(
             return Err(invalid("wanted", "is a call: make it, and it is parked"));
         }
     }
-    let offer = offer_for(state, (tenant, asker), wanted, for_ms)?;
+    let offer = offer_for(state, change.actor(), tenant, wanted, for_ms)?;
+    if follows_holders(state) {
+        check_usable(state, change.actor(), &offer.value, wanted, for_ms)?;
+    }
     let mut new = Approval {
         reason: reason.to_owned(),
         for_ms,
@@ -95,10 +100,11 @@ pub(super) fn ask(
     Ok(if breaks_glass { report.severity(Severity::Critical) } else { report })
 }
 
-/// Returns the offer under which the request is made: of those that fit, the one with the lowest id.
+/// Returns the offer under which the request is made: of those that fit, the usable one with the lowest id.
 pub fn offer_for<'s>(
     state: &'s State,
-    (tenant, asker): (&'s TenantId, &PrincipalId),
+    asker: &Actor,
+    tenant: &'s TenantId,
     wanted: &ApprovalSubject,
     for_ms: u64,
 ) -> Result<&'s Versioned<AccessOffer>, Rejection> {
@@ -108,7 +114,7 @@ pub fn offer_for<'s>(
     }
     let offers: Vec<_> = records_of_tenant(&state.plain.access_offers, tenant)
         .map(|(_, offer)| offer)
-        .filter(|offer| offer.value.offers(wanted) && is_asker(state, &offer.value, asker))
+        .filter(|offer| offer.value.offers(wanted) && is_asker(state, &offer.value, &asker.principal))
         .collect();
     let longest = offers.iter().map(|offer| offer.value.for_ms_max).max();
     let name = match wanted {
@@ -116,7 +122,11 @@ pub fn offer_for<'s>(
         _ => wanted.name(),
     };
     let longest = longest.ok_or_else(|| not_found("access offer to you for", name))?;
-    let offer = offers.into_iter().find(|offer| (1..=offer.value.for_ms_max).contains(&for_ms));
+    let fitting = || offers.iter().copied().filter(|offer| (1..=offer.value.for_ms_max).contains(&for_ms));
+    let usable = fitting().find(|offer| {
+        follows_holders(state) && check_usable(state, asker, &offer.value, wanted, for_ms) == Ok(true)
+    });
+    let offer = usable.or_else(|| fitting().next());
     offer.ok_or_else(|| invalid("for_ms", format!("is not between 1 and the {longest} that are offered")))
 }
 

@@ -4,7 +4,7 @@ use only1mcp_domain::command::{Actor, Command};
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
-    ApiKey, ApprovalStep, ApprovalSubject, DenySubject, Issuer, KeyTerms, Permission, ReviewStep,
+    ApiKey, ApprovalStep, ApprovalSubject, Credential, DenySubject, Issuer, KeyTerms, Permission, ReviewStep,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::holdings::{Holdings, is_past};
@@ -16,8 +16,9 @@ use super::own_rules;
 use super::rights::{Rights, Steps};
 use super::rotation::own_lifetime_ms_max;
 use super::terms::is_within;
+use crate::approvals::offer_for;
 use crate::change::Change;
-use crate::escalation::entitlement::checks_delegation;
+use crate::escalation::entitlement::{checks_delegation, follows_holders};
 use crate::escalation::issuer::{is_issuer, issuer_of, key_of};
 use crate::escalation::rotation::is_limited;
 use crate::records::fits_row;
@@ -117,6 +118,9 @@ pub(crate) fn issue_key(change: &Change<'_>, key: &ApiKey) -> Result<ApiKey, Rej
     )?;
     if key.self_service.is_some() {
         terms.issued_by = earlier_issuer(change);
+        if let Some(parent) = key_of(change.judged_by(), change.actor()) {
+            (terms.withheld_grants, terms.kept) = (parent.withheld_grants().to_vec(), parent.kept().to_vec());
+        }
     } else if !is_by_owner(change, &key.tenant, &key.principal) {
         let (entitled, rights) = (change.entitlement(&key.tenant)?, change.rights(&key.tenant));
         let lasting = entitled.covers(rights, &key.principal, terms.renewable_until);
@@ -177,7 +181,9 @@ pub fn check_address_change(
 
 /// Checks that whoever invited the person could still do so. They have seen the link.
 pub fn check_inviter(state: &State, tenant: &TenantId, person: &PrincipalId) -> Result<(), Rejection> {
-    let Some(inviter) = state.credential(tenant, person).issued_by else { return Ok(()) };
+    let Credential { issued_by, open_invitation, .. } = state.credential(tenant, person);
+    let is_unseen = open_invitation.is_some_and(|one| one.is_unseen);
+    let Some(inviter) = issued_by.filter(|_| !is_unseen) else { return Ok(()) };
     let steps = Steps::default();
     let rights = Rights { state, tenant, steps: &steps };
     let entitled = Entitlement::of(&inviter, rights)?;
@@ -194,18 +200,56 @@ pub fn check_inviter(state: &State, tenant: &TenantId, person: &PrincipalId) -> 
 
 /// Checks a request that uses what its principal can reach, which may have grown since somebody else issued its key.
 pub(crate) fn check_key_issuer(change: &Change<'_>) -> Check {
-    let uses_reach = match &change.entry.command {
-        Command::Approval(request) => matches!(
-            request.step,
-            ApprovalStep::Ask { wanted: ApprovalSubject::BreakGlass(_), .. }
-                | ApprovalStep::Decide { approves: true, .. }
-        ),
-        Command::Review(review) => matches!(review.step, ReviewStep::Keep | ReviewStep::Revoke),
-        other => matches!(other, Command::Provision(_)),
-    };
-    let Some(key) = key_of(change.state, change.actor()).filter(|_| uses_reach) else { return Ok(()) };
+    let (state, actor) = (&*change.state, change.actor());
+    let Some(key) = key_of(state, actor) else { return Ok(()) };
     let Some(issuer) = key.issuer() else { return Ok(()) };
-    let rights = change.rights(&key.tenant);
-    let checked = Entitlement::of(issuer, rights)?.covers(rights, &key.principal, Some(change.now()));
+    let used = match &change.entry.command {
+        Command::Approval(request) => match &request.step {
+            ApprovalStep::Ask { wanted: wanted @ ApprovalSubject::BreakGlass(_), for_ms, .. } => {
+                offer_for(state, actor, &request.tenant, wanted, *for_ms)
+                    .ok()
+                    .map(|offer| offer.value.id.as_str())
+            }
+            ApprovalStep::Decide { approves: true, .. } => {
+                state.approval(&request.tenant, &request.id).map(|approval| approval.rule.as_str())
+            }
+            _ => return Ok(()),
+        },
+        Command::Review(review) if matches!(review.step, ReviewStep::Keep | ReviewStep::Revoke) => {
+            let campaign = state.review_campaign(&review.tenant, &review.id);
+            campaign.and_then(|campaign| state.review_of(campaign)).map(|review| review.id.as_str())
+        }
+        Command::Provision(request) => Some(request.provider.as_str()),
+        _ => return Ok(()),
+    };
+    let checked = if follows_holders(state) {
+        used.map_or(Ok(()), |used| check_key_reach(state, key, used))
+    } else {
+        let rights = change.rights(&key.tenant);
+        Entitlement::of(issuer, rights)?.covers(rights, &key.principal, Some(change.now()))
+    };
     advise(checked, "that principal issued your key, so log in, or ask an administrator to rotate the key")
+}
+
+/// Checks that the key's issuer could give what its owner gets by using the offer, rule, review or provider `used`.
+pub fn check_key_reach(state: &State, key: &ApiKey, used: &str) -> Result<(), Rejection> {
+    let Some(issuer) = key.issuer() else { return Ok(()) };
+    let steps = Steps::default();
+    let rights = Rights { state, tenant: &key.tenant, steps: &steps };
+    let mut given = rights.with_reach([rights.by_name(&key.principal)?, rights.of_key(key)?].concat())?;
+    given.retain(|right| right.source.used_record() == Some(used));
+    let entitled = Entitlement::of(issuer, rights)?;
+    entitled.check(&[], &given, Recipient::Other)?;
+    let escaping = rights.grants_for(key).filter(|_| !given.is_empty());
+    own_rules::check_acting_as(rights, &entitled.issuer, &key.principal, escaping)
+}
+
+/// The permissions that a key can use, whatever their terms.
+pub(crate) fn permissions_of(state: &State, key: &ApiKey) -> Holdings {
+    let steps = Steps::default();
+    let rights = Rights { state, tenant: &key.tenant, steps: &steps }.of_key(key);
+    rights.map_or_else(
+        |_| Holdings::everything(),
+        |rights| Holdings::default().with(rights.iter().flat_map(|right| right.permissions.iter().cloned())),
+    )
 }

@@ -6,16 +6,16 @@
 //!   factor onboards people who do not. Nobody removes their own conditions that way.
 
 use only1mcp_domain::command::{Actor, Via};
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Approval, Issuer, Permission};
+use only1mcp_domain::model::{Approval, Constraints, Issuer, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::state::State;
 
 use super::rights::{Right, Rights, Source, Steps};
-use super::terms::Terms;
+use super::terms::{Terms, lower};
 use crate::change::Change;
 use crate::escalation::issuer::{issuer_name, issuer_of, key_of};
 use crate::validate::Check;
@@ -63,6 +63,29 @@ pub(super) fn checks_delegation(state: &State) -> bool {
 /// Whether the checks of feature level 27 apply to what issuers give to themselves.
 pub(super) fn checks_own_gains(state: &State) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+}
+
+/// Whether the rules of feature level 36 apply to keys, invitations, offers and upstreams.
+pub(crate) fn follows_holders(state: &State) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
+}
+
+/// Returns the hourly and daily limits that a role needs, so that the actor can give these permissions by it.
+pub fn limits_to_keep(state: &State, actor: &Actor, tenant: &TenantId, wanted: &[Permission]) -> Constraints {
+    let (steps, mut kept) = (Steps::default(), Constraints::default());
+    let held =
+        Entitlement::of_request(state, actor, tenant, &steps).map(|found| found.held).unwrap_or_default();
+    for permission in wanted {
+        let rights = held.iter().map(|held| &held.right).filter(|right| right.includes(permission));
+        let widest = |(requests, cost): &(Option<u32>, Option<i128>)| {
+            (cost.unwrap_or(i128::MAX), requests.unwrap_or(u32::MAX))
+        };
+        let (requests, cost) =
+            rights.map(|right| right.terms.limits()).max_by_key(widest).unwrap_or_default();
+        kept.max_requests_per_hour = lower(kept.max_requests_per_hour, requests);
+        kept.cost_limit_daily_pico_usd = lower(kept.cost_limit_daily_pico_usd, cost);
+    }
+    kept
 }
 
 impl Change<'_> {
@@ -123,8 +146,13 @@ impl<'s> Entitlement<'s> {
         {
             let home = Rights { tenant: &principal.tenant, ..rights };
             let in_force = home.grants_of(&principal.id).filter(|grant| grant.is_in_force(state.log_time));
-            for grant in in_force.filter(|grant| !issuer.excluded_grants.contains(&grant.id)) {
+            let is_excluded = |id: &GrantId| issuer.excluded_grants.contains(id);
+            let is_kept = |id: &GrantId| issuer.kept.iter().any(|kept| kept.grant == *id);
+            for grant in in_force.filter(|grant| !is_excluded(&grant.id) || is_kept(&grant.id)) {
                 let mut own = home.of_grant(grant, Some(&issuer.conditions_met))?;
+                if is_excluded(&grant.id) {
+                    own = own.into_iter().filter_map(|right| right.kept_part(grant, &issuer.kept)).collect();
+                }
                 own.retain(|right| !is_abroad || right.permissions.has(&Permission::GlobalAdmin));
                 let delegates =
                     own.iter().any(|right| DELEGATING.iter().any(|one| right.permissions.has(one)));
@@ -159,6 +187,11 @@ impl<'s> Entitlement<'s> {
     pub(super) fn allows(&self, permission: &Permission) -> bool {
         let mut rights = self.held.iter().map(|held| &held.right);
         rights.any(|right| right.terms.allow_administration() && right.permissions.has(permission))
+    }
+
+    /// Whether the request has met the conditions of one of these roles.
+    pub(super) fn is_member(&self, roles: &[RoleId]) -> bool {
+        self.held.iter().any(|held| held.right.role.is_some_and(|role| roles.contains(role)))
     }
 
     /// The permissions that count, whatever their terms.
@@ -207,7 +240,7 @@ impl<'s> Entitlement<'s> {
         recipient != Recipient::Other && checks_own_gains(self.rights.state)
     }
 
-    fn was_given(
+    pub(super) fn was_given(
         &self,
         before: &[Right<'s>],
         given: &Right<'s>,

@@ -15,10 +15,11 @@ pub(super) fn issuer_of(state: &State, actor: &Actor) -> Issuer {
     let (tenant, principal, key) = (actor.tenant.clone(), actor.principal.clone(), key_of(state, actor));
     let mut conditions_met = actor.conditions_met.as_deref().cloned().unwrap_or_default();
     conditions_met.second_factor |= key.is_some_and(ApiKey::shows_second_factor);
+    let gives_nothing = |key: &ApiKey| key.is_for_tools_only() || !key.projects.is_empty();
     let is_excluded = |key: &ApiKey, id: &GrantId| {
         let grant = state.grants.get(&(tenant.clone(), id.clone()));
         let counts = grant.is_some_and(|grant| key.counts_grant(id, &grant.value.role));
-        !counts || key.is_for_tools_only() || !key.projects.is_empty()
+        !counts || gives_nothing(key)
     };
     let all = state.lookup.grants_of(&tenant, &principal);
     let excluded_grants = all.filter(|id| key.is_some_and(|key| is_excluded(key, id))).cloned().collect();
@@ -31,6 +32,7 @@ pub(super) fn issuer_of(state: &State, actor: &Actor) -> Issuer {
         principal,
         conditions_met,
         excluded_grants,
+        kept: key.filter(|key| !gives_nothing(key)).map(|key| key.kept().to_vec()).unwrap_or_default(),
     }
 }
 

@@ -6,9 +6,11 @@
 //! change gives.
 
 pub(super) mod credentials;
+pub(super) mod disabling;
 pub(super) mod entitlement;
 mod exemptions;
 pub(crate) mod issuer;
+pub(super) mod later_rights;
 pub(super) mod offers;
 pub(super) mod own_rules;
 pub(super) mod records;

@@ -1,5 +1,6 @@
 //! Access offers. Their author counts as the grantor, when the offer is written and again when it leads to a grant.
 
+use only1mcp_domain::command::Actor;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, ApiKey, Approval, ApprovalSubject, Grant, Issuer};
 use only1mcp_domain::outcome::Rejection;
@@ -7,6 +8,7 @@ use only1mcp_domain::state::State;
 
 use super::entitlement::{Entitlement, Recipient, advise};
 use super::own_rules;
+use super::rights::Steps;
 use super::terms::Terms;
 use crate::change::Change;
 use crate::escalation::issuer::{is_issuer, issuer_name};
@@ -68,6 +70,48 @@ fn could_have_asked(state: &State, approval: &Approval) -> bool {
     true
 }
 
+/// Patterns are compared as text, so a tool is judged by the pattern under which it is offered.
+fn narrowed(offer: &AccessOffer, wanted: &ApprovalSubject) -> AccessOffer {
+    let mut part = offer.clone();
+    let tools =
+        offer.tools.iter().find(|tools| matches!(wanted, ApprovalSubject::Tool(item) if tools.matches(item)));
+    part.tools = tools.cloned().into_iter().collect();
+    part.roles = match wanted {
+        ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => vec![role.clone()],
+        ApprovalSubject::Tool(_) | ApprovalSubject::Call { .. } => Vec::new(),
+    };
+    part
+}
+
+/// Returns whether the request meets the conditions of the offer's askers.
+/// Errors: its author can no longer give what is wanted.
+pub fn check_usable(
+    state: &State,
+    actor: &Actor,
+    offer: &AccessOffer,
+    wanted: &ApprovalSubject,
+    for_ms: u64,
+) -> Result<bool, Rejection> {
+    let (steps, wanted) = (Steps::default(), narrowed(offer, wanted));
+    let asker = Entitlement::of_request(state, actor, &offer.tenant, &steps)?;
+    let is_own = |author: &Issuer| is_issuer(author, &actor.tenant, &actor.principal);
+    if let Some(author) = offer.issued_by.as_deref().filter(|one| !one.administrator || is_own(one)) {
+        let (rights, terms) = (asker.rights, Terms::until(Some(state.log_time.plus_ms(for_ms))));
+        let given = rights.with_reach(rights.of_offer(&wanted, &terms)?)?;
+        let checked =
+            Entitlement::of(author, rights)?.check(&[], &given, Recipient::issuer_if(is_own(author)));
+        blame_author(checked, offer)?;
+    }
+    Ok(offer.askers.is_empty() || asker.is_member(&offer.askers))
+}
+
+fn blame_author(checked: Check, offer: &AccessOffer) -> Check {
+    advise(
+        checked,
+        &format!("that principal wrote the offer {}, so ask an administrator to update it", offer.id),
+    )
+}
+
 /// Checks that the offer's author could give this grant now. An administrator's offer is the tenant's policy: it outlasts
 /// its author for everybody else, so that emergency access does not end unnoticed with somebody's employment.
 pub(crate) fn check_redemption(change: &Change<'_>, approval: &Approval, grant: &Grant) -> Check {
@@ -87,12 +131,7 @@ pub(crate) fn check_redemption(change: &Change<'_>, approval: &Approval, grant: 
         return Ok(());
     }
     let rights = change.rights(tenant);
-    // Patterns are compared as text, so a tool is judged by the pattern under which it is offered.
-    let mut wanted = AccessOffer { roles: vec![grant.role.clone()], tools: Vec::new(), ..offer.clone() };
-    if let ApprovalSubject::Tool(item) = &approval.wanted {
-        wanted.roles.clear();
-        wanted.tools.extend(offer.tools.iter().find(|tools| tools.matches(item)).cloned());
-    }
+    let wanted = narrowed(offer, &approval.wanted);
     let given = rights.with_reach(rights.of_offer(&wanted, &Terms::until(grant.expires_at))?)?;
     if lacks_second_person {
         let entitled = change.entitlement(tenant)?;
@@ -110,8 +149,5 @@ pub(crate) fn check_redemption(change: &Change<'_>, approval: &Approval, grant: 
     if checked.is_ok() && own_rules::can_act_as(rights, &author.principal, &grant.principal) {
         checked = own_rules::check_offered(rights, &entitled.issuer, grant);
     }
-    advise(
-        checked,
-        &format!("that principal wrote the offer {}, so ask an administrator to update it", offer.id),
-    )
+    blame_author(checked, offer)
 }

@@ -110,6 +110,20 @@ pub(super) fn check_acting_as<'s>(
     refuse(escapes(rights, &rules, owner, grants)?.first(), &issuer.principal, owner)
 }
 
+/// Returns the permissions of the grant with which the issuer would escape a rule.
+pub(super) fn escaping<'s>(
+    rights: Rights<'s>,
+    issuer: &'s Issuer,
+    grant: &'s Grant,
+) -> Result<Vec<Permission>, Rejection> {
+    if issuer.administrator || issuer.tenant != *rights.tenant {
+        return Ok(Vec::new());
+    }
+    let found =
+        escapes(rights, &bindings(rights, &issuer.principal)?, &grant.principal, std::iter::once(grant))?;
+    Ok(found.into_iter().map(|Escape(_, permission)| permission).collect())
+}
+
 /// Checks that a grant from an offer, which the issuer could use, widens none of the issuer's exemptions.
 pub(super) fn check_offered<'s>(rights: Rights<'s>, issuer: &'s Issuer, grant: &'s Grant) -> Check {
     if issuer.administrator || issuer.tenant != *rights.tenant || !checks_own_gains(rights.state) {
@@ -131,9 +145,8 @@ pub(crate) fn bind_impersonator(state: &State, key: &ApiKey) -> bool {
     let Some(by) = by else { return true };
     let steps = Steps::default();
     let rights = Rights { state, tenant: &key.tenant, steps: &steps };
-    let grants = rights.grants_of(&key.principal).filter(|grant| key.counts_grant(&grant.id, &grant.role));
     bindings(rights, &by.principal)
-        .and_then(|rules| escapes(rights, &rules, &key.principal, grants))
+        .and_then(|rules| escapes(rights, &rules, &key.principal, rights.grants_for(key)))
         .is_ok_and(|found| found.is_empty())
 }
 

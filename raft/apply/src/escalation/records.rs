@@ -17,9 +17,9 @@ use only1mcp_domain::time::TimestampMs;
 use super::entitlement::{Entitlement, Recipient, advise};
 use super::rights::{Right, Rights, Source};
 use super::terms::Terms;
-use super::{credentials, offers, own_rules, rule_inputs, scopes};
+use super::{credentials, disabling, offers, own_rules, rule_inputs, scopes};
 use crate::change::Change;
-use crate::escalation::entitlement::{checks_delegation, checks_own_gains};
+use crate::escalation::entitlement::{checks_delegation, checks_own_gains, follows_holders};
 use crate::escalation::issuer::{is_issuer, key_of};
 use crate::operator_limits;
 use crate::records::Kind;
@@ -69,7 +69,10 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
         R::Upstream(one) => match (before(change, one), after(change, one)) {
             (old, Some(new)) => {
                 operator_limits::check_price_names(change, old, new)?;
-                old.map_or(Ok(()), |old| scopes::check_upstream(change, old, new))
+                old.map_or_else(
+                    || scopes::check_new_upstream(change, new),
+                    |old| scopes::check_upstream(change, old, new),
+                )
             }
             (Some(old), None) => rule_inputs::check_removed(change, old),
             (None, None) => Ok(()),
@@ -97,7 +100,7 @@ fn deleted_role(change: &Change<'_>, old: &Role) -> Check {
 }
 
 /// SCIM writes records too, on the authority of its provider's record.
-fn is_by_request(change: &Change<'_>) -> bool {
+pub(super) fn is_by_request(change: &Change<'_>) -> bool {
     change.checks_escalation() && matches!(change.entry.command, Command::Record(_) | Command::Change(_))
 }
 
@@ -258,10 +261,19 @@ fn principal(change: &Change<'_>, new: &Principal) -> Check {
         return Ok(());
     }
     let mut given = change.rights(&new.tenant).of_principal(&new.id)?;
-    if old.enabled {
+    if old.enabled || disabling::is_undone_by(&entitled, old) {
         given.retain(|right| right.terms.projects.is_some());
         given.iter_mut().for_each(|right| right.terms.limit_to_projects(&joined));
         given.retain(|right| right.terms.projects.as_ref().is_some_and(|projects| !projects.is_empty()));
+    } else if follows_holders(change.state) {
+        return entitled.check(&[], &given, Recipient::Other).map_err(|rejection| match rejection {
+            Rejection::Escalation { permission } | Rejection::BeyondEntitlement { permission, .. } => {
+                let problem =
+                    format!("enabling {} gives it back, and somebody with more rights disabled them", new.id);
+                Rejection::BeyondEntitlement { permission, problem }
+            }
+            other => other,
+        });
     }
     entitled.check(&[], &given, Recipient::Other)
 }

@@ -8,7 +8,8 @@ use only1mcp_domain::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::{of_tenant, role};
 use only1mcp_domain::model::{
-    AccessOffer, Approvers, ConditionsMet, Glob, Grant, InspectionAction, Permission, Upstream,
+    AccessOffer, ApiKey, Approvers, ConditionsMet, Glob, Grant, InspectionAction, KeptRights, Permission,
+    Upstream,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::holdings::{Holdings, is_past};
@@ -47,7 +48,16 @@ pub(super) enum Source<'s> {
     Provisioning(&'s RecordId),
 }
 
-impl Source<'_> {
+impl<'s> Source<'s> {
+    /// The offer, rule, review or provider whose use gives the permissions.
+    pub(super) fn used_record(self) -> Option<&'s str> {
+        match self {
+            Self::BreakGlass(id) | Self::Provisioning(id) => Some(id.as_str()),
+            Self::Approver(id) => Some(id),
+            Self::Direct | Self::Exemption(_) => None,
+        }
+    }
+
     /// Continues a sentence that has named the permission.
     pub(super) fn describe(self) -> String {
         match self {
@@ -89,6 +99,18 @@ impl<'s> Right<'s> {
     /// Returns this right as a member of `member`'s role reaches it.
     fn reached_by(self, member: &Self, source: Source<'s>) -> Self {
         Self { source, access: member.access.clone().and_access_of(&member.terms), ..self }
+    }
+
+    pub(super) fn includes(&self, permission: &Permission) -> bool {
+        self.permissions.has(permission) || self.permissions.has_wider(permission)
+    }
+
+    /// Returns what a key can use of this right of a withheld grant.
+    pub(super) fn kept_part(self, grant: &Grant, kept: &[KeptRights]) -> Option<Self> {
+        let kept = KeptRights::find(kept, &grant.id, self.role?)?;
+        let permissions =
+            Holdings::default().with(kept.permissions.iter().filter(|one| self.includes(one)).cloned());
+        Some(Self { permissions, role: self.role.filter(|_| kept.is_member), ..self })
     }
 
     pub(super) fn weight(&self) -> usize {
@@ -208,8 +230,33 @@ impl<'s> Rights<'s> {
         Ok(rights)
     }
 
+    /// Returns what a key can use of one of its owner's grants.
+    pub(super) fn of_key_by(self, key: &ApiKey, grant: &'s Grant) -> Found<'s> {
+        let rights = self.of_grant(grant, None)?;
+        if key.counts_grant(&grant.id, &grant.role) {
+            return Ok(rights);
+        }
+        Ok(rights.into_iter().filter_map(|right| right.kept_part(grant, key.kept())).collect())
+    }
+
+    /// Returns the rights of a key, without those that it can reach.
+    pub(super) fn of_key(self, key: &'s ApiKey) -> Found<'s> {
+        let mut rights = Vec::new();
+        for grant in self.grants_of(&key.principal) {
+            rights.extend(self.of_key_by(key, grant)?);
+        }
+        Ok(rights)
+    }
+
+    /// The grants that count for the key, in full or in part.
+    pub(super) fn grants_for(self, key: &'s ApiKey) -> impl Iterator<Item = &'s Grant> {
+        self.grants_of(&key.principal).filter(move |grant| {
+            key.counts_grant(&grant.id, &grant.role) || key.kept().iter().any(|kept| kept.grant == grant.id)
+        })
+    }
+
     /// Returns what records give to the principal by naming it.
-    fn by_name(self, principal: &PrincipalId) -> Found<'s> {
+    pub(super) fn by_name(self, principal: &PrincipalId) -> Found<'s> {
         let (plain, mut rights) = (&self.state.plain, Vec::new());
         let always = Right::new([], Terms::default(), Source::Direct);
         let is_named = |named: &Approvers| {

@@ -1,12 +1,14 @@
 //! Rights and rules can be limited to an environment or a virtual server. Moving tools into or out of one changes who
 //! can call them, although no role changes. Feature level 26.
 
+use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{CallConditions, Environment, Glob, Permission, Upstream, VirtualServer};
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::query::model_names::{second_names, shared_name};
 
-use super::entitlement::{Recipient, advise};
+use super::entitlement::{Recipient, advise, follows_holders};
 use super::rights::{Right, Source};
 use super::rule_inputs;
 use super::terms::Terms;
@@ -16,8 +18,29 @@ use crate::validate::Check;
 /// The environment before and after a change.
 type Move = (Environment, Environment);
 
+/// A new upstream takes the calls of a shared one with its id, and of a provider with one of its models' names. That is
+/// as good as changing that one's URL.
+pub(super) fn check_new_upstream(change: &Change<'_>, new: &Upstream) -> Check {
+    let state = change.judged_by();
+    if !follows_holders(change.state) {
+        return Ok(());
+    }
+    let shared = upstream_in(state, &new.tenant, &new.id);
+    let taken = shared.map(|_| format!("{} is the id of a shared upstream", new.id));
+    let taken =
+        taken.or_else(|| Some(format!("another provider has the model {}", shared_name(state, new)?)));
+    let Some(taken) = taken else { return Ok(()) };
+    if change.entitlement(&new.tenant)?.allows(&Permission::ServerModify) {
+        return shared.map_or(Ok(()), |shared| check_upstream(change, shared, new));
+    }
+    let problem =
+        format!("{taken}, whose calls could go to this one; choose another, or ask an administrator");
+    Err(Rejection::BeyondEntitlement { permission: Permission::ServerModify.text(), problem })
+}
+
 pub(super) fn check_upstream(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
     check_models(change, old, new)?;
+    check_second_names(change, old, new)?;
     let items = format!("{}__*", new.id);
     let calls = match Glob::new(&items) {
         Ok(items) if new.is_model_provider() => provider_calls(items),
@@ -64,6 +87,19 @@ fn check_models(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
         }
     }
     Ok(())
+}
+
+fn check_second_names(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
+    if !follows_holders(change.state) || change.entitlement(&new.tenant)?.is_administrator() {
+        return Ok(());
+    }
+    let Some(found) = second_names(change.state, old, new).into_iter().next() else { return Ok(()) };
+    Err(Rejection::BeyondEntitlement {
+        permission: format!("ModelUse({}__*)", new.id),
+        problem: format!(
+            "{found}, and rules match names; add a model alias instead, or ask an administrator"
+        ),
+    })
 }
 
 pub(super) fn check_project(change: &Change<'_>, tenant: &TenantId, moved: Move) -> Check {

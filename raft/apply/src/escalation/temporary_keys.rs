@@ -10,12 +10,13 @@ use only1mcp_domain::model::{ApiKey, Grant, Principal, Role};
 use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::state::Versioned;
 
-use super::entitlement::Entitlement;
+use super::entitlement::{Entitlement, Recipient, follows_holders};
+use super::own_rules;
 use super::withheld::key_event;
 use crate::change::Change;
 use crate::escalation::entitlement::checks_delegation;
 
-type Records<I, V> = OrdMap<(TenantId, I), Versioned<V>>;
+pub(super) type Records<I, V> = OrdMap<(TenantId, I), Versioned<V>>;
 
 /// Revokes the keys with a final date whose issuers the entry has left unable to issue them.
 pub(crate) fn follow_issuers(
@@ -59,7 +60,7 @@ pub(crate) fn follow_issuers(
 }
 
 /// The old values of the records that were changed or deleted.
-fn replaced<'s, I: Ord, V: PartialEq>(
+pub(super) fn replaced<'s, I: Ord, V: PartialEq>(
     before: &'s Records<I, V>,
     after: &'s Records<I, V>,
 ) -> impl Iterator<Item = &'s V> {
@@ -71,9 +72,15 @@ fn replaced<'s, I: Ord, V: PartialEq>(
 
 fn could_issue(change: &Change<'_>, key: &ApiKey) -> bool {
     let rights = change.rights(&key.tenant);
-    key.issuer().is_none_or(|issuer| {
-        Entitlement::of(issuer, rights)
-            .and_then(|entitled| entitled.covers(rights, &key.principal, key.renewable_until()))
-            .is_ok()
-    })
+    let check = |issuer| {
+        let entitled = Entitlement::of(issuer, rights)?;
+        if !follows_holders(change.state) {
+            return entitled.covers(rights, &key.principal, key.renewable_until());
+        }
+        let mut given = rights.of_key(key)?;
+        given.iter_mut().for_each(|right| right.end_at(key.renewable_until()));
+        entitled.check(&[], &given, Recipient::Other)?;
+        own_rules::check_acting_as(rights, &entitled.issuer, &key.principal, rights.grants_for(key))
+    };
+    key.issuer().is_none_or(|issuer| check(issuer).is_ok())
 }

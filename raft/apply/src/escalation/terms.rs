@@ -80,6 +80,11 @@ impl<'s> Terms<'s> {
         Self { requests_per_hour: Some(0), cost_daily_pico_usd: Some(0), ..self }
     }
 
+    /// The hourly request limit and the daily cost limit.
+    pub(super) fn limits(&self) -> (Option<u32>, Option<i128>) {
+        (self.requests_per_hour, self.cost_daily_pico_usd)
+    }
+
     /// Whether an administrative request, which names no project and no virtual server, can use the right.
     pub(super) fn allow_administration(&self) -> bool {
         self.projects.is_none() && self.servers.is_none()

@@ -1,5 +1,5 @@
-//! Whoever issued a key has seen its secret, and would gain every role that its owner gets later. So a new grant counts
-//! for such a key only if the issuer could have given it. The key keeps working for everything else.
+//! Withholds grants from issued keys. Up to feature level 35, a new grant counts for such a key only if its issuer could
+//! have given all of it. From then on, `later_rights.rs` decides.
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
@@ -13,7 +13,7 @@ use super::entitlement::{Entitlement, Recipient};
 use super::own_rules;
 use crate::activity_event::{detail, event_by_node};
 use crate::change::Change;
-use crate::escalation::entitlement::checks_delegation;
+use crate::escalation::entitlement::{checks_delegation, follows_holders};
 use crate::escalation::issuer::issuer_name;
 use crate::records::fits_row;
 use crate::validate::Check;
@@ -30,7 +30,10 @@ pub(crate) fn follow_grants(change: &mut Change<'_>, before: &OrdMap<(TenantId, 
             DiffItem::Remove(_, old) => (Some(&old.value), None),
             DiffItem::Update { old: (_, old), new: (_, new) } => (Some(&old.value), Some(&new.value)),
         };
-        if old.map(|old| (&old.principal, &old.role)) != new.map(|new| (&new.principal, &new.role)) {
+        if follows_holders(change.state) {
+            let left = old.filter(|old| new.is_none_or(|new| new.principal != old.principal));
+            left.into_iter().for_each(|grant| forget(change, grant));
+        } else if old.map(|old| (&old.principal, &old.role)) != new.map(|new| (&new.principal, &new.role)) {
             old.into_iter().for_each(|grant| forget(change, grant));
             new.into_iter().for_each(|grant| withhold(change, grant));
         }
@@ -46,31 +49,36 @@ fn forget(change: &mut Change<'_>, grant: &Grant) {
     for mut key in
         issued_keys(change, grant).into_iter().filter(|key| key.withheld_grants().contains(&grant.id))
     {
-        key.terms.iter_mut().for_each(|terms| terms.withheld_grants.retain(|id| *id != grant.id));
+        key.terms.iter_mut().for_each(|terms| terms.set_withheld(&grant.id, None));
         change.put(key);
         change.policy_changed(Some(&grant.tenant));
     }
 }
 
+/// An approver has allowed this one tool to whoever asked for it, usually with that very key.
+pub(super) fn is_approved_tool(grant: &Grant) -> bool {
+    [grant.id.as_str(), grant.role.as_str()].iter().all(|id| id.starts_with(Approval::MADE_ID_PREFIX))
+}
+
 fn withhold(change: &mut Change<'_>, grant: &Grant) {
-    // An approver has allowed this one tool to whoever asked for it, usually with that very key.
-    if [grant.id.as_str(), grant.role.as_str()].iter().all(|id| id.starts_with(Approval::MADE_ID_PREFIX)) {
-        return;
-    }
-    for key in issued_keys(change, grant) {
-        if key.issuer().is_none_or(|issuer| could_give(change, issuer, &key, grant).is_ok()) {
-            continue;
+    for key in issued_keys(change, grant).into_iter().filter(|_| !is_approved_tool(grant)) {
+        if key.issuer().is_some_and(|issuer| could_give(change, issuer, &key, grant).is_err()) {
+            let mut limited = key.clone();
+            limited.terms.iter_mut().for_each(|terms| terms.withheld_grants.push(grant.id.clone()));
+            store(change, key, limited, &grant.id);
         }
-        let mut limited = key.clone();
-        limited.terms.iter_mut().for_each(|terms| terms.withheld_grants.push(grant.id.clone()));
-        let fits = fits_row(&limited).is_ok();
-        let mut event =
-            key_event(change, &key, if fits { "api_key.withhold_grant" } else { "api_key.revoke" });
-        event.details.push(detail("grant", grant.id.as_str()));
-        change.put(if fits { limited } else { ApiKey { revoked_at: Some(change.now()), ..key } });
-        change.policy_changed(Some(&grant.tenant));
-        change.seal(&event);
     }
+}
+
+/// Stores a key from which more of a grant is withheld, or revokes it if its row would be too large.
+pub(super) fn store(change: &mut Change<'_>, old: ApiKey, limited: ApiKey, grant: &GrantId) {
+    let fits = fits_row(&limited).is_ok();
+    let mut event = key_event(change, &old, if fits { "api_key.withhold_grant" } else { "api_key.revoke" });
+    event.details.push(detail("grant", grant.as_str()));
+    let key = if fits { limited } else { ApiKey { revoked_at: Some(change.now()), ..old } };
+    change.put(key);
+    change.policy_changed(Some(&event.tenant));
+    change.seal(&event);
 }
 
 /// The event for a key that is limited or revoked because of its issuer.

@@ -7,7 +7,9 @@ use only1mcp_domain::outcome::Rejection;
 
 use crate::audit::Report;
 use crate::change::Change;
+use crate::escalation::entitlement::follows_holders;
 use crate::kinds::api_key;
+use crate::people::leak;
 use crate::validate::{ensure, invalid, text};
 
 /// A key that is spared rejects the whole evaluation, whose instance says that the key was revoked. So a revocation that
@@ -24,7 +26,11 @@ pub(super) fn revoke(
     if let Err(spared) = change.state.revocable_key(alert, &revocation.key) {
         return Err(invalid("revocation", spared.to_string()));
     }
-    let report = api_key::revoke(change, &revocation.tenant, &revocation.key)?;
+    let mut report = api_key::revoke(change, &revocation.tenant, &revocation.key)?;
+    if follows_holders(change.state) {
+        let key = api_key::owned(change, &revocation.tenant, &revocation.key)?;
+        report = leak::end_own_products(change, &key, report);
+    }
     Ok(report
         .severity(Severity::Warning)
         .detail("alert", format!("{}/{}", alert.tenant, alert.id))

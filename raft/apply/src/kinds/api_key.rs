@@ -111,7 +111,7 @@ impl Kind for ApiKey {
         };
         let key = if change.checks_escalation() { credentials::issue_key(change, &key)? } else { key };
         let parent = key.self_service.as_ref().and_then(|own| own.parent.clone());
-        let key = with_first_key(change.state, parent.as_ref(), key);
+        let key = with_origin(change, parent.as_ref(), key);
         check_capacity(change, &key, None).map(|()| key)
     }
 
@@ -175,7 +175,7 @@ pub(crate) fn rotate(
     records::check(change.state, &new, None, &())?;
     let (new, replaced) =
         if change.checks_escalation() { rotation::succeed(change, &old, new)? } else { (new, Vec::new()) };
-    let new = with_first_key(change.state, Some(&old.id), new);
+    let new = with_origin(change, Some(&old.id), new);
     let ends = overlap_until.max(now);
     let ending = ApiKey { revoked_at: Some(old.revoked_at.map_or(ends, |at| at.min(ends))), ..old.clone() };
     let level = change.state.feature_level();
@@ -194,16 +194,17 @@ pub(crate) fn rotate(
     Ok(report)
 }
 
-/// Keeps a key in the budgets of the one that it replaces, or that created it. INVARIANT: P1
-fn with_first_key(state: &State, source: Option<&ApiKeyId>, key: ApiKey) -> ApiKey {
+/// Records which key got the secret. It stays in the budgets of `source`, which it replaces or was created with.
+/// INVARIANT: P1
+fn with_origin(change: &Change<'_>, source: Option<&ApiKeyId>, key: ApiKey) -> ApiKey {
+    let state = &*change.state;
     if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY {
         return key;
     }
     let first_key = source.and_then(|id| state.first_key(&key.tenant, id)).cloned();
-    ApiKey {
-        terms: KeyTerms { first_key, ..key.terms.as_deref().cloned().unwrap_or_default() }.boxed(),
-        ..key
-    }
+    let made_with = state.lineage(&change.actor().key);
+    let terms = KeyTerms { first_key, made_with, ..key.terms.as_deref().cloned().unwrap_or_default() };
+    ApiKey { terms: terms.boxed(), ..key }
 }
 
 pub(crate) fn revoke(

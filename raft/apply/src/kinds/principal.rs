@@ -17,6 +17,7 @@ use crate::audit::Report;
 use crate::authority::{Required, check_needed};
 use crate::change::Change;
 use crate::describe::texts_by_name;
+use crate::escalation::disabling;
 use crate::json::Object;
 use crate::kinds::tenant::not_found;
 use crate::kinds::{api_key, attribution};
@@ -135,6 +136,7 @@ impl Kind for Principal {
             let keys = ending::end_sessions(change, (&self.tenant, &self.id));
             report = report.detail("ended_logins", keys.to_string());
         }
+        disabling::record(change, self, old);
         Ok(report
             .personal(SlotPart::Before, old.and_then(|old| old.personal.as_ref()))
             .personal(SlotPart::After, self.personal.as_ref()))
@@ -183,14 +185,15 @@ fn check_budgets(state: &State, new: &Principal) -> Check {
     })
 }
 
-/// Whether a first login can claim the record by its email address.
+/// Whether a first login can claim the record by its email address. From feature level 36, the proposer's check of a new
+/// address is enough.
 fn can_be_claimed(state: &State, person: &Principal) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE
+    (limits::FEATURE_LEVEL_PEOPLE..limits::FEATURE_LEVEL_TRANSPARENCY).contains(&state.feature_level())
         && person.kind == PrincipalKind::Person
         && of_tenant(&state.plain.providers, &person.tenant).any(|provider| {
             !provider.mail_domains.is_empty() && (provider.enabled || ending::is_supported(state))
         })
-        && state.has_never_logged_in(&person.tenant, &person.id)
+        && state.can_be_adopted(&person.tenant, &person.id)
 }
 
 /// Deletes the grants and keys of a deleted principal, and lists them in the report.

@@ -82,7 +82,8 @@ pub(crate) fn end_sessions(change: &mut Change<'_>, person: PersonRef<'_>) -> us
 pub(super) fn end_invitation(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
     let old = change.state.credential(tenant, id);
     if !old.invitation.is_empty() {
-        change.put(Credential { invitation: String::new(), version: old.version.saturating_add(1), ..old });
+        let version = old.version.saturating_add(1);
+        change.put(Credential { invitation: String::new(), open_invitation: None, version, ..old });
     }
 }
 

@@ -5,7 +5,9 @@ use only1mcp_domain::audit::{EventKind, Severity};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{ApiKey, Link, Login, NewLogin, PrincipalKind, Protocol, Provider, Renewal};
+use only1mcp_domain::model::{
+    ApiKey, KeyTerms, Link, Login, NewLogin, PrincipalKind, Protocol, Provider, Renewal,
+};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 
@@ -43,7 +45,11 @@ pub(crate) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, 
     } else {
         report.detail("tools", key.tools.iter().map(|tools| tools.as_str()).collect::<Vec<_>>().join(" "))
     };
-    let key = ApiKey { login: Some(Box::new(login)), ..key.clone() };
+    let invitation = change.state.credential(tenant, person).accepted_invitation;
+    let invitation = invitation.filter(|_| provider.protocol() == Protocol::Password);
+    let made_with = change.state.lineage(invitation.iter().flat_map(|one| &one.made_with));
+    let terms = KeyTerms { made_with, ..KeyTerms::default() }.boxed().or_else(|| key.terms.clone());
+    let key = ApiKey { login: Some(Box::new(login)), terms, ..key.clone() };
     records::check(change.state, &key, None, &())?;
     change.put(key);
     change.policy_changed(Some(tenant));
@@ -171,7 +177,7 @@ fn is_enabled(state: &State, tenant: &TenantId, person: &PrincipalId) -> Result<
 }
 
 /// Ensures that the link belongs to the user. At the first login it is bound to a new principal, or to a pre-created
-/// one that has never logged in.
+/// one that has never logged in at a provider.
 fn settle_link(
     change: &mut Change<'_>,
     NewLogin { link: id, person, key, .. }: &NewLogin,
@@ -221,10 +227,9 @@ fn settle_link(
         }
         (None, None) => {
             let expected = principal::find(change.state, tenant, owner)?.value.kind == PrincipalKind::Person;
-            let has_never_logged_in = change.state.has_never_logged_in(tenant, owner);
             let is_provisioned = change.state.is_provisioned_by(provider, owner);
             ensure(
-                expected && (has_never_logged_in || is_provisioned),
+                expected && (change.state.can_be_adopted(tenant, owner) || is_provisioned),
                 "principal",
                 "is nobody who is expected",
             )?;

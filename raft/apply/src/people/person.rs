@@ -43,7 +43,7 @@ pub(super) fn update_profile(
 }
 
 /// Changes the fields of a subject that feature level 26 adds. Does nothing below that level.
-pub(super) fn update_subject(
+pub(crate) fn update_subject(
     change: &mut Change<'_>,
     (tenant, id): (&TenantId, &PrincipalId),
     update: impl FnOnce(&mut Subject),

@@ -5,7 +5,8 @@
 use only1mcp_domain::audit::{EventKind, Severity};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    ApiKey, AuthStep, Confidential, Counter, Credential, Login, Method, Proof, Reset, StoredSecrets,
+    ApiKey, AuthStep, Confidential, Counter, Credential, Invitation, Login, Method, Proof, Reset,
+    StoredSecrets,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
@@ -14,6 +15,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::escalation::credentials;
 use crate::escalation::credentials::check_inviter;
+use crate::escalation::entitlement::follows_holders;
 use crate::kinds::api_key;
 use crate::people::login::belongs_to_company;
 use crate::people::{login, person, run_as};
@@ -66,6 +68,7 @@ pub(crate) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<Report, Re
             )?;
             check_inviter(change.state, tenant, principal)?;
             credential.invitation.clear();
+            credential.accepted_invitation = credential.open_invitation.take();
             report = person::revoke(change, (tenant, principal), comes_from_login, report);
         }
         AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
@@ -144,16 +147,17 @@ fn count(credential: &mut Credential, counter: Option<Counter>, now: TimestampMs
 }
 
 pub(crate) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<Report, Rejection> {
-    let Reset { tenant, principal, factors, invitation } = reset;
+    let Reset { tenant, principal, factors, invitation, address, is_unseen } = reset;
     person::ensure_supported(change.state, tenant)?;
     person::find(change.state, tenant, principal)?;
-    // Lifting a lock gives nobody a credential.
-    if change.checks_escalation() && !*factors && invitation.is_none() {
+    let old = change.state.credential(tenant, principal);
+    let is_unseen = *is_unseen && follows_holders(change.state) && old.is_confirmed(address);
+    // Lifting a lock gives nobody a credential, and neither does a link that only its person gets.
+    if change.checks_escalation() && !*factors && (invitation.is_none() || is_unseen) {
         run_as::refuse(change)?;
     } else {
         api_key::may_act_as(change, tenant, principal)?;
     }
-    let old = change.state.credential(tenant, principal);
     let is_own = (&change.actor().tenant, &change.actor().principal) == (tenant, principal);
     let guards = *factors || old.has_second_factor();
     ensure(!(is_own && guards), "principal", "is yourself: another administrator must do that")?;
@@ -163,7 +167,7 @@ pub(crate) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<Report, Re
     new.version = new.version.saturating_add(1);
     if *factors {
         new.methods.retain(|name| name == Method::Password.name() && invitation.is_none());
-        new.invitation.clear();
+        (new.invitation, new.open_invitation) = Default::default();
     }
     if new.methods.is_empty() {
         new.secrets = Confidential::default();
@@ -172,7 +176,13 @@ pub(crate) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<Report, Re
         let problem = "logs in at the company's provider, and a password here would outlast its leaving";
         ensure(!belongs_to_company(change.state, tenant, principal), "principal", problem)?;
         (new.invitation, new.invited_at_ms) = (hash.to_string(), change.now().0);
-        new.issued_by = credentials::inviter(change, tenant, principal);
+        if !is_unseen {
+            new.issued_by = credentials::inviter(change, tenant, principal);
+        }
+        new.open_invitation = follows_holders(change.state).then(|| {
+            let made_with = change.state.lineage(change.actor().key.iter().filter(|_| !is_unseen));
+            Box::new(Invitation { address: address.clone(), is_unseen, made_with, created_at: change.now() })
+        });
         new.issued_by.iter().try_for_each(|_| fits_row(&new))?;
     }
     let level = change.state.feature_level();

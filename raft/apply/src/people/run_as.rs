@@ -9,7 +9,8 @@ use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::state::State;
 
 use crate::change::Change;
-use crate::escalation::own_rules;
+use crate::escalation::entitlement::follows_holders;
+use crate::escalation::{credentials, own_rules};
 use crate::people::person;
 use crate::validate::{Check, ensure, stated_reason};
 
@@ -49,7 +50,11 @@ pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
         let needed =
             if by.tenant == key.tenant { Permission::UserImpersonate } else { Permission::GlobalAdmin };
         let caller = CallerId { tenant: &by.tenant, principal: &by.principal, key: None };
-        let gained = Holdings::in_prospect(state, &key.tenant, &key.principal, now);
+        let gained = if follows_holders(state) {
+            credentials::permissions_of(state, key)
+        } else {
+            Holdings::in_prospect(state, &key.tenant, &key.principal, now)
+        };
         // A permanent administrator's key records no issuer.
         let is_administrator = key.issuer().is_none() && held.has(&Permission::GlobalAdmin);
         state.check_caller(caller, now).is_ok()

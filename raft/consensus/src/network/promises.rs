@@ -5,16 +5,38 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use tokio::time::{Duration, Instant};
 
 #[derive(Default)]
 pub struct Promises {
     peers: Mutex<BTreeMap<u64, u64>>,
+    /// When a peer last answered that its calls to this node fail, unless it has answered otherwise since.
+    unable_to_call: Mutex<BTreeMap<u64, Instant>>,
 }
 
 impl Promises {
     /// Records a peer's promise. Must be called before Raft counts the acknowledgement.
     pub fn record(&self, peer: u64, promise_ms: u64) {
         self.peers.lock().insert(peer, promise_ms);
+    }
+
+    pub fn record_calls(&self, peer: u64, do_fail: bool) {
+        let mut unable = self.unable_to_call.lock();
+        if do_fail {
+            unable.insert(peer, Instant::now())
+        } else {
+            unable.remove(&peer)
+        };
+    }
+
+    /// Returns the peers that have said so within this time.
+    pub fn unable_to_call(&self, within: Duration) -> Vec<u64> {
+        self.unable_to_call
+            .lock()
+            .iter()
+            .filter(|(_, at)| at.elapsed() < within)
+            .map(|(peer, _)| *peer)
+            .collect()
     }
 
     /// Returns the shortest promise among `voters` and `own_ms`. A voter that never acknowledged anything promised

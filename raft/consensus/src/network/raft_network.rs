@@ -156,6 +156,7 @@ impl RaftPeer {
         let log_was_cut =
             matches!(&answer.result, Some(append_entries_response::Result::Conflict(c)) if c.log_was_cut);
         self.promises.record(self.to, answer.promise_ms);
+        self.promises.record_calls(self.to, answer.leader_unreachable);
         let answer = append_response(answer)?;
         match &answer {
             AppendEntriesResponse::Success => self.acked.record(self.to, vote, last),

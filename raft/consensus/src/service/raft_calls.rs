@@ -12,7 +12,7 @@ use openraft::async_runtime::WatchReceiver as _;
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
 };
-use tokio::time::Instant;
+use tokio::time::{Duration, Instant};
 use tonic::{Status, Streaming};
 
 use crate::convert::{self, Malformed};
@@ -85,7 +85,13 @@ impl RaftCalls {
         if !matches!(answer, Answer::HigherVote(_)) {
             self.leader_contact.record(Instant::now());
         }
-        Ok(peer::AppendEntriesResponse { result: Some(answer), promise_ms: self.promise_ms })
+        let election = Duration::from_millis(self.promise_ms);
+        let leader_unreachable = self.leader_contact.calls.is_unreachable(NodeId(request.from), election);
+        Ok(peer::AppendEntriesResponse {
+            result: Some(answer),
+            promise_ms: self.promise_ms,
+            leader_unreachable,
+        })
     }
 
     /// A node that lost its vote could help a deposed leader to commit. One that was overwritten keeps its data.

@@ -188,7 +188,7 @@ async fn a_new_leader_finishes_an_interrupted_removal() {
     for id in 2..=4 {
         world.join(id).await;
     }
-    let remove = |node| Command::RemoveNode { node: NodeId(node), lose_journal: true };
+    let remove = |node| Command::RemoveNode { node: NodeId(node), lose_journal: true, voters: 0 };
     world.command(1, remove(4), Via::ApiKey).await;
     wait_for_members(&world, 1, &[1, 2, 3]).await;
     world.tick(2).await;

@@ -18,7 +18,7 @@ fn acme() -> TenantId {
 
 fn home(person: &str) -> HomeId {
     let owner = Some((TenantId::system(), PrincipalId::new(person).unwrap()));
-    HomeId { owner, tenant: TenantId::system(), upstream: UpstreamId::new("memory").unwrap() }
+    HomeId { owner, tenant: TenantId::system(), upstream: UpstreamId::new("memory").unwrap(), issuer: None }
 }
 
 fn sandbox() -> Option<Box<Sandbox>> {
@@ -49,7 +49,7 @@ pub async fn add(world: &mut World) {
         let claim = ClaimHome { home, generation, directory };
         world.command(1, Command::ClaimHome(Box::new(claim)), Via::Node(NodeId(1))).await;
     }
-    let HomeId { owner, tenant, upstream } = deleted;
+    let HomeId { owner, tenant, upstream, .. } = deleted;
     let delete = DeleteHomes { tenant, upstream, owner, node: None };
     world.command(1, Command::DeleteHomes(Box::new(delete)), Via::ApiKey).await;
 }

@@ -179,6 +179,8 @@ pub async fn add_people(world: &mut World) {
             principal: person.clone(),
             factors: true,
             invitation,
+            address: String::new(),
+            is_unseen: false,
         }),
         Command::Record(RecordCommand::CreateApiKey(run_as)),
     ] {

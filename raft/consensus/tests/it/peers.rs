@@ -88,7 +88,9 @@ async fn only_members_are_served_and_only_under_their_id() {
     let answer = channel(&world, 1, &name(2)).status(status).await.unwrap().into_inner();
     assert_eq!((answer.node, answer.state_digest.len()), (1, 32));
     world.handle(1).remove(NodeId(2), soon()).await.unwrap();
-    world.command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true }, Via::ApiKey).await;
+    world
+        .command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 }, Via::ApiKey)
+        .await;
     let refused = channel(&world, 1, &name(2)).status(status).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied);
 }
@@ -128,7 +130,9 @@ async fn every_request_of_an_append_stream_is_authorized() {
     }
     let mut appends = open_appends(&world).await;
     world.handle(1).remove(NodeId(2), soon()).await.unwrap();
-    world.command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true }, Via::ApiKey).await;
+    world
+        .command(1, Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 }, Via::ApiKey)
+        .await;
     assert_eq!(is_answered(&mut appends, outdated_append(2, 1)).await, Err(Code::PermissionDenied));
 }
 

@@ -400,7 +400,7 @@ impl World {
 
     /// Removes a node permanently, and gives up what its journal held.
     pub async fn remove_node(&mut self, at: u64, id: u64) {
-        let remove = Command::RemoveNode { node: NodeId(id), lose_journal: true };
+        let remove = Command::RemoveNode { node: NodeId(id), lose_journal: true, voters: 0 };
         self.command(at, remove, Via::ApiKey).await;
         self.handle(at).remove(NodeId(id), soon()).await.unwrap();
     }

@@ -160,7 +160,8 @@ impl ConditionalAllow<'_> {
         for grant in self.caller.grants() {
             for path in &grant.reach.paths {
                 let failures = || grant.failures(&self.hoped).with(path.failures(&self.hoped));
-                let is_named = path.reaches().is_some_and(|role| rule.allowed_roles.contains(role));
+                let is_named =
+                    self.caller.role_by(grant, path).is_some_and(|role| rule.allowed_roles.contains(role));
                 if is_named && grant.waive(failures()).0.is_empty() {
                     let unmet = self.unmet(&grant.proof(path));
                     alternatives.push(unmet.into_iter().filter(|text| !named.contains(text)).collect());

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use crate::decide::covering_paths::CachedPath;
 use crate::decide::guard::{Environments, Facts, Failures, ItemTarget, names_one};
 use crate::decide::index::Hashed;
-use crate::decide::permissions::HashedAction;
+use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
@@ -34,8 +34,8 @@ use crate::decide::uri::ambiguity;
 use crate::decide::{
     Action, CompiledPolicy, Decision, Denial, Evidence, ItemClass, Reason, Request, RolePath,
 };
-use crate::ids::{ProjectId, RuleId};
-use crate::model::{ApiKey, InspectionRule, Permission};
+use crate::ids::{ProjectId, RoleId, RuleId};
+use crate::model::{ApiKey, InspectionRule, KeptRights, Permission};
 use crate::standing;
 
 /// A denial without the policy revision.
@@ -232,7 +232,31 @@ struct ChosenPath {
 impl<'p> IdentifiedCaller<'p> {
     /// The grants that can allow something.
     pub(super) fn grants(&self) -> impl Iterator<Item = &'p CompiledGrant> {
-        self.principal.grants.iter().filter(|grant| self.counts(grant))
+        let is_kept = |grant: &CompiledGrant| self.kept().iter().any(|kept| kept.grant == grant.id);
+        self.principal.grants.iter().filter(move |grant| self.counts(grant) || is_kept(grant))
+    }
+
+    fn kept(&self) -> &'p [KeptRights] {
+        self.key.map(ApiKey::kept).unwrap_or_default()
+    }
+
+    /// Returns the role that the path leads to, if the key counts as a member of it.
+    pub(super) fn role_by<'r>(&self, grant: &CompiledGrant, path: &'r InheritancePath) -> Option<&'r RoleId> {
+        let is_kept =
+            |role| KeptRights::find(self.kept(), &grant.id, role).is_some_and(|kept| kept.is_member);
+        path.reaches().filter(|role| self.counts(grant) || is_kept(*role))
+    }
+
+    /// Explains a refusal if one of the grants that would have `helped` is withheld from the key.
+    pub(super) fn withheld(&self, helped: impl Fn(&CompiledGrant) -> bool) -> Option<String> {
+        let key = self.key?;
+        let mut withheld =
+            self.principal.grants.iter().filter(|grant| key.withheld_grants().contains(&grant.id));
+        let (issuer, role) = (&key.issuer()?.principal, &withheld.find(|grant| helped(grant))?.role);
+        Some(format!(
+            "this key was issued by {issuer}, who could not give this part of the role {role}; log in, or ask an \
+             administrator to rotate the key"
+        ))
     }
 
     fn counts(&self, grant: &CompiledGrant) -> bool {
@@ -275,18 +299,22 @@ impl<'p> IdentifiedCaller<'p> {
                 _ => {}
             }
         }
-        waived.ok_or_else(|| {
-            nearest.map_or_else(|| self.why_no_path(wanted).into(), |nearest| nearest.refusal(facts))
-        })
+        waived.ok_or_else(|| self.why_no_path(wanted, nearest.map(|nearest| nearest.refusal(facts))))
     }
 
-    fn why_no_path(&self, wanted: HashedAction<'_>) -> Reason {
-        let withheld = self.key.map(ApiKey::withheld_grants).unwrap_or_default();
+    /// A withheld grant may be the renewal of an expired one.
+    fn why_no_path(&self, wanted: HashedAction<'_>, nearest: Option<DenialDetail>) -> DenialDetail {
         let paths = || self.principal.covering_paths(wanted, self.cross_tenant);
-        if !withheld.is_empty() && paths().any(|(_, (grant, ..))| withheld.contains(&grant.id)) {
-            return Reason::KeyScope;
+        let is_withheld = |grant: &CompiledGrant| paths().any(|(_, (covering, ..))| covering.id == grant.id);
+        let may_be_withheld = nearest.as_ref().is_none_or(|nearest| nearest.reason == Reason::GrantExpired);
+        if let clause @ Some(_) = may_be_withheld.then(|| self.withheld(is_withheld)).flatten() {
+            return DenialDetail { clause, ..Reason::KeyScope.into() };
         }
-        if self.cross_tenant { Reason::CrossTenant } else { Reason::NoPermission }
+        match nearest {
+            Some(nearest) => nearest,
+            None if self.cross_tenant => Reason::CrossTenant.into(),
+            None => Reason::NoPermission.into(),
+        }
     }
 
     /// Returns every path that covers the action, and every broken one, in the order of grant and role ids.
@@ -304,9 +332,11 @@ impl<'p> IdentifiedCaller<'p> {
             Some(candidates) => candidates.next().map(|(_, candidate)| candidate),
             None => kept.next(),
         });
-        candidates
-            .filter(|(grant, ..)| self.counts(grant))
-            .map(move |(grant, path, permission)| self.assess(grant, path, permission, facts, demanded))
+        candidates.filter_map(move |(grant, path, permission)| {
+            let permission =
+                if self.counts(grant) { permission } else { Some(self.covering(grant, path, wanted)?) };
+            Some(self.assess(grant, path, permission, facts, demanded))
+        })
     }
 
     /// Returns `Failures::MFA` if a tenant requires a second factor for this request and it is missing.
@@ -316,9 +346,19 @@ impl<'p> IdentifiedCaller<'p> {
         Failures::when((here || there) && !facts.mfa, Failures::MFA)
     }
 
-    /// Returns the permission at the end of `path` that covers the action.
-    pub(super) fn covering(&self, path: &InheritancePath, wanted: HashedAction<'_>) -> Option<Permission> {
-        path.end.as_ref()?.permissions.covering(wanted, self.cross_tenant)
+    /// Returns the permission at the end of `path` that covers the action, and that the key can use.
+    pub(super) fn covering(
+        &self,
+        grant: &CompiledGrant,
+        path: &InheritancePath,
+        wanted: HashedAction<'_>,
+    ) -> Option<Permission> {
+        let held = path.end.as_ref()?.permissions.covering(wanted, self.cross_tenant)?;
+        if self.counts(grant) {
+            return Some(held);
+        }
+        let kept = KeptRights::find(self.kept(), &grant.id, path.reaches()?)?;
+        PermissionSet::new(&kept.permissions).covering(wanted, self.cross_tenant)
     }
 
     /// Finds the conditions that keep `path` from allowing the request.

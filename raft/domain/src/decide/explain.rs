@@ -57,7 +57,7 @@ fn reports(caller: &IdentifiedCaller<'_>, wanted: HashedAction<'_>, facts: &Fact
     let mut considered: Vec<PathOutcome<'_>> = Vec::new();
     for grant in caller.grants() {
         for path in &grant.reach.paths {
-            let permission = caller.covering(path, wanted);
+            let permission = caller.covering(grant, path, wanted);
             considered.push(caller.assess(grant, path, permission, facts, demanded));
         }
     }
@@ -84,8 +84,9 @@ fn summary(request: &Request<'_>, decision: &Decision) -> String {
                 permission.text()
             )
         }
-        Decision::Deny(Denial { reason, rule, path, .. }) => {
+        Decision::Deny(denial @ Denial { reason, rule, path, .. }) => {
             let because = match (rule, path) {
+                _ if *reason == Reason::KeyScope => format!(": {}", denial.ask()),
                 (Some(rule), _) => format!(" by rule {rule}"),
                 (None, Some(path)) => {
                     format!(" on the nearest path, grant {} by {}", path.grant, chain(path))

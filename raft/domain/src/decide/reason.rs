@@ -11,6 +11,9 @@ macro_rules! reasons {
         impl Reason {
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
+            /// In place of [`Reason::ask`], if a tenant's caller needs a permission in `system`.
+            pub const ASK_AN_OPERATOR: &'static str = "only the cluster's operators can do this, so ask one of them";
+
             /// The public code, as in errors, audit events and metric labels.
             pub fn code(self) -> &'static str {
                 match self { $(Self::$name => $code,)* }

@@ -28,7 +28,10 @@ pub(super) fn remedies(
         Reason::CrossTenant if request.caller_tenant.is_system() => {
             vec!["grant a role with GlobalAdmin in system; GlobalRead suffices for looking".to_owned()]
         }
-        Reason::CrossTenant => vec![format!("use a key of tenant {}", request.tenant)],
+        Reason::CrossTenant if !request.tenant.is_system() => {
+            vec![format!("use a key of tenant {}", request.tenant)]
+        }
+        Reason::CrossTenant => vec![Reason::ASK_AN_OPERATOR.to_owned()],
         Reason::ExplicitDeny => vec![format!("delete or narrow the deny rule {rule}")],
         Reason::ToolRestricted => vec![join_restriction(state, request, rule)],
         Reason::ApprovalRequired => {
@@ -57,7 +60,7 @@ pub(super) fn remedies(
         | Reason::ServerNotAllowed
         | Reason::GrantExpired
         | Reason::BrokenRule => meet_conditions(state, request, facts, denial),
-        other => vec![other.ask().to_owned()],
+        _ => vec![denial.ask().to_owned()],
     }
 }
 

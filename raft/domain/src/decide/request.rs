@@ -136,6 +136,13 @@ pub struct Denial {
     pub clause: Option<String>,
 }
 
+impl Denial {
+    /// What the caller can do about it. A key without a scope is refused for another cause, which the clause names.
+    pub fn ask(&self) -> &str {
+        self.clause.as_deref().filter(|_| self.reason == Reason::KeyScope).unwrap_or(self.reason.ask())
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Decision {
     Allow(Evidence),

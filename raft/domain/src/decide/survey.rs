@@ -44,7 +44,7 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
             let of_calls: Arc<[String]> =
                 plain.iter().cloned().chain(on_calls(state, &strict, proof)).collect();
             let counts = |permission: &&Permission| {
-                caller.covering(path, HashedAction::Administer(permission)).is_some()
+                caller.covering(grant, path, HashedAction::Administer(permission)).is_some()
             };
             found.extend(role.permissions.iter().filter(counts).map(|permission| HeldPermission {
                 permission: permission.clone(),

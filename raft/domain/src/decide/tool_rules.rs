@@ -170,9 +170,12 @@ impl IdentifiedCaller<'_> {
             return Ok(());
         }
         if let Some(roles) = &rule.roles {
-            passed.by_waiver |= self
-                .membership(roles, facts)
-                .ok_or_else(|| because(Reason::ToolRestricted, rule.when.as_ref(), facts))?;
+            passed.by_waiver |= self.membership(roles, facts).ok_or_else(|| {
+                match self.withheld(|grant| roles.iter().any(|role| grant.reach.includes(role))) {
+                    clause @ Some(_) => (Reason::KeyScope, clause),
+                    None => because(Reason::ToolRestricted, rule.when.as_ref(), facts),
+                }
+            })?;
         }
         passed.conditional.extend(rule.when.as_ref().map(|_| id.clone()));
         let is_lowest = passed.unapproved.as_ref().is_none_or(|(other, _)| id < other);
@@ -251,7 +254,7 @@ impl IdentifiedCaller<'_> {
                 let counts = |role: &&RoleId| {
                     allowed.binary_search(role).is_ok() && (!self.cross_tenant || is_built_in(role))
                 };
-                if path.reaches().filter(counts).is_none() {
+                if self.role_by(grant, path).filter(counts).is_none() {
                     continue;
                 }
                 let failures = grant.failures(facts).with(path.failures(facts));

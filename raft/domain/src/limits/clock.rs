@@ -12,3 +12,9 @@ pub const HORIZON_CATCH_UP_MS: u64 = 10;
 pub const HORIZON_WARNING_MS: u64 = 24 * 3_600_000;
 /// The rewinds of log time that are remembered. They share one row.
 pub const REWINDS_KEPT: usize = 1_024;
+/// Log time that is further ahead of the voters' clocks keeps running, but slower, until they have caught up.
+pub const CLOCK_LEAD_MS: u64 = 500;
+/// It then loses one millisecond in this many.
+pub const CLOCK_SLEW_MS: u64 = 10;
+/// A node's entries can overtake each other. A reading that is up to this much before the last one is no step back.
+pub const CLOCK_REORDER_MS: u64 = 1_000;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{Glob, Issuer, KeyTerms, KindGroup, KindInfo, Login, ReplayImpact};
+use crate::model::{Glob, Issuer, KeptRights, KeyTerms, KindGroup, KindInfo, Login, ReplayImpact};
 use crate::records::{CountBound, Keyed, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -69,15 +69,14 @@ impl ApiKey {
         !self.tools.is_empty() || self.self_service.is_some()
     }
 
-    /// Whether the key has fewer rights than its owner. It must not reach the owner's other credentials.
+    /// Whether the key was made with fewer rights than its owner has, as for a program.
     pub fn is_scoped(&self) -> bool {
         self.is_for_tools_only()
             || !self.projects.is_empty()
             || self.login.as_ref().is_some_and(|login| !login.roles.is_empty())
-            || !self.withheld_grants().is_empty()
     }
 
-    /// Whether one of the owner's grants counts for requests with this key.
+    /// Whether one of the owner's grants counts in full for requests with this key.
     pub fn counts_grant(&self, grant: &GrantId, role: &RoleId) -> bool {
         self.login.as_ref().is_none_or(|login| login.roles.is_empty() || login.roles.contains(role))
             && !self.withheld_grants().contains(grant)
@@ -85,6 +84,18 @@ impl ApiKey {
 
     pub fn withheld_grants(&self) -> &[GrantId] {
         self.terms.as_ref().map(|terms| &*terms.withheld_grants).unwrap_or_default()
+    }
+
+    pub fn kept(&self) -> &[KeptRights] {
+        self.terms.as_ref().map(|terms| &*terms.kept).unwrap_or_default()
+    }
+
+    /// The keys and logins whose requests led to this secret. Keys from before feature level 36 name only the last one.
+    pub fn made_with(&self) -> impl Iterator<Item = &ApiKeyId> {
+        let terms = self.terms.as_deref();
+        let rotated_by = terms.and_then(|terms| terms.rotated_by.as_ref()).or(self.rotated_from.as_ref());
+        let parent = self.self_service.as_ref().and_then(|own| own.parent.as_ref());
+        terms.into_iter().flat_map(|terms| &terms.made_with).chain(rotated_by).chain(parent)
     }
 
     pub fn issuer(&self) -> Option<&Issuer> {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::ids::{PrincipalId, RecordId, TenantId};
-use crate::limits;
+use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
 use crate::lookup::{Lookup, relist};
 use crate::model::{Confidential, Counter, Issuer, KindGroup, KindInfo, Method, ReplayImpact};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
+use crate::{hex, limits, secret};
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credential {
@@ -33,6 +33,22 @@ pub struct Credential {
     pub failures: BTreeMap<String, u32>,
     /// Log time. Units: milliseconds.
     pub locked_until: BTreeMap<String, u64>,
+    /// The latest invitation, until it is accepted. Feature level 36, like the next field.
+    pub open_invitation: Option<Box<Invitation>>,
+    /// The one by which the password was set.
+    pub accepted_invitation: Option<Box<Invitation>>,
+}
+
+/// Where the link of an invitation went.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Invitation {
+    /// The person's email address at the time, as [`State::login_name`] hashes it.
+    pub address: String,
+    /// The link was only mailed, so whoever asked for it has not seen it.
+    pub is_unseen: bool,
+    /// The key or login that got the link, and those that got that one's secret.
+    pub made_with: Vec<ApiKeyId>,
+    pub created_at: TimestampMs,
 }
 
 impl fmt::Debug for Credential {
@@ -57,9 +73,25 @@ impl Credential {
     pub fn is_invited(&self, now: TimestampMs) -> bool {
         !self.invitation.is_empty() && now < TimestampMs(self.invited_at_ms).plus_ms(limits::INVITATION_MS)
     }
+
+    /// Whether the password was set under this hashed address, or an administrator's invitation went there. Otherwise
+    /// somebody may have put their own in its place.
+    pub fn is_confirmed(&self, address: &String) -> bool {
+        let is_for = |invitation: &Invitation| invitation.address == *address;
+        self.accepted_invitation.as_deref().map_or(self.names.contains(address), is_for)
+            || (self.issued_by.as_ref().is_none_or(|by| by.administrator)
+                && self.open_invitation.as_deref().is_some_and(is_for))
+    }
 }
 
 impl State {
+    /// Returns the keyed hash by which a name or an email address is found.
+    pub fn login_name(&self, tenant: &TenantId, name: &str) -> String {
+        let name = format!("name\n{tenant} {}", name.trim().to_lowercase());
+        let hash = self.cluster.as_ref().map(|cluster| secret::mac(&cluster.key_hash_key, &name).0);
+        hex::prefix(&hash.unwrap_or_default(), 16)
+    }
+
     /// Returns a user's credential; an empty one if it has none.
     pub fn credential(&self, tenant: &TenantId, person: &PrincipalId) -> Credential {
         let stored = self.plain.credentials.get(&(tenant.clone(), person.into()));
@@ -75,6 +107,8 @@ impl State {
             failures: BTreeMap::new(),
             locked_until: BTreeMap::new(),
             issued_by: None,
+            open_invitation: None,
+            accepted_invitation: None,
         })
     }
 }
@@ -95,7 +129,10 @@ impl Record for Credential {
     fn size_bytes(&self) -> usize {
         let ids = texts([self.tenant.as_str(), self.id.as_str(), &self.invitation]);
         let inviter = self.issued_by.as_ref().map_or(0, |inviter| inviter.size_bytes());
-        sum([ids, inviter, self.secrets.size_bytes(), texts(self.methods.iter().chain(&self.names))])
+        let invitations = self.open_invitation.iter().chain(&self.accepted_invitation);
+        let invitations = invitations.map(|one| one.address.len() + texts(&one.made_with)).sum();
+        let names = texts(self.methods.iter().chain(&self.names));
+        sum([ids, inviter, invitations, self.secrets.size_bytes(), names])
     }
 
     fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {

@@ -12,6 +12,8 @@ pub struct HomeId {
     /// The upstream's tenant.
     pub tenant: TenantId,
     pub upstream: UpstreamId,
+    /// Set for calls with the owner's keys that this principal issued. They do not reach the owner's own data.
+    pub issuer: Option<PrincipalId>,
 }
 
 /// Where a home directory is. One that has never held data has no location.

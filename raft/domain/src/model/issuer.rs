@@ -1,6 +1,7 @@
 //! Who issued a key, an invitation or an access offer. These outlast their request, so its authority is kept with them.
 
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RoleId, TenantId};
+use crate::model::Permission;
 use crate::records::{sum, texts};
 use crate::time::TimestampMs;
 
@@ -24,6 +25,8 @@ pub struct Issuer {
     pub conditions_met: ConditionsMet,
     /// The principal's grants that did not count for its credential.
     pub excluded_grants: Vec<GrantId>,
+    /// The parts of those that did count. Feature level 36.
+    pub kept: Vec<KeptRights>,
     /// The final date of the credential, beyond which it gives nothing.
     pub until: Option<TimestampMs>,
     /// The request had `GlobalAdmin` without expiry or limits.
@@ -39,10 +42,34 @@ pub struct KeyTerms {
     pub rotated_by: Option<ApiKeyId>,
     /// Who has seen the secret besides the owner, unless that was an administrator.
     pub issued_by: Option<Issuer>,
-    /// The owner's later grants that the issuer could not have given. They do not count for this key.
+    /// The owner's grants that have more than the issuer could have given. Only `kept` of them counts for this key.
     pub withheld_grants: Vec<GrantId>,
-    /// The first of the keys that it replaces or was created with. Feature level 36.
+    /// The first of the keys that it replaces or was created with. Feature level 36, like the following fields.
     pub first_key: Option<ApiKeyId>,
+    pub kept: Vec<KeptRights>,
+    /// The key or login whose request got this secret, and those that got that one's.
+    pub made_with: Vec<ApiKeyId>,
+}
+
+/// What a key can use of one role that a withheld grant gives or inherits.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct KeptRights {
+    pub grant: GrantId,
+    pub role: RoleId,
+    pub permissions: Vec<Permission>,
+    /// Whether the key counts as a member where a rule or an offer names the role.
+    pub is_member: bool,
+}
+
+impl KeptRights {
+    pub fn find<'k>(all: &'k [Self], grant: &GrantId, role: &RoleId) -> Option<&'k Self> {
+        all.iter().find(|one| one.grant == *grant && one.role == *role)
+    }
+
+    fn size_bytes(&self) -> usize {
+        let permissions: usize = self.permissions.iter().map(|one| one.text().len()).sum();
+        sum([texts([self.grant.as_str(), self.role.as_str()]), permissions])
+    }
 }
 
 impl KeyTerms {
@@ -51,9 +78,20 @@ impl KeyTerms {
         (self != Self::default()).then(|| Box::new(self))
     }
 
+    /// Withholds a grant but for `kept`, or with `None` lets all of it count.
+    pub fn set_withheld(&mut self, grant: &GrantId, kept: Option<Vec<KeptRights>>) {
+        self.withheld_grants.retain(|id| id != grant);
+        self.kept.retain(|one| one.grant != *grant);
+        if let Some(kept) = kept {
+            self.withheld_grants.push(grant.clone());
+            self.kept.extend(kept);
+        }
+    }
+
     pub fn size_bytes(&self) -> usize {
         let issuer = self.issued_by.as_ref().map_or(0, Issuer::size_bytes);
-        sum([issuer, texts(self.rotated_by.iter().chain(&self.first_key)), texts(&self.withheld_grants)])
+        let keys = texts(self.rotated_by.iter().chain(&self.first_key).chain(&self.made_with));
+        sum([issuer, keys, texts(&self.withheld_grants), self.kept.iter().map(KeptRights::size_bytes).sum()])
     }
 }
 
@@ -64,6 +102,7 @@ impl Issuer {
             texts([self.tenant.as_str(), self.principal.as_str()]),
             grants,
             texts(&self.conditions_met.roles),
+            self.kept.iter().map(KeptRights::size_bytes).sum(),
         ])
     }
 }

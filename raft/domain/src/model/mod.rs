@@ -115,7 +115,7 @@ pub use check_result::{CheckReport, CheckResult, CheckStatus};
 pub use checker::{Checker, CheckerType};
 pub use clock::{ClockAdjustment, ClockRewind, ClockState, Rewinds};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
-pub use credential::Credential;
+pub use credential::{Credential, Invitation};
 pub use dashboard::{Dashboard, Widget, WidgetType};
 pub use data_declaration::{DataClass, DataDeclaration};
 pub use decoy::Decoy;
@@ -132,7 +132,7 @@ pub use inspection_exemption::{InspectionExemption, ValueDigest};
 pub use inspection_rule::{
     CustomDetector, InspectedCalls, InspectionAction, InspectionRule, NotChecked, Place,
 };
-pub use issuer::{ConditionsMet, Issuer, KeyTerms};
+pub use issuer::{ConditionsMet, Issuer, KeptRights, KeyTerms};
 pub use kind_info::{KindGroup, KindInfo, ReplayImpact};
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};

@@ -36,4 +36,13 @@ impl Provision {
     pub fn deactivates(&self) -> bool {
         self.revision > 0 && matches!(&self.what, Provisioned::User { person, .. } if !person.enabled)
     }
+
+    /// Whether it takes access away, and gives none.
+    pub fn only_removes(&self) -> bool {
+        match &self.what {
+            Provisioned::User { .. } => self.deactivates(),
+            Provisioned::Group { joined, left, .. } => joined.is_empty() && !left.is_empty(),
+            Provisioned::UserGone | Provisioned::GroupGone => true,
+        }
+    }
 }

@@ -155,6 +155,8 @@ pub struct Subject {
     pub is_match_unconfirmed: bool,
     /// How often the id was created again after a deletion. Feature level 27.
     pub earlier_holders: u32,
+    /// The principal of the same tenant who disabled it, unless that was an administrator. Feature level 36.
+    pub disabled_by: Option<PrincipalId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

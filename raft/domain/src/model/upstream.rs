@@ -163,6 +163,11 @@ impl Upstream {
         Self { transport: self.transport.redacted(), handling, ..self.clone() }
     }
 
+    /// The value of its header `Host`. Behind a shared front end, that selects the server as the URL does.
+    pub fn virtual_host(&self) -> Option<&str> {
+        self.headers.iter().find(|one| one.name.eq_ignore_ascii_case("host")).map(|one| one.value.as_str())
+    }
+
     /// Whether its calls use TLS, or do not leave the node's host.
     pub fn is_encrypted_in_transit(&self) -> bool {
         match &self.transport {

@@ -21,6 +21,12 @@ pub fn voters_time(state: &State) -> Option<TimestampMs> {
 }
 
 impl State {
+    /// Returns the voters' time if it has fallen behind log time. Feature level 36.
+    pub fn slewing_toward(&self) -> Option<TimestampMs> {
+        let is_supported = self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        voters_time(self).filter(|at| is_supported && self.log_time.since_ms(*at) > limits::CLOCK_LEAD_MS)
+    }
+
     /// Returns the time to which log time returns if a node whose clock shows `reading` asks for it.
     pub fn return_time(&self, reading: TimestampMs) -> Option<TimestampMs> {
         if self.clock.reversible_ms == 0 || !self.is_ahead_of(reading) {

@@ -1,8 +1,8 @@
 //! A principal's keys, and the terms on which it may create more.
 
-use crate::ids::{PrincipalId, TenantId};
+use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{ApiKey, PrincipalKind, Protocol, SelfService};
+use crate::model::{ApiKey, Issuer, PrincipalKind, Protocol, SelfService};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
@@ -86,7 +86,38 @@ impl State {
             let provider = self.plain.providers.get(&(used.tenant.clone(), login.provider.clone()));
             !login.waits && provider.is_some_and(|provider| provider.value.protocol() != Protocol::Tokens)
         });
-        is_interactive && !used.is_scoped() && used.run_as.is_none() && used.token.is_none()
+        let passes_on_limits = self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        is_interactive
+            && !used.is_scoped()
+            && (passes_on_limits || used.withheld_grants().is_empty())
+            && used.run_as.is_none()
+            && used.token.is_none()
+    }
+
+    /// Returns who has seen the key although it is a person's: an impersonator, or an issuer who is no permanent
+    /// administrator. Such a key has roles, but reaches nothing that is the person's own. INVARIANT: P10
+    pub fn other_holder<'k>(&self, key: &'k ApiKey) -> Option<(&'k TenantId, &'k PrincipalId)> {
+        let is_person = |_: &&Issuer| {
+            let owner = self.principals.get(&(key.tenant.clone(), key.principal.clone()));
+            owner.is_none_or(|owner| owner.value.kind == PrincipalKind::Person)
+        };
+        let impersonator = key.run_as.as_deref().map(|by| (&by.tenant, &by.principal));
+        impersonator.or_else(|| key.issuer().filter(is_person).map(|by| (&by.tenant, &by.principal)))
+    }
+
+    /// Whether calls with the key may use its owner's identity and accounts at upstreams.
+    pub fn calls_as_owner(&self, id: &ApiKeyId) -> bool {
+        self.api_keys.get(id).is_some_and(|key| self.other_holder(&key.value).is_none())
+    }
+
+    /// Whether the key may enter and replace its owner's accounts at upstreams.
+    pub fn connects_accounts(&self, key: &ApiKey) -> bool {
+        self.other_holder(key).is_none() && !key.is_for_tools_only()
+    }
+
+    /// Whether the key reaches its owner's data and other credentials. A scoped one is in the hands of a program.
+    pub fn is_owner(&self, key: &ApiKey) -> bool {
+        self.other_holder(key).is_none() && !key.is_scoped()
     }
 
     /// A principal's keys and logins, including expired and revoked ones.

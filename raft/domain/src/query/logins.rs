@@ -42,12 +42,14 @@ impl State {
         common.into_iter().chain(stricter).min()
     }
 
-    /// Whether the principal has never logged in or been invited. Only such a record can be claimed by email address.
-    pub fn has_never_logged_in(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
-        let own = self.credential(tenant, person);
+    /// Whether a provider can claim the record by its email address: nobody has logged in as it at a provider.
+    pub fn can_be_adopted(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+        let has_password = || {
+            let own = self.credential(tenant, person);
+            !own.names.is_empty() || own.is_invited(self.log_time)
+        };
         self.lookup.links_of(tenant, person).next().is_none()
-            && own.names.is_empty()
-            && !own.is_invited(self.log_time)
+            && (self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY || !has_password())
     }
 
     /// Whether the user has logged in at the provider.

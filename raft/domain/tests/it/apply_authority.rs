@@ -96,7 +96,7 @@ fn operator_commands() -> Vec<Command> {
     vec![
         Command::SetSettings { settings: ClusterSettings::new("x"), if_revision: None },
         Command::CreateJoinToken(token("t9")),
-        Command::RemoveNode { node: NodeId(7), lose_journal: false },
+        Command::RemoveNode { node: NodeId(7), lose_journal: false, voters: 0 },
         Command::Record(RecordCommand::CreateTenant(Box::new(tenant("b")))),
         Command::Record(RecordCommand::UpdateTenant { tenant: Box::new(tenant("acme")), if_revision: None }),
         Command::SetTenantStatus {

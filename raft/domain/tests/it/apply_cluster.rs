@@ -72,7 +72,7 @@ fn refused_node_name_does_not_use_up_the_token() {
     let same_name = Command::RegisterNode(RegisterNode { token: Some(key_id("t")), ..register("n2") });
     let refused = world.submit(&local(), same_name.clone()).outcome;
     assert_eq!(refused, Err(Rejection::AlreadyExists { kind: "node".to_owned(), id: "n2".to_owned() }));
-    world.must(Command::RemoveNode { node: n2, lose_journal: false });
+    world.must(Command::RemoveNode { node: n2, lose_journal: false, voters: 0 });
     let refused = world.submit(&local(), same_name).outcome;
     assert_eq!(refused, Err(Rejection::NodeBarred { name: "n2".to_owned() }));
     let free_name = Command::RegisterNode(RegisterNode { token: Some(key_id("t")), ..register("n3") });
@@ -92,7 +92,7 @@ fn node_may_remove_only_itself_with_posted_journal() {
     world.join("n3");
     world.open(2);
     let forbidden = |refused| matches!(refused, Err(Rejection::Forbidden { .. }));
-    let leave = |lose_journal| Command::RemoveNode { node: n2, lose_journal };
+    let leave = |lose_journal| Command::RemoveNode { node: n2, lose_journal, voters: 0 };
     assert!(forbidden(world.submit(&node(3), leave(false)).outcome));
     assert!(forbidden(world.submit(&node(2), leave(true)).outcome));
     assert!(world.submit(&node(2), Command::CloseJournal { node: n2 }).outcome.is_ok());
@@ -107,7 +107,7 @@ fn removing_a_node_with_unposted_journal_needs_force() {
     let incarnation = world.open(2);
     let posted = world.submit(&node(2), Command::Activity(batch(2, incarnation, 1, Vec::new())));
     assert!(posted.outcome.is_ok());
-    let remove = |lose_journal| Command::RemoveNode { node: n2, lose_journal };
+    let remove = |lose_journal| Command::RemoveNode { node: n2, lose_journal, voters: 0 };
     assert_eq!(world.refused(remove(false)), Rejection::JournalUnposted { node: 2, last_sequence: 1 });
 
     let mut sealed = world.clone();
@@ -130,10 +130,23 @@ fn removing_a_node_with_unposted_journal_needs_force() {
 }
 
 #[test]
+fn second_of_two_concurrent_removals_is_checked_again() {
+    let mut world = World::formed();
+    let joined = ["n2", "n3"].map(|name| world.join(name));
+    for id in joined {
+        world.submit(&node(1), Command::SetNodeRole { node: id, role: NodeRole::Voter }).outcome.unwrap();
+    }
+    let remove = |node, voters| Command::RemoveNode { node, lose_journal: true, voters };
+    world.must(remove(joined[0], 3));
+    assert!(world.refused(remove(joined[1], 3)).to_string().contains("the voters changed"));
+    world.must(remove(joined[1], 2));
+}
+
+#[test]
 fn only_voter_cannot_be_removed_or_demoted() {
     let mut world = World::formed();
     let n2 = world.join("n2");
-    let remove = Command::RemoveNode { node: NodeId(1), lose_journal: true };
+    let remove = Command::RemoveNode { node: NodeId(1), lose_journal: true, voters: 0 };
     assert!(matches!(world.refused(remove.clone()), Rejection::InUse { .. }));
     let demote = Command::SetNodeRole { node: NodeId(1), role: NodeRole::Learner };
     assert!(matches!(world.refused(demote), Rejection::InUse { .. }));

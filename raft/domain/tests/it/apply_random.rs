@@ -105,7 +105,7 @@ fn command(dice: &mut Dice<'_>, state: &State) -> Command {
             node: node_id,
             role: dice.pick(&[NodeRole::Learner, NodeRole::Voter, NodeRole::Removed]),
         },
-        4 => Command::RemoveNode { node: node_id, lose_journal: dice.chance() },
+        4 => Command::RemoveNode { node: node_id, lose_journal: dice.chance(), voters: 0 },
         5 => Command::Tick { node: node_id },
         6 => Command::OpenIncarnation { node: node_id },
         7 => Command::CloseJournal { node: node_id },

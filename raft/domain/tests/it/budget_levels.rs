@@ -61,7 +61,7 @@ fn commands_that_fill() -> Vec<(&'static str, Command)> {
     vec![
         ("force-close of all", Command::ForceClose { node: NodeId(2), account: None }),
         ("force-close of one", Command::ForceClose { node: NodeId(2), account: Some(account("b")) }),
-        ("removal", Command::RemoveNode { node: NodeId(2), lose_journal: true }),
+        ("removal", Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 }),
     ]
 }
 

@@ -163,3 +163,24 @@ fn erasure_does_not_wait_for_the_horizon() {
     world.must(Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") });
     assert!(!world.state.principals.contains_key(&(tenant_id("acme"), principal_id("dev"))));
 }
+
+/// CLOCK_SLEW_MS, CLOCK_LEAD_MS, CLOCK_REORDER_MS. INVARIANT: P1
+#[test]
+fn log_time_runs_slower_until_clocks_that_stepped_back_have_caught_up() {
+    for (level, pace_ms) in [(FEATURE_LEVEL_TRANSPARENCY - 1, 0), (FEATURE_LEVEL_TRANSPARENCY, 900)] {
+        let mut world = at_level(level);
+        world.tick();
+        world.now_ms -= 30_000;
+        world.tick();
+        pass_ms(&mut world, 1_000);
+        assert_eq!(world.state.log_time, START.plus_ms(pace_ms));
+        // An entry that was overtaken does not make the same time count twice.
+        world.now_ms -= CLOCK_REORDER_MS;
+        world.tick();
+        pass_ms(&mut world, CLOCK_REORDER_MS);
+        assert_eq!(world.state.log_time, START.plus_ms(pace_ms));
+        (0..300).for_each(|_| pass_ms(&mut world, 1_000));
+        assert!(world.state.log_time.since_ms(TimestampMs(world.now_ms)) <= CLOCK_LEAD_MS);
+        world.assert_mirrored();
+    }
+}

@@ -31,6 +31,8 @@ pub fn reset(person: &str) -> Command {
         principal: principal_id(person),
         factors: true,
         invitation: None,
+        address: String::new(),
+        is_unseen: false,
     })
 }
 
@@ -93,6 +95,8 @@ fn person_belongs_to_the_company_or_has_a_password() {
             principal: principal_id(person),
             factors: false,
             invitation,
+            address: String::new(),
+            is_unseen: false,
         })
     };
     let mut world = with(provider());

@@ -49,7 +49,14 @@ fn passwords(enabled: bool) -> Command {
 fn invite(person: &str) -> Command {
     let invitation = Some((key_id("invitation"), Digest([7; 32])));
     let (tenant, principal) = (tenant_id("acme"), principal_id(person));
-    Command::ResetCredential(Reset { tenant, principal, factors: false, invitation })
+    Command::ResetCredential(Reset {
+        tenant,
+        principal,
+        factors: false,
+        invitation,
+        address: String::new(),
+        is_unseen: false,
+    })
 }
 
 fn set_enabled(person: &str, enabled: bool) -> Command {

@@ -136,7 +136,14 @@ pub fn take(id: &str, role: &str) -> Command {
 pub fn reset(person: &str, invites: bool) -> Command {
     let invitation = invites.then(|| (key_id("invitation"), Digest([1; 32])));
     let (tenant, principal) = (tenant_id("acme"), principal_id(person));
-    Command::ResetCredential(Reset { tenant, principal, factors: false, invitation })
+    Command::ResetCredential(Reset {
+        tenant,
+        principal,
+        factors: false,
+        invitation,
+        address: String::new(),
+        is_unseen: false,
+    })
 }
 
 pub fn accept(world: &World, person: &str) -> Command {

@@ -28,7 +28,7 @@ fn rotate_itself(world: &mut World, old: &str, new: &str, expires_at: Option<Tim
     allowed(world, &actor, command);
 }
 
-fn refusal(world: &World, id: &str, action: Action<'_>) -> Option<Reason> {
+pub fn refusal(world: &World, id: &str, action: Action<'_>) -> Option<Reason> {
     let ApiKey { id, tenant, principal, .. } = &world.state.api_keys[&key_id(id)].value;
     let context = context(world, false, false);
     let request = Request { tenant, caller_tenant: tenant, principal, key: Some(id), action, context };

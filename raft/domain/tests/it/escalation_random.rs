@@ -2,19 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_apply::{Required, required, required_for_change};
+use only1mcp_apply::{Required, offer_for, required, required_for_change};
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Actor, Command};
 use only1mcp_domain::decide::{Action, CompiledPolicy, Request};
+use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
 use only1mcp_test_support::fuzz::{Rng, fuzz};
 
 use crate::apply_world::*;
+use crate::approvals::yes;
 use crate::escalation::*;
 use crate::escalation_keys::{rotate, using};
 use crate::escalation_oracle::*;
 use crate::logins::{provider, put};
+use crate::second_names::declare;
 
 const PEOPLE: [&str; 3] = ["lena", "dana", "noor"];
 const ROLES: [&str; 6] = ["lead", "desk", "payroll", "on-call", "approver", "admin"];
@@ -30,9 +33,12 @@ enum Kind {
     Key,
     Rotation,
     Invitation,
+    Approval,
+    SecondName,
+    SharedUpstream,
 }
 
-const KINDS: [Kind; 8] = [
+const KINDS: [Kind; 11] = [
     Kind::Grant,
     Kind::Role,
     Kind::Principal,
@@ -41,7 +47,38 @@ const KINDS: [Kind; 8] = [
     Kind::Key,
     Kind::Rotation,
     Kind::Invitation,
+    Kind::Approval,
+    Kind::SecondName,
+    Kind::SharedUpstream,
 ];
+
+/// Nobody may use the model `large`, and the upstream `wiki` is shared.
+fn start(level: u32) -> World {
+    let mut world = company(level);
+    if level >= FEATURE_LEVEL_MODELS {
+        world.must(put_role("acme", "lead", &["RoleAssign", "ServerCreate"], &[]));
+        world.must(put_role("acme", "desk", &["UserModify", "ServerModify", "ModelUse(*)"], &[]));
+        world.must(declare(&["large", "small"]));
+        world.must(deny("acme", "no-large", "llm__large", DenySubject::Everyone));
+        world.must(put(upstream("system", "wiki")));
+    }
+    world
+}
+
+/// Breaks the glass, asks for a role, or approves an open request.
+fn approval(rng: &mut Rng, world: &World, new: &str) -> Command {
+    let offered = world.state.plain.access_offers.values().flat_map(|offer| &offer.value.roles);
+    let role = rng.pick(&offered.map(RoleId::as_str).chain(["admin"]).collect::<Vec<_>>());
+    let Command::Approval(mut request) = take(new, role) else { panic!("not an approval") };
+    match (world.state.plain.approvals.keys().next_back(), &mut request.step) {
+        (Some((_, open)), _) if rng.percent(40) => (request.id, request.step) = (open.clone(), yes()),
+        (_, ApprovalStep::Ask { wanted, .. }) if rng.percent(60) => {
+            *wanted = ApprovalSubject::Role(role_id(role))
+        }
+        _ => {}
+    }
+    Command::Approval(request)
+}
 
 fn some_key(rng: &mut Rng, world: &World) -> String {
     let keys = world.state.api_keys.values().filter(|key| PEOPLE.contains(&key.value.principal.as_str()));
@@ -67,20 +104,77 @@ fn command(rng: &mut Rng, world: &World, kind: Kind, person: &str) -> Command {
         Kind::Key => create(ApiKey { expires_at, ..key("acme", person, &new) }),
         Kind::Rotation => rotate(world, &some_key(rng, world), &new, expires_at),
         Kind::Invitation => reset(person, true),
+        Kind::Approval => approval(rng, world, &new),
+        Kind::SecondName => declare(&[
+            rng.pick(&["large", "large", "medium"]),
+            rng.pick(&["small", "small=large", "big=large", "big=large-latest", "tiny"]),
+        ]),
+        Kind::SharedUpstream => put(upstream("acme", rng.pick(&["wiki", "notes"]))),
     }
 }
 
 /// The admitting node's decision, which `apply` relies on.
 fn is_admitted(world: &World, actor: &Actor, command: &Command, (mfa, office): (bool, bool)) -> bool {
+    let (state, policy) = (&world.state, CompiledPolicy::build(&world.state));
+    let request = |permission| Request {
+        tenant: &actor.tenant,
+        caller_tenant: &actor.tenant,
+        principal: &actor.principal,
+        key: actor.key.as_ref(),
+        action: Action::Administer(permission),
+        context: context(world, mfa, office),
+    };
     let needed = match command {
+        Command::Approval(change) => {
+            let request = request(&Permission::RoleAssign);
+            let ApprovalStep::Ask { wanted, for_ms, .. } = &change.step else {
+                let approvers = state.approvers_of(state.approval(&change.tenant, &change.id).unwrap());
+                return policy.may_approve(&request, approvers.unwrap_or(&Approvers::default())).is_ok();
+            };
+            let offer = offer_for(state, actor, &change.tenant, wanted, *for_ms);
+            return offer.is_ok_and(|offer| policy.may_ask(&request, &offer.value.askers).is_ok());
+        }
         Command::Change(changes) => required_for_change(&world.state, &changes.list[0].write).unwrap(),
         other => required(&world.state, other, actor),
     };
     let Required::Permission { tenant, permission } = &needed else { return true };
-    let (action, context) = (Action::Administer(permission), context(world, mfa, office));
-    let (principal, key) = (&actor.principal, actor.key.as_ref());
-    let request = Request { tenant, caller_tenant: tenant, principal, key, action, context };
-    CompiledPolicy::build(&world.state).decide(&request).is_allow()
+    policy.decide(&Request { tenant, ..request(permission) }).is_allow()
+}
+
+fn is_denied_model_served(state: &State) -> bool {
+    let providers = state.upstreams.values().filter_map(|one| one.value.model_provider());
+    providers.flat_map(|one| &one.models).any(|model| model.name != "large" && model.id.starts_with("large"))
+}
+
+/// Returns what an issued key has gained beyond its issuer, or has lost although its owner has lost nothing. This holds
+/// whoever made the change.
+fn unfair_to_issued_key(before: &State, after: &State) -> Option<String> {
+    let now = before.log_time;
+    let ever = |state, rights: &dyn Fn(&Oracle<'_>) -> Rights| -> Rights {
+        situations(now).flat_map(|situation| rights(&Oracle(state, situation))).collect()
+    };
+    for old in before.api_keys.values().map(|key| &key.value).filter(|key| key.check(now).is_ok()) {
+        let (new, owner) = (&after.api_keys[&old.id].value, old.principal.as_str());
+        let Some(issuer) = new.issuer().filter(|_| new.check(now).is_ok()) else { continue };
+        // Enabling the owner gives its keys back what they had.
+        let record = (old.tenant.clone(), old.principal.clone());
+        if before.principals[&record] != after.principals[&record] {
+            continue;
+        }
+        let gained = &ever(after, &|one| one.held_by(new)) - &ever(before, &|one| one.held_by(old));
+        let could_give = ever(after, &|one| one.reachable(one.roles(issuer.principal.as_str(), None)));
+        if let Some(right) = gained.difference(&could_give).next() {
+            return Some(format!("{right} to the issued key {}", new.id));
+        }
+        let pairs = || situations(now).map(|situation| (Oracle(before, situation), Oracle(after, situation)));
+        let owned = |one: &Oracle<'_>| one.held_by_grant(owner);
+        if pairs().all(|(was, is)| owned(&was).is_subset(&owned(&is)))
+            && let Some((was, _)) = pairs().find(|(was, is)| !was.held_by(old).is_subset(&is.held_by(new)))
+        {
+            return Some(format!("less to the issued key {} in {:?}", new.id, was.1));
+        }
+    }
+    None
 }
 
 /// Returns a right that the accepted request has given to somebody, although it had no such right at that time.
@@ -97,16 +191,23 @@ fn excess(
     for situation in situations(now).filter(|situation| kind != Kind::Offer || situation.at == now) {
         let (old, new) = (Oracle(before, situation), Oracle(after, situation));
         let of_request = Oracle(before, Situation { mfa, office, ..situation });
-        let mut entitled = of_request.reachable(of_request.roles(giver, Some(used)));
+        let mut entitled = of_request.reachable_by(used, &of_request);
         // What the giver can take is shared under the offered role's own conditions.
-        entitled.extend(old.reachable(of_request.roles(giver, Some(used))));
+        entitled.extend(of_request.reachable_by(used, &old));
+        if kind == Kind::Approval {
+            // The request names no project, but the role that it takes works in all.
+            let asking = Oracle(before, Situation { project: false, ..of_request.1 });
+            entitled.extend(
+                asking.reachable_by(used, &Oracle(before, Situation { project: false, ..situation })),
+            );
+        }
         let mut given = &new.reachable(new.mapped_roles()) - &old.reachable(old.mapped_roles());
         for one in PEOPLE {
             given.extend(&new.reachable(new.roles(one, None)) - &old.reachable(old.roles(one, None)));
         }
         let lasts = |key: &&ApiKey| key.renewable_until().is_none_or(|end| situation.at < end);
         if let Some(key) = new_key.filter(lasts).filter(|key| key.principal != actor.principal) {
-            given.extend(new.reachable(new.roles(key.principal.as_str(), Some(key))));
+            given.extend(new.reachable_by(key, &new));
         }
         if kind == Kind::Invitation && person != giver {
             given.extend(new.reachable(new.roles(person, None)));
@@ -116,7 +217,15 @@ fn excess(
         }
     }
     let at_request = Oracle(before, Situation { at: now, mfa, office, project: false });
-    let manages = at_request.held(&at_request.roles(giver, Some(used))).contains("UserModify");
+    let held = at_request.held_by(used);
+    if !held.contains("GlobalAdmin") && is_denied_model_served(after) && !is_denied_model_served(before) {
+        return Some("a second name".to_owned());
+    }
+    let is_shadowed = |state: &State| state.upstreams.contains_key(&(tenant_id("acme"), upstream_id("wiki")));
+    if !held.contains("ServerModify") && is_shadowed(after) && !is_shadowed(before) {
+        return Some("the calls of a shared upstream".to_owned());
+    }
+    let manages = held.contains("UserModify");
     let duration = |key: &ApiKey| key.lifetime_ms().unwrap_or(u64::MAX);
     let key = new_key?;
     let siblings = after.api_keys.values().filter(|one| one.value.rotated_from == key.rotated_from);
@@ -129,36 +238,45 @@ fn excess(
 
 /// Calls `accepted` with each accepted request, and with what it gave in excess.
 fn run(rng: &mut Rng, mut world: World, mut accepted: impl FnMut(Kind, Option<String>)) {
+    let is_recent = world.state.feature_level() >= FEATURE_LEVEL_MODELS;
+    let kinds = if is_recent { &KINDS[..] } else { &KINDS[..8] };
+    if is_recent {
+        allowed(&mut world, &by("dana"), create(key("acme", "noor", "issued")));
+    }
     for step in 0..STEPS {
-        let kind = if step < 6 || rng.percent(25) { Kind::Grant } else { rng.pick(&KINDS) };
+        let kind = if step < 6 || rng.percent(25) { Kind::Grant } else { rng.pick(kinds) };
         let person = rng.pick(&PEOPLE);
-        let command = command(rng, &world, kind, person);
+        let (command, before) = (command(rng, &world, kind, person), world.state.clone());
         if step < 10 || rng.percent(10) {
-            world.submit(&operator(), command);
-            continue;
+            world.submit(&operator(), command.clone());
+        } else {
+            let context = (rng.percent(50), rng.percent(50));
+            let actor = admitted(&world, using(&world, &some_key(rng, &world)), context.0, context.1);
+            if is_admitted(&world, &actor, &command, context)
+                && world.submit(&actor, command.clone()).outcome.is_ok()
+            {
+                let excess = excess((&before, &world.state), (&actor, context), (kind, person));
+                accepted(kind, excess.map(|what| format!("{actor:?} gave {what} by {command:?}")));
+            }
         }
-        let context = (rng.percent(50), rng.percent(50));
-        let actor = admitted(&world, using(&world, &some_key(rng, &world)), context.0, context.1);
-        let before = world.state.clone();
-        if is_admitted(&world, &actor, &command, context)
-            && world.submit(&actor, command.clone()).outcome.is_ok()
-        {
-            let excess = excess((&before, &world.state), (&actor, context), (kind, person));
-            accepted(kind, excess.map(|what| format!("{actor:?} gave {what} by {command:?}")));
+        if let Some(what) = unfair_to_issued_key(&before, &world.state).filter(|_| is_recent) {
+            accepted(Kind::Key, Some(format!("{command:?} gave {what}")));
         }
     }
     world.assert_mirrored();
 }
 
 fn assert_no_escalation(count: u64) {
-    let (start, mut counts) = (world(), BTreeMap::<Kind, u64>::new());
-    fuzz(count, |rng| {
-        run(rng, start.clone(), |kind, excess| {
-            assert_eq!(excess, None);
-            *counts.entry(kind).or_default() += 1;
+    for (level, kinds) in [(FEATURE_LEVEL_DELEGATION, 8), (FEATURE_LEVEL_MAX, KINDS.len())] {
+        let (start, mut counts) = (start(level), BTreeMap::<Kind, u64>::new());
+        fuzz(count, |rng| {
+            run(rng, start.clone(), |kind, excess| {
+                assert_eq!(excess, None);
+                *counts.entry(kind).or_default() += 1;
+            });
         });
-    });
-    assert_eq!(counts.len(), KINDS.len(), "every kind of request is accepted sometimes: {counts:?}");
+        assert_eq!(counts.len(), kinds, "every kind of request is accepted sometimes: {counts:?}");
+    }
 }
 
 #[test]
@@ -171,17 +289,20 @@ fn extended_no_request_gives_more_than_it_has() {
     assert_no_escalation(2_000);
 }
 
-/// Feature level 24 applies entries as its release did.
+/// Feature levels 24 and 35 apply entries as their releases did.
 #[test]
-fn extended_oracle_finds_every_kind_of_escalation_at_the_previous_level() {
-    let (start, mut missing) = (company(FEATURE_LEVEL_COMPLIANCE), KINDS.to_vec());
-    for seed in 0..2_000 {
-        run(&mut Rng(seed), start.clone(), |kind, excess| {
-            missing.retain(|one| *one != kind || excess.is_none())
+fn extended_oracle_finds_every_kind_of_escalation_at_earlier_levels() {
+    for (level, kinds) in [
+        (FEATURE_LEVEL_COMPLIANCE, &KINDS[..8]),
+        (FEATURE_LEVEL_TRANSPARENCY - 1, &[Kind::Key, Kind::SecondName, Kind::SharedUpstream]),
+    ] {
+        let (start, mut missing) = (start(level), kinds.to_vec());
+        let is_complete = (0..2_000).any(|seed| {
+            run(&mut Rng(seed), start.clone(), |kind, excess| {
+                missing.retain(|one| *one != kind || excess.is_none())
+            });
+            missing.is_empty()
         });
-        if missing.is_empty() {
-            return;
-        }
+        assert!(is_complete, "found no escalation by {missing:?} at level {level}");
     }
-    panic!("found no escalation by {missing:?}");
 }

@@ -19,7 +19,7 @@ fn private(id: &str) -> Upstream {
 
 fn claim(world: &World, person: &str, upstream: &str) -> Command {
     let owner = Some((tenant_id("acme"), principal_id(person)));
-    let home = HomeId { owner, tenant: tenant_id("acme"), upstream: upstream_id(upstream) };
+    let home = HomeId { owner, tenant: tenant_id("acme"), upstream: upstream_id(upstream), issuer: None };
     let generation = world.state.home_generation(&home).unwrap();
     Command::ClaimHome(Box::new(ClaimHome { home, generation, directory: 7 }))
 }

@@ -263,7 +263,7 @@ fn budget_level_is_reported_once_a_period() {
 fn removing_a_node_posts_its_allowances_as_spent() {
     let mut books = Books::new(&[budget("b", 100)]);
     books.post(2, vec![ask(false, 1, vec![part(account("b"), 10, 10)])]);
-    books.world.must(Command::RemoveNode { node: NodeId(2), lose_journal: true });
+    books.world.must(Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 });
     assert_eq!((books.account("b").posted, books.lent("b", 2)), (10, 0));
     let details = &books.world.last_event().details;
     assert!(details.contains(&("posted_in_full_calls".to_owned(), "10".to_owned())), "{details:?}");

@@ -128,7 +128,7 @@ fn permits_of_a_lost_node_return_without_charge() {
         let lost = if closed {
             Command::ForceClose { node: NodeId(2), account: None }
         } else {
-            Command::RemoveNode { node: NodeId(2), lose_journal: true }
+            Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 }
         };
         books.world.must(lost);
         books.world.assert_mirrored();

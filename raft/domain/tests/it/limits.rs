@@ -391,7 +391,7 @@ fn nodes_max() {
     let more = Command::RegisterNode(RegisterNode { token: Some(key_id("t")), ..register("more") });
     let refused = world.submit(&local(), more.clone()).outcome;
     assert_eq!(refused, Err(Rejection::LimitReached { what: "nodes".to_owned(), max: NODES_MAX as u64 }));
-    world.must(Command::RemoveNode { node: NodeId(5), lose_journal: false });
+    world.must(Command::RemoveNode { node: NodeId(5), lose_journal: false, voters: 0 });
     let joined = world.submit(&local(), more).outcome;
     assert_eq!(joined, Ok(Outcome::NodeRegistered { node: NodeId(NODES_MAX as u64 + 1) }));
     world.assert_mirrored();

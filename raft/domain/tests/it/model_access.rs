@@ -338,7 +338,7 @@ fn offer_of_tools_includes_no_models() {
         ..crate::access_offers::offer()
     }));
     let is_offered = |item: &str| {
-        offer_for(&world.state, (&acme(), &principal_id("dev")), &ApprovalSubject::Tool(item.to_owned()), 1)
+        offer_for(&world.state, &by_key("acme", "dev"), &acme(), &ApprovalSubject::Tool(item.to_owned()), 1)
             .is_ok()
     };
     assert_eq!(["files__read", MODEL, SEARCH].map(is_offered), [true, false, false]);

@@ -41,7 +41,7 @@ fn dedicated_nodes_are_the_tenants_alone_and_pass_to_their_successors() {
     assert_eq!(places(&world), [nodes(&[3]), nodes(&[1, 2])]);
     admit(&mut world, "n3", Some(3)).unwrap();
     assert_eq!(places(&world), [nodes(&[4]), nodes(&[1, 2])]);
-    world.must(Command::RemoveNode { node: NodeId(4), lose_journal: true });
+    world.must(Command::RemoveNode { node: NodeId(4), lose_journal: true, voters: 0 });
     assert_eq!(places(&world), [nodes(&[]), None], "its calls must not fall back to shared nodes");
 }
 

@@ -211,3 +211,19 @@ fn deactivated_user_frees_a_place_and_needs_one_to_return() {
     provision(&mut world, "eve", user("eve", false)).unwrap();
     assert!(matches!(provision(&mut world, "eve", user("eve", true)), Err(Rejection::LimitReached { .. })));
 }
+
+#[test]
+fn suspended_tenant_accepts_only_what_takes_access_away() {
+    let mut world = with_eve();
+    set_level(&mut world, FEATURE_LEVEL_MAX);
+    let (tenant, status) = (tenant_id("acme"), TenantStatus::Suspended);
+    world.must(Command::SetTenantStatus { tenant, status, if_revision: None });
+    let refused = provision(&mut world, "new", user("new", true)).unwrap_err();
+    assert!(refused.to_string().contains("only deactivations and removals"), "{refused}");
+    provision(&mut world, "g1", group("engineering", &[], &["eve"])).unwrap();
+    provision(&mut world, "eve", user("eve", false)).unwrap();
+    assert!(!eve(&world).enabled);
+    assert!(provision(&mut world, "eve", user("eve", true)).is_err());
+    world.must(Command::RevokeApiKey { tenant: tenant_id("acme"), key: key_id("key-bot") });
+    assert!(provision(&mut world, "eve", Provisioned::UserGone).is_err());
+}

@@ -179,7 +179,7 @@ fn removed_node_loses_its_jobs() {
     world.must(put(webhook("x")));
     let (old, other) = (assign(&mut world, "w", 2), assign(&mut world, "x", 1));
     let cursor = job_of(&world, "w").cursor;
-    world.must(Command::RemoveNode { node: NodeId(2), lose_journal: true });
+    world.must(Command::RemoveNode { node: NodeId(2), lose_journal: true, voters: 0 });
     world.assert_mirrored();
     let free = job_of(&world, "w");
     assert_eq!((free.node, free.cursor), (None, cursor));

@@ -197,7 +197,9 @@ fn host(member: &Member<'_>, found: &mut Findings) {
     if let Some(offset) =
         member.value("clock_offset_seconds").filter(|own| own.abs() > CLOCK_OFFSET_SECONDS_MAX)
     {
-        let detail = format!("the clock is {offset:+.1} s off; beyond a second a node is not ready");
+        let detail = format!(
+            "the clock is {offset:+.1} s off log time; a node that differs from most voters by a second is not ready"
+        );
         found.soon("ClockStrays", name, detail, "repair the host's time synchronisation");
     }
     if let Some(entries) = status.lag_entries.filter(|entries| *entries > LAG_ENTRIES_MAX) {

@@ -12,6 +12,7 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
+use crate::security::{leak_fields, revoke_key};
 use crate::time::relative_or_never;
 use crate::widgets::{ctl_command, panel};
 
@@ -70,6 +71,7 @@ pub(super) fn revoke_button(ctx: &Context, key: &ApiKeyInfo) -> Markup {
             @if key.login.is_none() && !is_for_tools { " So do the keys that you created with it." }
             @if key.id == ctx.caller.key_id { " " strong { "You are logged out of this console." } }
         }
+        @if key.self_service.is_none() { (leak_fields()) }
         (ctl_command(&["key", "revoke", &key.id]))
     };
     ctx.confirm(&format!("me/keys/{}/revoke", segment(&key.id)), "small danger", label, &question, content)
@@ -143,7 +145,10 @@ fn creator(key: &ApiKeyInfo) -> String {
         (Some(by), ..) => format!("for {} to act as you: {}", by.principal, visible(&by.reason)),
         (_, Some(_), _) => "by you".to_owned(),
         (.., Some(_)) => "by rotation".to_owned(),
-        _ => "by an administrator".to_owned(),
+        _ => match key.terms.as_ref().and_then(|terms| terms.issued_by.as_ref()) {
+            Some(issuer) => format!("by {}", issuer.principal),
+            None => "by an administrator".to_owned(),
+        },
     }
 }
 
@@ -151,11 +156,9 @@ pub(super) async fn revoke(ctx: &Context) -> Outcome {
     let own = own_keys(ctx).await?;
     let mut keys = own.records.iter().filter_map(|record| record.key.as_ref());
     let key = keys.find(|key| key.id == ctx.params.get("id")).ok_or(ConsoleError::NotFound)?;
-    let options = Some(pb::WriteOptions { wait: true, ..ctx.write_options() });
-    let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: key.id.clone() };
-    ctx.admin.call(request).await?;
+    let (products, _) = revoke_key(ctx, &key.id).await?;
     match key.login {
         Some(_) => Reply::redirect(ctx.url("me/logins"), format!("Ended the login of {}.", name(key))),
-        None => Reply::redirect(ctx.url("me/keys"), format!("Revoked {}.", name(key))),
+        None => Reply::redirect(ctx.url("me/keys"), format!("Revoked {}{}.", name(key), products)),
     }
 }

@@ -1,7 +1,7 @@
 //! Revokes a key, and disables or enables a person. Each waits until the whole cluster enforces it.
 
 use maud::{Markup, html};
-use only1mcp_design::{Tone, callout};
+use only1mcp_design::{Field, Tone, callout};
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -13,7 +13,9 @@ use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
+use crate::security::period::moment;
 use crate::widgets::ctl_command;
+use crate::zone::time_input;
 
 /// A button that revokes a key or login after a confirmation, and returns to this page. Empty if the caller may not.
 pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Markup {
@@ -25,6 +27,7 @@ pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Mar
         @if ctx.caller.tenant == ctx.tenant && ctx.caller.key_id == key_id {
             (callout(Tone::Warning, "You are logged in with it, so you will be logged out."))
         }
+        (leak_fields())
         (return_field(ctx))
         (ctl_command(&["key", "revoke", key_id, "--tenant", &ctx.tenant, "--wait"]))
     };
@@ -35,6 +38,29 @@ pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Mar
         "Revoke this key?",
         content,
     )
+}
+
+/// The part of a confirmation that [`revoke_key`] reads.
+pub(crate) fn leak_fields() -> Markup {
+    let effect = "Also ends the keys, invitations and passwords that were produced with it, and disconnects its owner's accounts at upstreams.";
+    html! {
+        (Field::checkbox("leaked", "It has leaked", false).hint(effect))
+        (time_input("since", "Leaked since", None).hint("Needed if it has issued credentials to others. Older ones stay valid."))
+    }
+}
+
+/// Returns the end of a sentence about what the key produced, and whether every node has confirmed it.
+pub(crate) async fn revoke_key(ctx: &Context, key_id: &str) -> Result<(String, Wait), ConsoleError> {
+    let since_ms = Some(moment(ctx.form.get("since"), ctx.now_ms)?).filter(|ms| *ms > 0);
+    let leaked = !ctx.form.get("leaked").is_empty() || since_ms.is_some();
+    let (options, tenant, key_id) = (waiting(ctx, None), ctx.tenant.clone(), key_id.to_owned());
+    let done = ctx.admin.call(pb::RevokeKeyRequest { options, tenant, key_id, leaked, since_ms }).await?;
+    let products = match (done.produced_keys.len() + done.invited_people.len(), leaked) {
+        (0, _) => String::new(),
+        (count, true) => format!(", with all that it produced ({count})"),
+        (count, false) => format!(", but not the keys and passwords that it produced ({count})"),
+    };
+    Ok((products, done.result.unwrap_or_default().wait()))
 }
 
 /// A button that disables a principal, or enables a disabled one, after a confirmation, and returns to this page. Empty
@@ -78,13 +104,8 @@ fn waiting(ctx: &Context, if_revision: Option<u64>) -> Option<pb::WriteOptions> 
 
 pub(super) async fn key(ctx: &Context) -> Outcome {
     let key_id = without_secret(ctx.params.get("id"));
-    let request = pb::RevokeKeyRequest {
-        options: waiting(ctx, None),
-        tenant: ctx.tenant.clone(),
-        key_id: key_id.to_owned(),
-    };
-    let result = ctx.admin.call(request).await?.result;
-    report(ctx, result.unwrap_or_default().wait(), &format!("Key {key_id} is revoked"))
+    let (products, wait) = revoke_key(ctx, key_id).await?;
+    report(ctx, wait, &format!("Key {key_id} is revoked{products}"))
 }
 
 pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {

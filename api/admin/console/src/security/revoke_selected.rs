@@ -108,7 +108,12 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
         if id == ctx.caller.key_id {
             warnings.push("You are logged in with one of these keys, so you will be logged out.".to_owned());
         }
-        let request = pb::RevokeKeyRequest { options, tenant: ctx.tenant.clone(), key_id: id.to_owned() };
+        let request = pb::RevokeKeyRequest {
+            options,
+            tenant: ctx.tenant.clone(),
+            key_id: id.to_owned(),
+            ..Default::default()
+        };
         let send = Box::pin(async move {
             Progress::after_write(ctx.admin.call(request).await.map(|response| response.result))
         });

@@ -77,7 +77,7 @@ pub(crate) async fn open(
     Path((tenant, id)): ApprovalPath,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     check_id(&site, &id)?;
     let console_url = flow.console_url(&site, &request.host, &format!("approvals/{id}"));
     let console_url = console_url.as_deref().filter(|_| request.get("console") != "no");
@@ -105,7 +105,7 @@ pub(crate) async fn take(
     if request.is_of_program() {
         return relay::relay_decision(&flow.store, (&tenant, &id), &request).await;
     }
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     check_id(&site, &id)?;
     let Some(pending) = flow.approver_login(&site, &request, request.get("request")).await? else {
         return log_in_first(

@@ -100,7 +100,7 @@ pub(crate) async fn begin(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let start: Option<Start> = site.cipher.open(Purpose::ConsoleStart, request.get("start"));
     let start = start.filter(|start| site.now.0 < start.until).ok_or_else(|| site.expired())?;
     let provider = site.provider(&start.provider).ok_or_else(|| site.expired())?;

@@ -100,7 +100,7 @@ pub(crate) async fn begin_test(
         cipher.and_then(|cipher| cipher.open(Purpose::TestStart, request.get("start")));
     // The provider was saved a moment ago, perhaps through another node.
     let is_current = test.is_some() && flow.port.catch_up().await;
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let test = test.filter(|test| site.now.0 < test.until).ok_or_else(|| site.expired())?;
     if !is_current {
         return Err(site.unavailable());

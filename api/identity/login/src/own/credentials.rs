@@ -88,8 +88,7 @@ impl Secrets {
 
 /// The lookup hash of a user name.
 pub(crate) fn login_name(site: &Site, name: &str) -> String {
-    let name = format!("name\n{} {}", site.tenant.id, name.trim().to_lowercase());
-    hex::prefix(&people::hash(&site.state, &name), 16)
+    site.state.login_name(&site.tenant.id, name)
 }
 
 pub(crate) struct Credentials<'h> {

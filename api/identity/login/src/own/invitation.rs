@@ -41,7 +41,28 @@ fn invited<'h>(
             "Your access or that of the person who invited you has changed. Ask your administrator for a new invitation.",
         ));
     }
-    Credentials::open(flow, (site, provider), &person, request).map_err(|stop| stop.answer(site))
+    let holder =
+        Credentials::open(flow, (site, provider), &person, request).map_err(|stop| stop.answer(site))?;
+    if !holder.person.enabled {
+        return Err(site.refused("This account is disabled. Ask your administrator to enable it."));
+    }
+    let address = site.state.login_name(&site.tenant.id, &holder.person.email);
+    if holder
+        .credential
+        .open_invitation
+        .as_ref()
+        .is_some_and(|sent| !sent.address.is_empty() && sent.address != address)
+    {
+        flow.port.failed(
+            Some(provider),
+            request.source,
+            "the email address has changed since the invitation",
+        );
+        return Err(site.refused(
+            "The email address of this account has changed. Ask your administrator for a new invitation.",
+        ));
+    }
+    Ok(holder)
 }
 
 fn page(holder: &Credentials<'_>, asked: &AuthRequest, alert: &str) -> Answer {
@@ -67,7 +88,7 @@ pub(crate) async fn show(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let asked = AuthRequest::new(&site)?;
     Ok(asked.keep(&site, page(&invited(&flow, &site, &request)?, &asked, "")))
 }
@@ -77,7 +98,7 @@ pub(crate) async fn accept(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = flow.store.site(&tenant, &request)?;
+    let site = flow.store.active_site(&tenant, &request)?;
     let asked = site.asked(&request, request.get("request"))?;
     let mut holder = invited(&flow, &site, &request)?;
     match choose(&mut holder, &asked).await {

@@ -50,7 +50,7 @@ pub(crate) async fn check(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let (site, began) = (flow.store.site(&tenant, &request)?, Instant::now());
+    let (site, began) = (flow.store.active_site(&tenant, &request)?, Instant::now());
     let asked = site.asked(&request, request.get("request"))?;
     let provider = site.provider(request.get("provider")).ok_or_else(|| site.expired())?;
     let found = match (provider.protocol(), Challenge::of(&site, &asked, &request)) {

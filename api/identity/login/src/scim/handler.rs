@@ -8,7 +8,7 @@ use axum::extract::{ConnectInfo, Path, Request, State};
 use http::StatusCode;
 use http::header::AUTHORIZATION;
 use only1mcp_domain::ids::ApiKeyId;
-use only1mcp_domain::model::{ApiKey, Provider};
+use only1mcp_domain::model::{ApiKey, Provider, TenantStatus};
 use only1mcp_domain::secret;
 use only1mcp_domain::standing::CallerId;
 use only1mcp_scim::{BODY_BYTES_MAX, refusal};
@@ -59,8 +59,10 @@ fn allowed(
 ) -> Option<(Provider, ApiKey)> {
     let (state, now) = store.port.state();
     let key = &state.api_keys.get(id)?.value;
+    // In a suspended tenant, `apply` accepts only what takes access away.
+    state.tenants.get(&key.tenant).filter(|tenant| tenant.value.status != TenantStatus::Closed)?;
     state
-        .check_caller(CallerId { tenant: &key.tenant, principal: &key.principal, key: Some(id) }, now)
+        .check_credential(CallerId { tenant: &key.tenant, principal: &key.principal, key: Some(id) }, now)
         .ok()?;
     let found = state.login_providers(&key.tenant).find(|one| one.id.as_str() == provider)?;
     let may = key.tenant.as_str() == tenant

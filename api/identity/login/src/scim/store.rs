@@ -106,7 +106,7 @@ impl ScimStore<'_> {
         let may_be = |id: &PrincipalId| {
             people::is_trusted(provider, address)
                 && is_free(id)
-                && (state.has_never_logged_in(&provider.tenant, id) || is_present(id))
+                && (state.can_be_adopted(&provider.tenant, id) || is_present(id))
         };
         scim_named(state, provider, "externalId", user.external_id())
             .into_iter()

@@ -28,6 +28,7 @@ use crate::cookies::COOKIE_BYTES_MAX;
 use crate::form::Input;
 use crate::http_request::HttpRequest;
 use crate::site::Site;
+use crate::tenant_gate::check_tenant;
 use crate::upstream::UpstreamTokens;
 
 const OFFLINE: &str = "offline_access";
@@ -124,17 +125,22 @@ impl UpstreamTokens {
         site: &Site,
         upstream: &Upstream,
         id: &str,
+        request: &HttpRequest,
     ) -> Result<(), Answer> {
         if !self.port.catch_up().await {
             return Err(site.unavailable());
         }
         let (state, now) = self.port.state();
         let key = ApiKeyId::new(id).ok().and_then(|id| state.api_keys.get(&id));
-        if key.is_some_and(|key| key.value.check(now).is_ok()) {
-            Ok(())
-        } else {
-            Err(expired(site, upstream))
-        }
+        let key = key.filter(|key| key.value.check(now).is_ok()).ok_or_else(|| expired(site, upstream))?;
+        self.check_tenant(site, &key.value, request)
+    }
+
+    fn check_tenant(&self, site: &Site, key: &ApiKey, request: &HttpRequest) -> Result<(), Answer> {
+        check_tenant(&*self.port, key, request).map_err(|reason| {
+            self.port.failed(None, request.source, "");
+            site.refused_for(reason)
+        })
     }
 
     /// Redirects an authenticated person to the upstream's authorization server, or asks for their key.
@@ -261,18 +267,16 @@ pub(crate) async fn with_key(
         .port
         .authenticate(request.get("key").trim(), request.source)
         .and_then(|id| site.state.api_keys.get(&id));
-    match key
-        .map(|key| &key.value)
-        .filter(|key| key.tenant == site.tenant.id && key.run_as.is_none() && !key.is_for_tools_only())
-    {
-        Some(key) => Box::pin(upstream_tokens.send_to_upstream(&site, &asked, key)).await,
-        None => Err(first_page(
-            &site,
-            &upstream,
-            &asked,
-            "This key is wrong, has expired, or can only call tools.",
-        )),
+    let refuse = |why| first_page(&site, &upstream, &asked, why);
+    let key = key.map(|key| &key.value).filter(|key| key.tenant == site.tenant.id);
+    let key = key.ok_or_else(|| refuse("This key is wrong or has expired."))?;
+    upstream_tokens.check_tenant(&site, key, &request)?;
+    if !site.state.connects_accounts(key) {
+        return Err(refuse(
+            "This key can only call tools, or somebody else has issued it. Log in, or use a key from an administrator.",
+        ));
     }
+    Box::pin(upstream_tokens.send_to_upstream(&site, &asked, key)).await
 }
 
 pub(crate) async fn callback(
@@ -295,7 +299,7 @@ pub(crate) async fn callback(
     });
     let mut authorization = authorization.ok_or_else(|| expired(site, upstream))?;
     if let Some(credential) = &authorization.credential {
-        upstream_tokens.check_credential(site, upstream, credential).await?;
+        upstream_tokens.check_credential(site, upstream, credential, &request).await?;
     }
     // Source: RFC 9207.
     if (authorization.names_itself || !(request.get("iss").is_empty() || authorization.issuer.is_empty()))

@@ -92,13 +92,18 @@ impl UpstreamTokens {
         let email = self.store.person(&site.state, tenant, principal).map(|person| person.email);
         let owner = email.filter(|email| !email.is_empty()).unwrap_or_else(|| principal.to_string());
         let origins: BTreeSet<_> = protected.urls().map(|url| url.origin().ascii_serialization()).collect();
+        let host = protected
+            .upstream
+            .virtual_host()
+            .map(|host| format!(", for the host {host}"))
+            .unwrap_or_default();
         let form = Form::to(&site.path(&format!("upstreams/{id}/key"))).hidden("request", &pending.id);
         let has_key = site.state.upstream_login(tenant, principal, id).is_some();
         let save = form.clone().field(&format!("API key for {id}"), Input::UpstreamKey);
         let instructions = protected.oauth.key.instructions.lines().filter(|line| !line.trim().is_empty());
         instructions
             .fold(site.page(&format!("Enter your key for {id}")), |page, line| page.text(line))
-            .facts(&[("Saved for", owner), ("Sent to", Vec::from_iter(origins).join(", "))])
+            .facts(&[("Saved for", owner), ("Sent to", Vec::from_iter(origins).join(", ") + &host)])
             .alert(alert)
             .form(save.button(if has_key { "Replace the key" } else { "Save the key" }))
             .form(has_key.then(|| form.hidden("do", "remove").plain_button("Remove the saved key")))
@@ -139,7 +144,7 @@ pub(crate) async fn save_key(
         .filter(|pending| pending.id == http_request.get("request") && site.now.0 < pending.until)
         .filter(|pending| pending.binding == protected.binding())
         .ok_or_else(|| expired(site, upstream))?;
-    upstream_tokens.check_credential(site, upstream, &pending.credential).await?;
+    upstream_tokens.check_credential(site, upstream, &pending.credential, &http_request).await?;
     let person = (site.tenant.id.clone(), PrincipalId::new(&pending.principal).map_err(|_| site.expired())?);
     let (outcome, result) = if http_request.get("do") == "remove" {
         let stored = site.state.upstream_login(&person.0, &person.1, &upstream.id);

@@ -24,6 +24,8 @@ use crate::store::LoginStore;
 
 /// Above this number, unused entries are evicted.
 const RENEWALS_MAX: usize = 20_000;
+const NOT_A_PERSON: &str = "it uses each caller's own account, which only callers of the tenant have, and not with a key \
+    that somebody else has issued or holds: log in, or ask an administrator to rotate the key";
 
 /// The delay before a failed renewal is retried while the upstream still accepts the token.
 const RENEW_AFTER: Duration = Duration::from_secs(30);
@@ -177,12 +179,7 @@ impl Logins {
                 (Flow::PersonalKey, Some(person)) => {
                     Box::pin(upstream_tokens.key_of_person(&protected, person, &request)).await.map(Some)
                 }
-                (Flow::PersonalKey, None) => {
-                    Err("it takes each caller's own key, which only callers of the tenant have".into())
-                }
-                (Flow::Login | Flow::TokenExchange, None) => {
-                    Err("tokens are issued per caller, and only to callers of the tenant".into())
-                }
+                (Flow::PersonalKey | Flow::Login | Flow::TokenExchange, None) => Err(NOT_A_PERSON.into()),
             }
         });
         work.await.unwrap_or_else(|_| Err("the node is stopping".into()))

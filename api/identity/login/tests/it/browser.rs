@@ -44,13 +44,16 @@ impl World {
     }
 
     pub fn reset(&self, factors: bool, secret: Option<&str>) {
-        let key = self.cluster.state().0.cluster.clone().unwrap().key_hash_key;
+        let (state, _) = self.cluster.state();
+        let key = state.cluster.clone().unwrap().key_hash_key;
         let invitation = secret.map(|text| (records::key_id("invitation"), secret::mac(&key, text)));
         let reset = Reset {
             tenant: TenantId::system(),
             principal: records::principal_id("pat"),
             factors,
             invitation,
+            address: state.login_name(&TenantId::system(), "pat@example.com"),
+            is_unseen: false,
         };
         self.cluster.command(records::operator(), Command::ResetCredential(reset));
     }

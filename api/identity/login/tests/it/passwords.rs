@@ -1,9 +1,12 @@
 //! Local users: invitations, lockouts, and recovery from them.
 
 use only1mcp_domain::limits::{FAILURES_MAX, INVITATION_MS, LOCK_MS, LOGIN_STEPS_MS};
+use only1mcp_domain::model::Principal;
+
 use only1mcp_login::LoginPort as _;
 
 use crate::browser::PASSWORD;
+use crate::records::principal;
 use crate::world::{ISSUER, World};
 
 async fn guess(world: &World, times: u32) {
@@ -66,6 +69,15 @@ async fn invitation_counts_once_and_for_three_days() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn invitation_ends_when_its_address_changes() {
+    let world = World::with_pat().await;
+    let link = world.invite("mistyped");
+    world.browser().open(&link).await.says("Set the password");
+    world.cluster.put(Principal { email: "pat@other.example".to_owned(), ..principal("system", "pat") });
+    world.browser().open(&link).await.says("address of this account has changed");
+}
+
+#[tokio::test(start_paused = true)]
 async fn planted_cookie_gains_nothing_when_its_victim_logs_in() {
     let world = World::with_pat().await;
     let mut planter = world.browser();
@@ -117,4 +129,16 @@ async fn new_address_counts_after_the_next_login() {
     assert!(world.typed(PASSWORD).await.is_in());
     let mut next = world.typed(PASSWORD).await;
     assert!(next.press("Log in", &[("name", "new@example.com"), ("password", PASSWORD)]).await.is_in());
+}
+
+#[tokio::test(start_paused = true)]
+async fn outside_the_tenants_networks_a_client_logs_in_but_the_account_page_is_closed() {
+    let world = World::with_pat().await;
+    let mut account = world.account().await;
+    let mut tenant = world.cluster.state().0.tenants.values().next().unwrap().value.clone();
+    tenant.network_config.ip_allowlist = vec!["203.0.113.0/24".parse().unwrap()];
+    world.cluster.put(tenant);
+    account.press("Change password", &[("password", "nine blue umbrellas")]).await.says("ip_not_allowed");
+    world.account().await.says("ip_not_allowed");
+    assert!(world.typed(PASSWORD).await.is_in());
 }

@@ -26,7 +26,7 @@ use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::offered_body::BodyReference;
 use crate::json::RpcError;
 use crate::metrics::{ModelUsage, Names};
-use crate::ports::{CallPolicy, CallerInfo, ClusterView, Forwarded};
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, Forwarded, Refused};
 use crate::shared::Shared;
 use crate::trace::Tracer;
 
@@ -123,6 +123,11 @@ impl GatewayHandle {
     /// Checks that the caller's key, principal and tenant are valid, and that this node may see the tenant's data.
     pub fn check_caller(&self, caller: &CallerInfo) -> Result<(), Reason> {
         self.shared.session_control.evaluate_session(caller)
+    }
+
+    /// Checks that the caller is in its tenant's networks. Records a refusal.
+    pub fn check_network(&self, caller: &CallerInfo) -> Result<(), Refused> {
+        self.shared.session_control.check_network(caller)
     }
 
     /// Whether the tenant's placement includes this node. INVARIANT: P7

@@ -51,6 +51,7 @@ impl Frontend {
         let check =
             || self.session_control.check_session(&caller).map_err(|refused| session_refused(&refused));
         check()?;
+        self.session_control.check_network(&caller).map_err(|refused| session_refused(&refused))?;
         let permit = self.session_control.acquire_session_permit(&caller).await;
         let permit = permit.map_err(|refused| busy(&RpcError::refused(&refused)))?;
         // INVARIANT: P4 (a revocation during the wait could not end this session, which did not exist yet)

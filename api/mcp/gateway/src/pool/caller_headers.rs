@@ -48,7 +48,7 @@ impl UpstreamPool {
         });
     }
 
-    /// Errors: the upstream wants the caller's identity, and the caller impersonates someone or this node cannot sign it.
+    /// Errors: the upstream wants the caller's identity, and somebody else holds the key or this node cannot sign it.
     pub(crate) fn add_caller_headers(
         &self,
         caller: &CallerInfo,
@@ -65,10 +65,15 @@ impl UpstreamPool {
             }
         }
         let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
-        // As with a person's OAuth tokens, an impersonator's rights end at the gateway.
         let state = self.cluster.state();
-        if state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_some()) {
-            let why = "the caller's identity is not signed for an impersonation key".to_owned();
+        if state
+            .api_keys
+            .get(&caller.identity.key)
+            .is_some_and(|key| state.other_holder(&key.value).is_some())
+        {
+            let why = "the caller's identity is not signed for an impersonation key, or a key that somebody else has \
+                       issued: log in, or ask an administrator to rotate the key"
+                .to_owned();
             return Err(UpstreamError::NoToken { why });
         }
         let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };

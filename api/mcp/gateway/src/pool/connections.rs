@@ -311,15 +311,9 @@ impl UpstreamPool {
         all
     }
 
-    /// Returns the principal whose tokens upstreams get. `None` for an operator in another tenant and for impersonation.
+    /// Returns the principal whose tokens upstreams get. `None` for an operator in another tenant and if somebody else holds the key.
     pub(crate) fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
-        let is_own = self
-            .cluster
-            .state()
-            .api_keys
-            .get(&caller.identity.key)
-            .is_some_and(|key| key.value.run_as.is_none());
-        (is_own && caller.identity.tenant == caller.tenant)
+        (self.cluster.state().calls_as_owner(&caller.identity.key) && caller.identity.tenant == caller.tenant)
             .then(|| (caller.tenant.clone(), caller.identity.principal.clone()))
     }
 

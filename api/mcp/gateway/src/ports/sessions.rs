@@ -17,6 +17,9 @@ pub trait SessionControl: Send + Sync + 'static {
     /// Decides like [`Self::check_session`], but records nothing, because there is no request.
     fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason>;
 
+    /// Checks that the caller is in its tenant's networks, before there is a call to decide. Records a refusal.
+    fn check_network(&self, caller: &CallerInfo) -> Result<(), Refused>;
+
     /// Whether the session was closed on any node of the cluster.
     fn is_session_closed(&self, session: &McpSessionId) -> bool;
 

@@ -431,6 +431,10 @@ impl SessionControl for Fake {
         self.evaluate_session(caller).map_err(refused)
     }
 
+    fn check_network(&self, _: &CallerInfo) -> Result<(), Refused> {
+        Ok(())
+    }
+
     fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
         if let Some(reason) = *self.sessions_refused.lock() {
             return Err(reason);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use only1mcp_domain::decide::{Ability, Decision, Reason};
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
 use only1mcp_domain::limits::ROLE_PERMISSIONS_MAX;
-use only1mcp_domain::model::{BUILT_IN_ROLES, Permission, Role};
+use only1mcp_domain::model::{BUILT_IN_ROLES, Constraints, Permission, Role};
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 
@@ -56,8 +56,13 @@ impl Grantee {
         Ok((simulation.compile(), principal))
     }
 
-    /// Returns the role whose permissions reach these callers and nobody else.
-    fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
+    /// Returns the role whose permissions reach these callers and nobody else. A principal can have several, with
+    /// different limits, of which the one that `fits` is taken.
+    fn own_role(
+        &self,
+        draft: &Draft<'_>,
+        fits: impl Fn(&Role) -> bool,
+    ) -> Result<Option<Role>, SettingsError> {
         let (state, tenant) = (&draft.state, &draft.scope.tenant);
         match self {
             Self::Group(group) => group.own_role(draft),
@@ -73,6 +78,7 @@ impl Grantee {
                         && grant.expires_at.is_none()
                         && state.lookup.grant_count(tenant, &grant.role) == 1
                         && !is_shared(draft, &grant.role, 0)
+                        && draft.role(&grant.role).is_ok_and(|role| fits(&role))
                 });
                 own.map(|grant| draft.role(&grant.role)).transpose()
             }
@@ -88,11 +94,15 @@ impl Grantee {
             )),
             Self::Principal(principal) => {
                 let id = draft.free_id("role", PERSONAL_ROLE_PREFIX, principal.as_str());
-                let role = draft.new_role(
+                let mut role = draft.new_role(
                     &id,
                     &format!("Tools of {principal}"),
                     "The tools that were given to one account.",
                 )?;
+                role.constraints = draft.scope.limits.clone();
+                if role.constraints != Constraints::default() {
+                    draft.note("Your own hourly and daily limits on these tools apply to them too.");
+                }
                 let id = in_field("grant", GrantId::new(draft.free_id("grant", "", &id)))?;
                 draft.put(grant(&draft.scope.tenant, id, principal, &role.id));
                 draft.note(AT_ONCE);
@@ -108,7 +118,17 @@ impl Grantee {
             Self::Role(id) => PresentAccess::of_roles(vec![id.clone()]),
             Self::Principal(id) => PresentAccess::of_principal(draft, id),
         };
-        let mut role = match self.own_role(draft)? {
+        let limits_of = |all: &Constraints| (all.max_requests_per_hour, all.cost_limit_daily_pico_usd);
+        let limits = limits_of(&draft.scope.limits);
+        let fits = |role: &Role| match add {
+            [] => role
+                .permissions
+                .iter()
+                .filter_map(Permission::pattern)
+                .any(|one| remove.iter().any(|tool| tool.name() == one.as_str())),
+            _ => limits == (None, None) || limits == limits_of(&role.constraints),
+        };
+        let mut role = match self.own_role(draft, fits)? {
             Some(role) => role,
             None if add.is_empty() => return Ok(()),
             None => self.new_role(draft)?,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_cluster::View;
 use only1mcp_domain::decide::{Hints, split_item};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::Constraints;
 use only1mcp_proto::admin as pb;
 
 use crate::NodePort;
@@ -15,6 +16,8 @@ pub struct Scope {
     pub tenant: TenantId,
     /// Whether the caller may know which tools are decoys.
     pub sees_decoys: bool,
+    /// The caller's own hourly and daily limits on the tools. A role by which it gives them must have these too.
+    pub limits: Constraints,
 }
 
 #[derive(Clone)]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use only1mcp_cluster::View;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, RecordName};
+use only1mcp_domain::query::model_names::second_names;
 use only1mcp_domain::state::State;
 use only1mcp_enforcer::Preview;
 use only1mcp_proto::admin as pb;
@@ -149,6 +150,15 @@ impl Review {
         found.texts.extend(self.gained_denies(tenant, edits));
         found.texts.extend(self.lifted_rules(tenant, edits));
         found.texts.extend(self.escaped_rules(tenant, edits));
+        for edit in edits.iter().filter(|edit| edit.name.tenant == *tenant) {
+            if let (Some(AnyRecord::Upstream(old)), Some(AnyRecord::Upstream(new))) = (&edit.old, &edit.new) {
+                let advice =
+                    "Rules, budgets and limited roles apply to one name only: use a model alias instead";
+                found
+                    .texts
+                    .extend(second_names(&self.after, old, new).iter().map(|one| format!("{one}. {advice}")));
+            }
+        }
         found.texts.extend(edits.iter().filter_map(|edit| self.duplicate_budget(edit)));
         found.texts.extend(edits.iter().flat_map(|edit| self.uncounted(edit)));
         found.texts.extend(edits.iter().filter_map(|edit| self.overridden_price(tenant, edit)));

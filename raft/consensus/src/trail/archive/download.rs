@@ -1,8 +1,10 @@
 //! Downloads archived files into a bounded cache on this node's disk. A file is verified in full before it is read.
 
+use std::ops::RangeInclusive;
+
 use only1mcp_cluster::idle;
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::{SegmentCopy, Segments, StorageError, StoredFile};
+use only1mcp_storage::{FileKind, SegmentCopy, Segments, StorageError, StoredFile};
 use tokio::time::{Duration, Instant};
 
 use super::object::{ObjectError, Objects};
@@ -50,11 +52,24 @@ impl Handle {
         read()
     }
 
-    /// Removes the local copies of archived files, so that the next read shows whether the archive still has them.
-    pub async fn empty_archive_cache(&self) -> Result<(), TrailError> {
+    /// Removes the local copies of archived files, so that the next read shows whether the archive still has them. Then
+    /// reads the cost files of these events, which a walk of the chain does not.
+    pub async fn recheck_archive(&self, events: RangeInclusive<u64>) -> Result<(), TrailError> {
         let trail = self.trail();
-        let _cache = trail.archive.cache.lock().await;
-        Ok(trail.trim_cache(0, 0)?)
+        {
+            let _cache = trail.archive.cache.lock().await;
+            trail.trim_cache(0, 0)?;
+        }
+        for place in 0..trail.counts().0 {
+            if let Some((file, _)) = trail.file_at(place, FileKind::Costs)
+                && file.archived
+                && file.first.0 <= *events.end()
+                && *events.start() <= file.last.0
+            {
+                self.download(file.first, file.address).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Downloads a file of the segment that begins with `first`, unless it is on this node or no longer current.

@@ -157,6 +157,20 @@ async fn invite(ctx: &Context, id: &str, method: LoginMethod<'_>) -> Outcome {
 
 /// An invitation's link, and whether it was mailed.
 pub(in crate::people) fn link(issued: &pb::ResetCredentialResponse, sets_password: bool) -> Markup {
+    if issued.invitation.is_empty() {
+        return match issued.not_mailed.as_str() {
+            "" => callout(
+                Tone::Success,
+                "The link was sent by email. It is not shown, because the person has more rights than you.",
+            ),
+            why => callout(
+                Tone::Warning,
+                format!(
+                    "No email was sent: {why}. Try again, or ask an administrator, who can see the link."
+                ),
+            ),
+        };
+    }
     html! {
         @match issued.not_mailed.as_str() {
             "" => (callout(Tone::Success, "The invitation was sent by email.")),

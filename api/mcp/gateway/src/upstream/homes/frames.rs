@@ -26,6 +26,7 @@ pub(super) struct StartRequest {
     /// Tenant and id, like `owner`.
     pub(super) upstream: (String, String),
     pub(super) owner: Option<(String, String)>,
+    pub(super) issuer: Option<String>,
     /// The version of the upstream's record that the session uses.
     pub(super) updated_at_ms: u64,
 }

@@ -175,5 +175,9 @@ fn read_request(start: &StartRequest) -> Option<HomeRequest> {
     };
     let (tenant, upstream) =
         (TenantId::new(&start.upstream.0).ok()?, UpstreamId::new(&start.upstream.1).ok()?);
-    Some(HomeRequest { home: HomeId { owner, tenant, upstream }, tenant: TenantId::new(&start.tenant).ok()? })
+    let issuer = start.issuer.as_ref().map(PrincipalId::new).transpose().ok()?;
+    Some(HomeRequest {
+        home: HomeId { owner, tenant, upstream, issuer },
+        tenant: TenantId::new(&start.tenant).ok()?,
+    })
 }

@@ -45,22 +45,29 @@ impl HomeRequest {
 
     /// Returns the directory that everybody in `tenant` uses, if the upstream has one.
     pub(crate) fn shared(upstream: &Upstream, tenant: &TenantId) -> Option<Self> {
-        let home = HomeId { owner: None, tenant: upstream.tenant.clone(), upstream: upstream.id.clone() };
+        let home = HomeId {
+            owner: None,
+            tenant: upstream.tenant.clone(),
+            upstream: upstream.id.clone(),
+            issuer: None,
+        };
         (upstream.home_mode()? == HomeMode::Shared).then(|| Self { home, tenant: tenant.clone() })
     }
 
-    /// Returns the directory of the caller's calls. Somebody who impersonates a person gets their own, not the person's.
+    /// Returns the directory of the caller's calls. An impersonator gets their own, and the keys from one issuer share one.
     pub(crate) fn of(upstream: &Upstream, caller: &CallerInfo, state: &State) -> Option<Self> {
         if upstream.home_mode()? != HomeMode::Private {
             return Self::shared(upstream, &caller.tenant);
         }
         let identity = &caller.identity;
-        let owner = match state.api_keys.get(&identity.key).and_then(|key| key.value.run_as.as_deref()) {
-            Some(actor) => (actor.tenant.clone(), actor.principal.clone()),
-            None => (identity.tenant.clone(), identity.principal.clone()),
+        let key = state.api_keys.get(&identity.key).map(|key| &key.value);
+        let holder = key.and_then(|key| state.other_holder(key));
+        let ((tenant, owner), issuer) = match holder {
+            Some(impersonator) if key.is_some_and(|key| key.run_as.is_some()) => (impersonator, None),
+            _ => ((&identity.tenant, &identity.principal), holder.map(|(_, issuer)| issuer.clone())),
         };
-        let home =
-            HomeId { owner: Some(owner), tenant: upstream.tenant.clone(), upstream: upstream.id.clone() };
+        let owner = Some((tenant.clone(), owner.clone()));
+        let home = HomeId { owner, tenant: upstream.tenant.clone(), upstream: upstream.id.clone(), issuer };
         Some(Self { home, tenant: caller.tenant.clone() })
     }
 

@@ -42,6 +42,7 @@ pub(super) async fn start(
         tenant: request.tenant.to_string(),
         upstream: (upstream.tenant.to_string(), upstream.id.to_string()),
         owner: request.home.owner.as_ref().map(|(tenant, id)| (tenant.to_string(), id.to_string())),
+        issuer: request.home.issuer.as_ref().map(ToString::to_string),
         updated_at_ms: upstream.updated_at.0,
     };
     let body = serde_json::to_vec(&start).map_err(|_| NotStarted::Unavailable)?;

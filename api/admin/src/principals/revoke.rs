@@ -1,0 +1,91 @@
+//! Revokes a key, and reports or ends the credentials that it has produced.
+
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::ApiKeyId;
+use only1mcp_domain::model::ApiKey;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{limits, secret};
+use only1mcp_proto::admin as pb;
+
+use super::keys::find_key;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::wire;
+
+/// How many keys or people a message names.
+const EXAMPLES_MAX: usize = 10;
+
+pub(crate) async fn revoke(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::RevokeKeyRequest,
+) -> Result<pb::RevokeKeyResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let key: ApiKeyId = wire::id("key_id", secret::without_secret(&message.key_id))?;
+    if message.since_ms.is_some() && !message.leaked {
+        return Err(AdminError::invalid("since_ms", "applies only to a leaked key"));
+    }
+    let (mut produced_keys, mut invited_people, mut spared_keys) = (Vec::new(), Vec::new(), Vec::new());
+    let write = core.write(call, &message, tenant.clone(), |draft, view| {
+        let since = TimestampMs(message.since_ms.unwrap_or_default());
+        let spared = call.identity.key.as_ref().filter(|used| message.leaked && **used != key);
+        let products = view.state.products(&key, since, spared);
+        let is_deleted = message.leaked
+            && !view.state.api_keys.contains_key(&key)
+            && products.owners().iter().any(|(of, _)| *of == tenant);
+        let owner = (!is_deleted).then(|| find_key(view, &tenant, &key)).transpose()?.map(|old| &old.principal);
+        // Self-service keys end with their parent in any case.
+        let is_child = |made: &ApiKey| made.self_service.as_ref().is_some_and(|own| own.parent.as_ref() == Some(&key));
+        let keys = products.keys.iter().filter(|made| message.leaked || !is_child(made));
+        produced_keys.extend(keys.map(|made| made.id.to_string()));
+        invited_people.extend(products.accounts.iter().chain(&products.invited).map(|one| one.id.to_string()));
+        if !message.leaked {
+            return Ok(Command::RevokeApiKey { tenant, key });
+        }
+        wire::check_level("leaked", limits::FEATURE_LEVEL_TRANSPARENCY, view)?;
+        if since > draft.now {
+            return Err(AdminError::invalid("since_ms", "is in the future"));
+        }
+        let others = products.owners().into_iter().filter(|(of, id)| (of, Some(id)) != (&tenant, owner));
+        let others: Vec<String> = others.map(|(_, id)| id.to_string()).collect();
+        if message.since_ms.is_none() && !others.is_empty() {
+            let problem = format!(
+                "nothing was revoked, because the credentials that this key issued to {} would end too. Say since when \
+                 it may have been leaked (--since), or give a time before it was created to end them all",
+                examples(&others)
+            );
+            return Err(AdminError::invalid("since_ms", problem));
+        }
+        let all = view.state.products(&key, TimestampMs(0), None).keys;
+        spared_keys.extend(all.iter().map(|made| made.id.to_string()).filter(|id| !produced_keys.contains(id)));
+        Ok(Command::RevokeLeakedKey { tenant, key, since })
+    });
+    let mut result = write.await?;
+    let lists = [
+        ("it has produced keys that stay valid:", &produced_keys),
+        ("the passwords and invitations that it issued stay valid:", &invited_people),
+    ];
+    for (what, ids) in lists.into_iter().filter(|(_, ids)| !message.leaked && !ids.is_empty()) {
+        let warning = format!("{what} {}. If it has leaked, revoke it again with --leaked", examples(ids));
+        result.iter_mut().for_each(|result| result.warnings.push(warning.clone()));
+    }
+    if let Some(result) = result.as_mut().filter(|_| !spared_keys.is_empty()) {
+        let spared = examples(&spared_keys);
+        result
+            .warnings
+            .push(format!("these keys from it stay valid, because they are older or yours: {spared}"));
+    }
+    if let Some(result) = result.as_mut().filter(|_| message.leaked && !invited_people.is_empty()) {
+        let people = examples(&invited_people);
+        result.warnings.push(format!(
+            "before you invite them again, check that the email addresses are unchanged: {people}"
+        ));
+    }
+    Ok(pb::RevokeKeyResponse { result, produced_keys, invited_people })
+}
+
+fn examples(ids: &[String]) -> String {
+    let (shown, rest) = ids.split_at(ids.len().min(EXAMPLES_MAX));
+    if rest.is_empty() { shown.join(", ") } else { format!("{} and {} more", shown.join(", "), rest.len()) }
+}
