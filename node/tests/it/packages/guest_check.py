@@ -1,11 +1,10 @@
 """The steps of `guest.sh`. They run as root inside the guest, and follow the manual's page on packages."""
 
 import os
-import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from guest_client import Session, expect, failures, sh, wait_for, wait_until_ready
+from guest_client import Session, create_tenant, ctl, expect, run_checks, sh, wait_for, wait_until_ready
 
 KEY_FILE = "/var/lib/only1mcp-keys/node.keys"
 SERVER = "/usr/local/share/guest_server.py"
@@ -14,23 +13,13 @@ MEMORY = "2G"
 
 
 def set_up_tenant(run: Path, keys: Path) -> str:
-    """Registers the demo server, and returns the API key of a sample user."""
     wait_until_ready()
     os.environ.update(
         ONLY1MCP_ENDPOINT="https://127.0.0.1:7402",
         ONLY1MCP_CA=str(run / "pki/ca.pem"),
         ONLY1MCP_KEY=(keys / "administrator.key").read_text().strip(),
     )
-    sh("only1mcp ctl tenant create acme")
-    ctl("upstream add demo --command /usr/bin/only1mcp --arg demo --arg=--stdio")
-    ctl("principal create sample")
-    ctl("role put all-tools --permission 'ToolExecute(*)'")
-    ctl("grant create --principal sample --role all-tools")
-    return ctl("key create --principal sample --wait")
-
-
-def ctl(arguments: str) -> str:
-    return sh(f"only1mcp ctl {arguments} --tenant acme")
+    return create_tenant()
 
 
 def check_restart(key: str, restart: str) -> None:
@@ -109,16 +98,7 @@ def check_image() -> None:
 
 assert sh("ls /sys/class/net") == "lo" and Path("/mnt/guest_check.py").exists(), "run guest.sh instead"
 sh(f"install -m 644 /mnt/guest_server.py {SERVER}")
-for check, logs in (
+run_checks(
     (check_package, "systemctl stop only1mcp; journalctl --unit only1mcp --output cat --lines 60"),
     (check_image, "podman logs --tail 60 node 2>&1"),
-):
-    earlier = len(failures)
-    try:
-        check()
-    except Exception:
-        traceback.print_exc()
-        failures.append(check.__name__)
-    if len(failures) > earlier:
-        print(sh(f"{logs} || true"))
-print(f"the release check failed: {failures}" if failures else "the release check passed")
+)

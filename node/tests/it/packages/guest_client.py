@@ -3,6 +3,7 @@
 import json
 import subprocess
 import time
+import traceback
 from collections.abc import Callable
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
@@ -41,8 +42,37 @@ def wait_until_ready() -> None:
     wait_for("the node to be ready", lambda: urlopen(f"{GATEWAY}/health/ready", timeout=30).status == 200)
 
 
+def ctl(arguments: str) -> str:
+    return sh(f"only1mcp ctl {arguments} --tenant acme")
+
+
+def create_tenant() -> str:
+    """Registers the demo server, and returns the API key of a sample user."""
+    sh("only1mcp ctl tenant create acme")
+    ctl("upstream add demo --command /usr/bin/only1mcp --arg demo --arg=--stdio")
+    ctl("principal create sample")
+    ctl("role put all-tools --permission 'ToolExecute(*)'")
+    ctl("grant create --principal sample --role all-tools")
+    return ctl("key create --principal sample --wait")
+
+
+def run_checks(*checks: tuple[Callable[[], None], str]) -> None:
+    """Runs each check, and its command for logs if it fails. `machine.sh` looks for the last line."""
+    for check, logs in checks:
+        earlier = len(failures)
+        try:
+            check()
+        except Exception:
+            traceback.print_exc()
+            failures.append(check.__name__)
+        if len(failures) > earlier:
+            print(sh(f"{logs} || true"))
+    print(f"the release check failed: {failures}" if failures else "the release check passed")
+
+
 class Session:
-    def __init__(self, key: str) -> None:
+    def __init__(self, key: str, gateway: str = GATEWAY) -> None:
+        self.url = f"{gateway}/mcp"
         self.headers = {
             "Authorization": f"Bearer {key}",
             "Content-Type": "application/json",
@@ -55,7 +85,7 @@ class Session:
         self.post(method="notifications/initialized")
 
     def post(self, **message: object) -> str:
-        request = Request(f"{GATEWAY}/mcp", json.dumps({"jsonrpc": "2.0", **message}).encode(), self.headers)
+        request = Request(self.url, json.dumps({"jsonrpc": "2.0", **message}).encode(), self.headers)
         try:
             response = urlopen(request, timeout=300)
         except HTTPError as error:
