@@ -551,38 +551,3 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 1Gi } }
----
-# Source: only1mcp/templates/admission.yaml
-# Keeps the administrator key from nodes that form a second cluster, and from a replacement by the chart's empty Secret.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: only1mcp-administrator.only1mcp
-  labels:
-    app.kubernetes.io/name: only1mcp
-    app.kubernetes.io/instance: "only1mcp"
-spec:
-  matchConstraints:
-    namespaceSelector:
-      matchLabels: { kubernetes.io/metadata.name: "only1mcp" }
-    resourceRules:
-      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [secrets], resourceNames: [only1mcp-administrator] }
-  matchConditions:
-    - { name: has-key, expression: "has(oldObject.data) && has(oldObject.data.key) && size(oldObject.data.key) > 0" }
-  validations:
-    - expression: has(object.data)
-      message: this would erase the administrator key; upgrade without replacing objects
-    - expression: request.userInfo.username != 'system:serviceaccount:only1mcp:only1mcp' || object.data == oldObject.data
-      message: the Secret has the key of an earlier cluster; restore that cluster, or remove `key`
----
-# Source: only1mcp/templates/admission.yaml
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: only1mcp-administrator.only1mcp
-  labels:
-    app.kubernetes.io/name: only1mcp
-    app.kubernetes.io/instance: "only1mcp"
-spec:
-  policyName: only1mcp-administrator.only1mcp
-  validationActions: [Deny]

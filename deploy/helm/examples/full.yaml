@@ -27,3 +27,4 @@ service:
   annotations: { service.beta.kubernetes.io/aws-load-balancer-proxy-protocol: '*' }
 trustedProxies:
   http: { proxyProtocol: [10.0.96.0/26] }  # the load balancer's own subnets
+rbac: { protectKey: true }

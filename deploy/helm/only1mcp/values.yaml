@@ -49,7 +49,7 @@ serviceAccount:
   annotations: {}
 rbac:
   create: true                # lets nodes write the Secret RELEASE-administrator; not needed once the cluster is formed
-  protectKey: true            # an admission policy keeps the key in that Secret from being overwritten; needs cluster-wide rights
+  protectKey: false           # an admission policy keeps the key in that Secret from being overwritten; needs cluster-wide rights
 
 apply:                        # records that the cluster follows, with `key` of the Secret RELEASE-apply
   files: {}                   # file name: its text, or its content as values

@@ -1,5 +1,4 @@
-{{- /* `--reuse-values` from an older chart has no protectKey. */}}
-{{- if and (include "only1mcp.forms" .) (dig "protectKey" true .Values.rbac) }}
+{{- if and (include "only1mcp.forms" .) .Values.rbac.protectKey }}
 {{- $secret := print .Release.Name "-administrator" }}
 {{- $name := print $secret "." .Release.Namespace -}}
 # Keeps the administrator key from nodes that form a second cluster, and from a replacement by the chart's empty Secret.

@@ -15,7 +15,7 @@ from guest_client import Session, create_tenant, expect, run_checks, sh, wait_fo
 
 CHART = "only1mcp /mnt/helm/only1mcp"
 # Three nodes on one small machine.
-VALUES = "replicas=3,voters=3,antiAffinity=preferred,storage.size=4Gi,resources.requests.cpu=250m"
+VALUES = "replicas=3,voters=3,antiAffinity=preferred,storage.size=4Gi,resources.requests.cpu=250m,rbac.protectKey=true"
 GATEWAY = "https://only1mcp.only1mcp.svc:7400"
 ROLLOUT = "kubectl rollout status statefulset/only1mcp --timeout 14m"
 LOGS = (
