@@ -1,5 +1,5 @@
-//! The Helm chart and its plain manifests. No kubelet is at hand, so the scripts in `peers/kubernetes` start, probe
-//! and stop real nodes as the rendered objects say. Pods listen on 127.21.0.N, which only Linux has by itself.
+//! The Helm chart and its plain manifests. A kubelet is too slow for CI, so the scripts in `peers/kubernetes` start,
+//! probe and stop real nodes as the rendered objects say. Pods listen on 127.21.0.N, which only Linux has by itself.
 
 #![cfg(target_os = "linux")]
 

@@ -187,6 +187,12 @@ fn excess(
     let new_key =
         after.api_keys.values().map(|key| &key.value).find(|key| !before.api_keys.contains_key(&key.id));
     let giver = actor.principal.as_str();
+    // A help desk may undo a help desk's disabling, which `help_desk.rs` tests.
+    let subject = before.subjects.get(&(tenant_id("acme"), principal_id(person)));
+    let is_disabled = !before.principals[&(tenant_id("acme"), principal_id(person))].value.enabled;
+    if kind == Kind::Principal && is_disabled && subject.is_some_and(|one| one.disabled_by.is_some()) {
+        return None;
+    }
     // An offer is checked again whenever it is taken.
     for situation in situations(now).filter(|situation| kind != Kind::Offer || situation.at == now) {
         let (old, new) = (Oracle(before, situation), Oracle(after, situation));
