@@ -58,7 +58,8 @@ pub fn unreachable_leader(world: &mut World) -> Option<()> {
 /// All clocks step back by the same time. Log time goes on, but no faster than time does.
 pub fn clocks_step_back(world: &mut World) -> Option<()> {
     let leader = begin(world)?;
-    let back_ms = world.rng.pick(&[30_000, 600_000, 86_400_000]).copied()?;
+    // A world begins with an unconfirmed jump of about an hour, into which log time would return.
+    let back_ms = world.rng.pick(&[30_000, 7_200_000, 86_400_000]).copied()?;
     let log_time = |world: &World| world.running(leader).map(|node| node.handle.state().log_time);
     world.steps(TICKS_MS).then_some(())?;
     let before = log_time(world)?;
@@ -66,9 +67,10 @@ pub fn clocks_step_back(world: &mut World) -> Option<()> {
     world.steps(STEPPED_BACK_MS).then_some(())?;
     let passed_ms = log_time(world)?.since_ms(before);
     if !(STEPPED_BACK_MS * 9 / 10 - TICKS_MS..=STEPPED_BACK_MS).contains(&passed_ms) {
-        world
-            .shared
-            .violated("log time", format_args!("it went on by {passed_ms} ms in {STEPPED_BACK_MS} ms"));
+        let state = world.running(leader)?.handle.state();
+        let (clocks, clock) = (&state.clocks, &state.clock);
+        let problem = format!("it went on by {passed_ms} ms from {before:?}, with {clocks:?} and {clock:?}");
+        world.shared.violated("log time", problem);
         return None;
     }
     must_serve(world, leader)?;

@@ -17,9 +17,9 @@ impl Change<'_> {
         let slewing_from = self.state.slewing_toward();
         match self.actor().via {
             Via::Node(node) if self.state.is_member(node) => {
-                // Otherwise the same time would count twice.
+                // An entry that was delayed would make the same time count twice.
                 let is_later =
-                    |last: &TimestampMs| (1..=limits::CLOCK_REORDER_MS).contains(&last.since_ms(at));
+                    |last: &TimestampMs| (1..=limits::CLOCK_AGREEMENT_MS).contains(&last.since_ms(at));
                 if slewing_from.is_none() || !self.state.clocks.get(&node).is_some_and(is_later) {
                     self.put_clock(node, at);
                 }

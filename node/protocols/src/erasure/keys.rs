@@ -230,7 +230,7 @@ impl PersonalKeys {
         Ok(())
     }
 
-    /// Asks for [`PersonalKeys::wrap_lost_keys`], because a restart would not open every generation.
+    /// Asks to wrap lost keys again, because a restart would not open every generation.
     pub fn suspect_lost_keys(&self) {
         self.may_have_lost_keys.store(true, Ordering::Relaxed);
     }

@@ -135,12 +135,15 @@ impl Readiness {
     }
 }
 
-/// Returns [`clock_offset_ms`] if this host's clock is wrong. One that has stepped back with most others is not.
+/// Returns [`clock_offset_ms`] if this host's clock is wrong. One that has stepped back with most others is not,
+/// unless log time is about to return to it.
 pub fn straying_ms(enforcer: &Enforcer) -> Option<i64> {
     let (offset, state, now) = (clock_offset_ms(enforcer), &enforcer.view().state, enforcer.now());
     let is_with_voters = || {
         let agreed = state.agreed_time(now).filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
-        offset < 0 && agreed.is_some_and(|at| at.since_ms(now) <= CLOCK_OFFSET_MS_MAX.unsigned_abs())
+        offset < 0
+            && state.return_time(now).is_none()
+            && agreed.is_some_and(|at| at.since_ms(now) <= CLOCK_OFFSET_MS_MAX.unsigned_abs())
     };
     (offset.abs() > CLOCK_OFFSET_MS_MAX && !is_with_voters()).then_some(offset)
 }

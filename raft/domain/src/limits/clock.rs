@@ -16,5 +16,3 @@ pub const REWINDS_KEPT: usize = 1_024;
 pub const CLOCK_LEAD_MS: u64 = 500;
 /// It then loses one millisecond in this many.
 pub const CLOCK_SLEW_MS: u64 = 10;
-/// A node's entries can overtake each other. A reading that is up to this much before the last one is no step back.
-pub const CLOCK_REORDER_MS: u64 = 1_000;

@@ -164,7 +164,7 @@ fn erasure_does_not_wait_for_the_horizon() {
     assert!(!world.state.principals.contains_key(&(tenant_id("acme"), principal_id("dev"))));
 }
 
-/// CLOCK_SLEW_MS, CLOCK_LEAD_MS, CLOCK_REORDER_MS. INVARIANT: P1
+/// CLOCK_SLEW_MS, CLOCK_LEAD_MS, CLOCK_AGREEMENT_MS. INVARIANT: P1
 #[test]
 fn log_time_runs_slower_until_clocks_that_stepped_back_have_caught_up() {
     for (level, pace_ms) in [(FEATURE_LEVEL_TRANSPARENCY - 1, 0), (FEATURE_LEVEL_TRANSPARENCY, 900)] {
@@ -175,9 +175,9 @@ fn log_time_runs_slower_until_clocks_that_stepped_back_have_caught_up() {
         pass_ms(&mut world, 1_000);
         assert_eq!(world.state.log_time, START.plus_ms(pace_ms));
         // An entry that was overtaken does not make the same time count twice.
-        world.now_ms -= CLOCK_REORDER_MS;
+        world.now_ms -= CLOCK_AGREEMENT_MS;
         world.tick();
-        pass_ms(&mut world, CLOCK_REORDER_MS);
+        pass_ms(&mut world, CLOCK_AGREEMENT_MS);
         assert_eq!(world.state.log_time, START.plus_ms(pace_ms));
         (0..300).for_each(|_| pass_ms(&mut world, 1_000));
         assert!(world.state.log_time.since_ms(TimestampMs(world.now_ms)) <= CLOCK_LEAD_MS);

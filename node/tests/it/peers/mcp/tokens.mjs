@@ -65,7 +65,7 @@ assert(!(await bob.names()).includes('own__who'));
 
 const asBob = (await ctl('principal run-as bob --tenant acme --reason support --wait')).key;
 for (const name of ['own__who', 'swap__who']) {
-  await assert.rejects(ask(at(1, '/mcp'), 'tools/call', { name }, { key: asBob }), /issued per caller/);
+  await assert.rejects(ask(at(1, '/mcp'), 'tools/call', { name }, { key: asBob }), /each caller's own account/);
 }
 
 // A client of 2026-07-28 opens the link, and its call waits for the person.
