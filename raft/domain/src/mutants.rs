@@ -120,7 +120,7 @@ pub fn is(mutant: Mutant) -> bool {
 }
 
 /// Returns this machine's clock, which nothing that is applied may read.
-pub(crate) fn clock_ms() -> u64 {
+pub fn clock_ms() -> u64 {
     let since = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
