@@ -30,7 +30,7 @@ start_control_plane() {
         kubeadm init phase $phase all --apiserver-advertise-address $address \
             --kubernetes-version "$(kubeadm version --output short)"
     done
-    install -D $etc/super-admin.conf /root/.kube/config
+    install -D $etc/super-admin.conf "$HOME/.kube/config"
     start kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address $address \
         --service-cluster-ip-range $services --authorization-mode Node,RBAC --client-ca-file $pki/ca.crt \
         --tls-cert-file $pki/apiserver.crt --tls-private-key-file $pki/apiserver.key \
