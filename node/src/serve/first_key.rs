@@ -9,8 +9,8 @@ use only1mcp_node_protocols::erasure;
 use only1mcp_node_protocols::members::form::{self, ADMINISTRATOR};
 use only1mcp_node_protocols::phase::Phase;
 use only1mcp_outbound::{Connector, Outbound, TlsOptions};
-use serde_json::json;
-use tokio::time::{Duration, sleep, timeout};
+use serde_json::{Value, json};
+use tokio::time::{Duration, sleep};
 use zeroize::Zeroizing;
 
 use crate::config::{ClusterConfig, NodeConfig};
@@ -20,6 +20,8 @@ use crate::{pki, tls};
 
 const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Kubernetes stores at most 1 MiB in a Secret.
+const SECRET_BYTES_MAX: usize = 4 << 20;
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Returns once the key is stored. A node that is interrupted before it serves makes another at its next start.
@@ -31,14 +33,7 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
             let made = match (key.take(), epoch) {
                 (Some(made), _) => made,
                 (None, None) => {
-                    if let Some(file) = cluster.administrator_key_file.as_deref().filter(|file| has_key(file))
-                    {
-                        anyhow::bail!(
-                            "{} has the key of an earlier cluster, but the data directory has no cluster: mount its disk, \
-                             or stop the node, empty the directory and restore a backup, or remove that file to form a new cluster",
-                            file.display()
-                        );
-                    }
+                    check_no_earlier_key(cluster).await?;
                     Zeroizing::new(form::form(config, handle, ADMINISTRATOR).await?.0)
                 }
                 (None, Some(1)) => {
@@ -63,6 +58,25 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
     }
 }
 
+async fn check_no_earlier_key(cluster: &ClusterConfig) -> anyhow::Result<()> {
+    let place = match (&cluster.administrator_key_file, &cluster.administrator_key_secret) {
+        (Some(file), _) if has_key(file) => file.display().to_string(),
+        (_, Some(secret)) if secret_has_key(cluster, secret).await? => format!("the Secret {secret}"),
+        _ => return Ok(()),
+    };
+    anyhow::bail!(
+        "{place} has the key of an earlier cluster, but the data directory has no cluster: mount its disk, \
+         or stop the node, empty the directory and restore a backup, or remove that key to form a new cluster"
+    )
+}
+
+/// An empty patch returns the Secret, so the service account needs no permission to `get` it.
+async fn secret_has_key(cluster: &ClusterConfig, name: &str) -> anyhow::Result<bool> {
+    let secret =
+        patch_secret(cluster, name, &json!({})).await.with_context(|| format!("the Secret {name}"))?;
+    Ok(secret.pointer("/data/key").and_then(Value::as_str).is_some_and(|key| !key.is_empty()))
+}
+
 fn has_key(file: &Path) -> bool {
     file.metadata().is_ok_and(|found| found.is_file() && found.len() > 0)
 }
@@ -72,19 +86,20 @@ async fn store(config: &NodeConfig, cluster: &ClusterConfig, key: &str) -> anyho
         pki::write_private(file, &Zeroizing::new(format!("{key}\n")))?;
         tracing::info!(file = %file.display(), "the first administrator's key is stored");
     }
-    if let Some(secret) = &cluster.administrator_key_secret {
+    if let Some(secret) = &cluster.administrator_key_secret
+        && !secret_has_key(cluster, secret).await?
+    {
         let ca = only1mcp_text::read(config.peer.tls.ca.as_deref().context("peer.tls.ca is missing")?)?;
         let data = json!({ "data": { "key": BASE64_STANDARD.encode(key), "ca.pem": BASE64_STANDARD.encode(ca.as_bytes()) } });
-        let account = cluster.service_account_dir.as_deref().unwrap_or(Path::new(SERVICE_ACCOUNT_DIR));
-        patch_secret(account, secret, data.to_string())
-            .await
-            .with_context(|| format!("the Secret {secret}"))?;
+        patch_secret(cluster, secret, &data).await.with_context(|| format!("the Secret {secret}"))?;
         tracing::info!(secret, "the first administrator's key is stored");
     }
     Ok(())
 }
 
-async fn patch_secret(account: &Path, name: &str, patch: String) -> anyhow::Result<()> {
+/// Returns the Secret as it is afterwards.
+async fn patch_secret(cluster: &ClusterConfig, name: &str, patch: &Value) -> anyhow::Result<Value> {
+    let account = cluster.service_account_dir.as_deref().unwrap_or(Path::new(SERVICE_ACCOUNT_DIR));
     let variable =
         |name| std::env::var(name).with_context(|| format!("{name} is not set, so this is not a pod"));
     let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);
@@ -97,17 +112,18 @@ async fn patch_secret(account: &Path, name: &str, patch: String) -> anyhow::Resu
     .header("authorization", format!("Bearer {}", read("token")?.trim()))
     .header("content-type", "application/merge-patch+json")
     .header("user-agent", "only1mcp")
-    .body(patch.into())?;
+    .body(patch.to_string().into())?;
     let trust = TlsOptions::trusting(&tls::authorities(&account.join("ca.crt"))?);
     // The API server is inside the cluster, where an egress proxy cannot reach it.
     let client: Outbound = Outbound::with(Connector::new(REQUEST_TIMEOUT).with_tls(trust).without_proxy());
-    let status = timeout(REQUEST_TIMEOUT, client.send(request))
-        .await?
-        .context("Kubernetes cannot be reached")?
-        .status();
+    let answer = client
+        .fetch(request, REQUEST_TIMEOUT, SECRET_BYTES_MAX)
+        .await
+        .context("Kubernetes cannot be reached")?;
+    let status = answer.status();
     ensure!(
         status.is_success(),
         "Kubernetes answers {status}: it has to exist, and the pod's service account needs `patch` on it"
     );
-    Ok(())
+    serde_json::from_slice(answer.body()).context("the answer of Kubernetes is not JSON")
 }

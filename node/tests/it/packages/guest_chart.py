@@ -155,7 +155,7 @@ def reinstall() -> None:
     expect("replacing the Secret is refused", refusal, "would erase the administrator key", exactly=False)
     sh("helm uninstall only1mcp && kubectl delete pvc --all")
     sh(f"helm install {CHART} --set {VALUES}")
-    wait_for("a refused write", lambda: sh("kubectl logs only1mcp-0 | grep 'FIRST_KEY_NOT_STORED.*422' || true"))
+    wait_for("a refusal to form", lambda: sh("kubectl logs only1mcp-0 | grep 'key of an earlier cluster' || true"))
     expect("the administrator key is kept", secret("key"), key)
     sh("""kubectl patch secret only1mcp-administrator --patch '{"data":{"key":null}}'""")
     sh(ROLLOUT)

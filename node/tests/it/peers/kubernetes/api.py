@@ -72,10 +72,12 @@ class Api:
         assert self.get("ServiceAccount", account), account
         return self.tokens.setdefault((account, audience), f"{account}/{audience}/{secrets.token_hex()}")
 
-    def answer(self, *request):
-        status = self.patch(*request)
-        self.answers.append(status)
-        return status, b""
+    def answer(self, path, headers, body):
+        """`answers` leaves out successful patches that are empty."""
+        status = self.patch(path, headers, body)
+        if status != 200 or json.loads(body):
+            self.answers.append(status)
+        return status, json.dumps(self.get("Secret", path.split("/")[-1])).encode() if status == 200 else b""
 
     def patch(self, path, headers, body):
         """Returns the status of the answer."""
@@ -100,5 +102,5 @@ class Api:
             return 415
         if (secret := self.get("Secret", name)) is None:
             return 404
-        secret["data"] = secret.get("data", {}) | json.loads(body)["data"]
+        secret["data"] = secret.get("data", {}) | json.loads(body).get("data", {})
         return 200

@@ -33,7 +33,11 @@ def form(release):
     first = release.pods[0]
     until("the key is refused", lambda: "FIRST_KEY_NOT_STORED" in first.log())
     assert set(api.answers) == {403} and first.probe("livenessProbe") and not first.probe("readinessProbe")
+    api.put_secret(f"{RELEASE}-administrator", {"key": "earlier"})
     release.upgrade(VALUES)
+    until("an earlier key is noticed", lambda: "has the key of an earlier cluster" in first.log())
+    assert api.data("Secret", f"{RELEASE}-administrator") == {"key": "earlier"}
+    api.put_secret(f"{RELEASE}-administrator", {})
     release.available()
     operator = Operator(release)
     assert not any(operator.key in pod.log() for pod in release.ever)
