@@ -47,6 +47,7 @@ impl From<&Personal> for model::SealedPersonal {
             slot: Some((&personal.slot).into()),
             wrapped_key: key.map(|key| key.bytes.clone()).unwrap_or_default().into(),
             generation: key.map_or(0, |key| key.generation),
+            ends_invitation: personal.ends_invitation,
         }
     }
 }
@@ -61,7 +62,7 @@ impl TryFrom<model::SealedPersonal> for Personal {
             generation: wire.generation,
             bytes: wire.wrapped_key.to_vec(),
         });
-        Ok(Self { slot, key })
+        Ok(Self { slot, key, ends_invitation: wire.ends_invitation })
     }
 }
 

@@ -61,7 +61,7 @@ impl Gen {
             let made = g.wrapped_key();
             WrappedKey { id: slot.key, generation: made.generation.max(1), ..made }
         });
-        Personal { slot, key }
+        Personal { slot, key, ends_invitation: self.later(Self::flag) }
     }
 
     fn sealed_principal(&mut self) -> Principal {

@@ -35,6 +35,11 @@ impl Gen {
         Self { state, full: self.full }
     }
 
+    /// Returns the value of a field that is newer than the golden files of its message. Full values leave it out.
+    pub fn later<T: Default>(&mut self, make: impl FnOnce(&mut Self) -> T) -> T {
+        if self.full { T::default() } else { make(self) }
+    }
+
     /// Returns the next number: from SplitMix64, or from a counter for full values.
     pub fn bits(&mut self) -> u64 {
         if self.full {

@@ -48,7 +48,7 @@ pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Resu
     let known = change.state.subjects.get(&person).cloned().unwrap_or_default();
     ensure(known.erased.is_none(), "id", "was that of a person who was erased, and is not given again")?;
     let resident = is_resident(change.state, &record.tenant);
-    let Some(Personal { slot, key }) = &record.personal else {
+    let Some(Personal { slot, key, .. }) = &record.personal else {
         ensure(!resident, "personal", "is not sealed, and the tenant's data stays in its region")?;
         return Ok(record.clone());
     };
@@ -68,7 +68,8 @@ pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Resu
     }
     let of = change.state.subjects.get(&person).and_then(|subject| subject.key.as_ref());
     ensure(of.is_some_and(|key| key.id == slot.key), "personal", "is not sealed under the person's key")?;
-    Ok(Principal { personal: Some(Personal { slot: slot.clone(), key: None }), ..record.clone() })
+    let personal = Some(Personal { slot: slot.clone(), key: None, ends_invitation: false });
+    Ok(Principal { personal, ..record.clone() })
 }
 
 /// Adds keys for users that have none, or whose key belongs to a destroyed generation. Others keep theirs.

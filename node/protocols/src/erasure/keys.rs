@@ -492,7 +492,8 @@ impl PersonalKeys {
         // The same slot is used before and after a change; the event says which of the two it belongs to.
         let id = id.unwrap_or_default();
         let slot = seal_slot((id, &key), SlotPart::After, &fields)?;
-        record.personal = Some(Personal { slot, key: wrapped });
+        record.personal =
+            Some(Personal { slot, key: wrapped, ends_invitation: state.is_invited_elsewhere(record) });
         record.display_name.clear();
         record.email.clear();
         if !resident {

@@ -34,6 +34,7 @@ async fn extended_people_log_in_by_passwords_and_passkeys() {
     every_factor_lets_pat_in(&mut office).await;
     stranger_locks_the_password_on_all_nodes(&mut office).await;
     help_desk_resets_by_mail_without_seeing_the_link(&office, &mut mailbox, &help_desk).await;
+    invitation_stays_ended_when_its_address_returns(&mut office, &mut mailbox).await;
     follow_invitation(&mut office, &mut mailbox, "kim").await;
     passkey_alone_lets_kim_in_until_it_is_reset(&mut office, &mut mailbox).await;
     administrator_acts_as_pat(&mut office, &mut mailbox).await;
@@ -46,6 +47,16 @@ async fn follow_invitation(office: &mut Office, mailbox: &mut Script, person: &s
     let mail: Value = serde_json::from_str(&mailbox.line().await).unwrap();
     has(&mail["to"], &[person]);
     office.order(&["open", mail["text"].as_str().unwrap().split_whitespace().last().unwrap()]).await;
+}
+
+async fn invitation_stays_ended_when_its_address_returns(office: &mut Office, mailbox: &mut Script) {
+    office.ctl("principal invite kim --wait").await;
+    let mail: Value = serde_json::from_str(&mailbox.line().await).unwrap();
+    for address in ["other@acme.example", "kim@acme.example"] {
+        office.ctl(&format!("principal update kim --email {address} --wait")).await;
+    }
+    let link = mail["text"].as_str().unwrap().split_whitespace().last().unwrap();
+    has(office.order(&["open", link]).await, &["email address has changed"]);
 }
 
 async fn type_message(office: &mut Office) -> String {

@@ -119,6 +119,7 @@ impl Kind for Principal {
             check_return(change, self, old)?;
         }
         let accepted = subject::accept_record(change, self)?;
+        end_invitation_to_other_address(change, self);
         Ok(Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..accepted })
     }
 
@@ -149,6 +150,19 @@ impl Kind for Principal {
             ending::vacate(change, (&self.tenant, &self.id));
         }
         delete_grants_and_keys(change, &self.tenant, &self.id, report)
+    }
+}
+
+/// Ends it for good, so that it does not work again if the address is changed back.
+fn end_invitation_to_other_address(change: &mut Change<'_>, person: &Principal) {
+    let has_moved = match &person.personal {
+        Some(encrypted) => encrypted.ends_invitation,
+        None => change.state.is_invited_elsewhere(person),
+    };
+    let old = has_moved.then(|| change.state.credential(&person.tenant, &person.id));
+    if let Some(old) = old.filter(|old| old.open_invitation.is_some()) {
+        let version = old.version.saturating_add(1);
+        change.put(Credential { invitation: String::new(), open_invitation: None, version, ..old });
     }
 }
 

@@ -222,7 +222,7 @@ async fn add_sealed_persons(world: &mut World) {
         else {
             panic!()
         };
-        let personal = Some(Personal { slot, key });
+        let personal = Some(Personal { slot, key, ends_invitation: false });
         let sealed = Principal { display_name: String::new(), email: String::new(), personal, ..open };
         world.command(1, Command::Record(RecordCommand::CreatePrincipal(sealed)), Via::ApiKey).await;
     }

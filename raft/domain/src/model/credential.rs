@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
 use crate::lookup::{Lookup, relist};
-use crate::model::{Confidential, Counter, Issuer, KindGroup, KindInfo, Method, ReplayImpact};
+use crate::model::{Confidential, Counter, Issuer, KindGroup, KindInfo, Method, Principal, ReplayImpact};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -90,6 +90,14 @@ impl State {
         let name = format!("name\n{tenant} {}", name.trim().to_lowercase());
         let hash = self.cluster.as_ref().map(|cluster| secret::mac(&cluster.key_hash_key, &name).0);
         hex::prefix(&hash.unwrap_or_default(), 16)
+    }
+
+    /// Whether the person has an open invitation that went to another email address than the record's.
+    pub fn is_invited_elsewhere(&self, person: &Principal) -> bool {
+        let credential = self.plain.credentials.get(&(person.tenant.clone(), (&person.id).into()));
+        credential.and_then(|record| record.value.open_invitation.as_ref()).is_some_and(|sent| {
+            !sent.address.is_empty() && sent.address != self.login_name(&person.tenant, &person.email)
+        })
     }
 
     /// Returns a user's credential; an empty one if it has none.

@@ -128,6 +128,8 @@ pub struct Personal {
     pub slot: EncryptedSlot,
     /// The wrapped key of a new user, in the command that creates the user. It is then stored in the user's own row.
     pub key: Option<WrappedKey>,
+    /// In a command: the email address is not the one to which the open invitation went. Feature level 36.
+    pub ends_invitation: bool,
 }
 
 /// A wrapped key and the user it belongs to, see [`crate::State::subjects`].

@@ -60,7 +60,7 @@ fn person(id: &str, key: u8, bytes: usize) -> Principal {
         display_name: String::new(),
         email: String::new(),
         attributes: Default::default(),
-        personal: Some(Personal { slot: slot(key, bytes), key: Some(wrapped) }),
+        personal: Some(Personal { slot: slot(key, bytes), key: Some(wrapped), ends_invitation: false }),
         ..principal("far", id)
     }
 }

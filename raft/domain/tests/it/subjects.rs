@@ -23,7 +23,11 @@ fn subject_key(id: &str, key: u8, generation: u32) -> SubjectKey {
 }
 
 fn sealed(id: &str, key: u8, brings: Option<u32>) -> Principal {
-    let personal = Personal { slot: slot(key), key: brings.map(|generation| wrapped(key, generation)) };
+    let personal = Personal {
+        slot: slot(key),
+        key: brings.map(|generation| wrapped(key, generation)),
+        ends_invitation: false,
+    };
     Principal {
         display_name: String::new(),
         email: String::new(),
@@ -105,7 +109,7 @@ fn person_needs_a_key_and_is_erased_with_it() {
     assert_eq!(event.personal, [(SlotPart::Context, slot(9)), (SlotPart::After, slot(7))]);
     assert!(!event.after_state.as_ref().unwrap().contains("display_name"));
     let kept = &world.state.principals[&(tenant_id("acme"), principal_id("eve"))].value;
-    assert_eq!(kept.personal, Some(Personal { slot: slot(7), key: None }));
+    assert_eq!(kept.personal, Some(Personal { slot: slot(7), key: None, ends_invitation: false }));
     assert_eq!(subject(&world, "eve").key, Some(wrapped(7, 1)));
     // A key that belongs to another person is refused.
     assert!(matches!(

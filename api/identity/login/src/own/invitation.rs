@@ -32,7 +32,7 @@ fn invited<'h>(
     let Some((provider, person)) = provider.zip(person) else {
         flow.port.failed(provider, request.source, "the invitation is used or has expired");
         return Err(
-            site.refused("This invitation was used or has expired. Ask your administrator for a new one.")
+            site.refused("This invitation was used or has expired, or the account's email address has changed. Ask your administrator for a new one.")
         );
     };
     if !flow.port.is_invitation_valid(&site.state, &site.tenant.id, &person) {
@@ -46,13 +46,8 @@ fn invited<'h>(
     if !holder.person.enabled {
         return Err(site.refused("This account is disabled. Ask your administrator to enable it."));
     }
-    let address = site.state.login_name(&site.tenant.id, &holder.person.email);
-    if holder
-        .credential
-        .open_invitation
-        .as_ref()
-        .is_some_and(|sent| !sent.address.is_empty() && sent.address != address)
-    {
+    // The address can change while an invitation is being proposed.
+    if site.state.is_invited_elsewhere(&holder.person) {
         flow.port.failed(
             Some(provider),
             request.source,

@@ -73,8 +73,13 @@ async fn invitation_ends_when_its_address_changes() {
     let world = World::with_pat().await;
     let link = world.invite("mistyped");
     world.browser().open(&link).await.says("Set the password");
-    world.cluster.put(Principal { email: "pat@other.example".to_owned(), ..principal("system", "pat") });
-    world.browser().open(&link).await.says("address of this account has changed");
+    let pat = |email: &str| Principal { email: email.to_owned(), ..principal("system", "pat") };
+    world.cluster.put(Principal { display_name: "P.".to_owned(), ..pat("pat@example.com") });
+    world.browser().open(&link).await.says("Set the password");
+    for email in ["pat@other.example", "pat@example.com"] {
+        world.cluster.put(pat(email));
+        world.browser().open(&link).await.says("email address has changed");
+    }
 }
 
 #[tokio::test(start_paused = true)]
