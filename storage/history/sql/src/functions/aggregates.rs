@@ -9,12 +9,14 @@ use datafusion::functions_aggregate::all_default_aggregate_functions;
 use datafusion::logical_expr::expr::{AggregateFunction, WindowFunction, WindowFunctionParams};
 use datafusion::logical_expr::{AggregateUDF, Expr, Signature, SortExpr, Volatility, lit};
 
+use super::arrays;
 use super::casts::{self, convert};
 use super::collect::Collect;
 use super::scalar::{self, Compute, Unkeyed};
 use super::{Typed, call, conditional, json, percentile, statistics, sum};
 use crate::errors::unsupported;
 use crate::values::Kind::{self, Bigint, Bool, Double, Int, Real, Text};
+use crate::values::number;
 use crate::values::{NUMERIC, Row, Value};
 
 /// What a call has besides its arguments.
@@ -80,9 +82,13 @@ impl Clauses {
                 };
                 call("/", vec![self.sum(&convert(value.clone(), kind)?)?, self.count(value)?])
             }
-            ("min" | "max", [value]) => value
-                .sort_key()
-                .and_then(|_| self.native(name, vec![value.expr.clone()], value.clone().resolved().kind)),
+            ("min" | "max", [value]) if matches!(value.kind, Kind::Array(_)) => {
+                Self { order: vec![value.key().sort(name == "min", false)], ..self.without_nulls(value) }
+                    .collect(name, vec![value.clone()], value.kind, |row| Ok(row.value(0).clone()))
+            }
+            ("min" | "max", [value]) => {
+                self.native(name, vec![value.expr.clone()], value.clone().resolved().kind)
+            }
             // Unlike DataFusion's `bool_and` and `bool_or`, these work in every window frame.
             ("bool_and" | "every", [value]) => self.native("min", vec![value.clone().condition()?], Bool),
             ("bool_or", [value]) => self.native("max", vec![value.clone().condition()?], Bool),
@@ -141,9 +147,12 @@ impl Clauses {
             ("jsonb_object_agg" | "json_object_agg", [_, _]) => {
                 self.collect(name, arguments.to_vec(), json::kind_of(name), json::object)
             }
-            ("array_agg", [value]) if !matches!(value.kind, Kind::Array(_)) => self
-                .ordered_if_distinct(arguments)
-                .collect(name, vec![casts::output(value.clone())?], value.kind.array(), json::array),
+            ("array_agg", [value]) => self.ordered_if_distinct(arguments).collect(
+                name,
+                vec![casts::output(value.clone())?],
+                arrays::kind_of(value.kind)?,
+                json::array,
+            ),
             _ => return Ok(None),
         };
         planned.map(Some)
@@ -188,7 +197,13 @@ impl Clauses {
             (_, Some(digits)) => {
                 Kind::numeric(digits.whole + sum::SPARE_DIGITS, digits.scale, digits.is_fixed)
             }
-            (Real, _) => return unsupported("a sum of reals", "cast them to double precision or numeric"),
+            // Each step is rounded to a real.
+            (Real, _) => {
+                return self.without_nulls(value).collect("real_sum", vec![value.clone()], Real, |row| {
+                    let add = |sum: f64, value: &Value| Ok(number::to_real(sum + value.double()?)?.into());
+                    row.values.iter().try_fold(0.0, add).map(Value::Double)
+                });
+            }
             (Kind::Interval, _) if self.is_distinct => {
                 return unsupported("a sum of distinct intervals", "use SELECT DISTINCT in a subquery");
             }

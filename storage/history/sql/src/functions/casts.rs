@@ -10,6 +10,7 @@ use crate::values::Kind::{
     self, Array, Bigint, Bool, Date, Double, Int, Json, Jsonb, Numeric, Real, Text, Time, Timestamp,
     Timestamptz, Unknown,
 };
+use crate::values::bytes;
 use crate::values::{Interval, NUMERIC, Row, Value, json, number, time};
 
 pub(crate) fn convert(value: Typed, to: Kind) -> Result<Typed> {
@@ -24,6 +25,8 @@ pub(crate) fn convert(value: Typed, to: Kind) -> Result<Typed> {
         (Int | Bigint, Int | Bigint)
         | (Real, Double)
         | (Timestamp | Timestamptz, Timestamp | Timestamptz)
+        | (Text, Kind::Char)
+        | (Array(Int | Bigint), Array(Int | Bigint))
         | (Json, Jsonb) => Typed::new(value.expr, to),
         (Int | Bigint, Double) | (Timestamp | Timestamptz, Date) => Typed::stored_as(value.expr, to),
         (from, Numeric(wide)) if from.digits().is_some_and(|own| own.scale <= wide.scale) => {
@@ -45,6 +48,7 @@ pub(crate) fn convert(value: Typed, to: Kind) -> Result<Typed> {
                 );
             }
         },
+        (Kind::Char, _) => convert(super::call("rtrim", vec![Typed::new(value.expr, Text)])?, to)?,
         (Bool, Double) => Typed::stored_as(value.expr, to),
         (Json, Text) => return unsupported("the text of a json value", "use jsonb"),
         (from, _) if is_castable(from, to) => scalar::strict(
@@ -185,8 +189,9 @@ pub(super) fn parse(text: &str, kind: Kind) -> Result<Value> {
         Date | Time | Timestamp | Timestamptz => time::parse(text, kind).map(Value::Int),
         Kind::Interval => Interval::parse(text).map(Value::Interval),
         Json | Jsonb => json::parse(text).map(Value::Text),
-        Array(_) => unsupported("an array literal", "use string_agg or jsonb_agg"),
-        Unknown | Text => Ok(text.to_owned().into()),
+        Array(_) => unsupported("an array as text", "write ARRAY[…]"),
+        Kind::Bytea => Ok(bytes::text(&bytes::parse(text)?).into()),
+        Unknown | Text | Kind::Char => Ok(text.to_owned().into()),
     }
 }
 
@@ -203,16 +208,17 @@ pub(super) fn text(value: &Value, kind: Kind) -> Result<String> {
         Array(_) => {
             format!("{{{}}}", elements(value)?.into_iter().map(element_text).collect::<Vec<_>>().join(","))
         }
-        Unknown | Text | Json => value.text()?.to_owned(),
+        Unknown | Text | Kind::Char | Kind::Bytea | Json => value.text()?.to_owned(),
     })
 }
 
-/// Converts to text as `concat` and arrays do, where a boolean is one letter.
+/// Converts to text as `concat` and arrays do, where a boolean is one letter and padding stays.
 pub(super) fn output(value: Typed) -> Result<Typed> {
     match value.kind {
         Bool => Ok(scalar::strict("letter", vec![value], Text, |row| {
             Ok(if row.bool(0)? { "t" } else { "f" }.to_owned().into())
         })),
+        Kind::Char => Ok(Typed::new(value.expr, Text)),
         _ => convert(value, Text),
     }
 }

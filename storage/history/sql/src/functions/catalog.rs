@@ -5,7 +5,9 @@ use std::sync::Arc;
 use datafusion::error::Result;
 use datafusion::logical_expr::ScalarUDF;
 
+use super::arrays;
 use super::scalar::{self, Compute, Kernel};
+use super::set_returning;
 use super::{Typed, casts, dates, json, numbers, regexp, texts};
 use crate::errors::unsupported;
 use crate::values::Kind;
@@ -24,9 +26,17 @@ pub(super) enum Body {
 }
 
 pub(super) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
-    let all = [numbers::OVERLOADS, texts::OVERLOADS, dates::OVERLOADS, regexp::OVERLOADS, json::OVERLOADS]
-        .into_iter()
-        .flatten();
+    let all = [
+        arrays::OVERLOADS,
+        set_returning::OVERLOADS,
+        numbers::OVERLOADS,
+        texts::OVERLOADS,
+        dates::OVERLOADS,
+        regexp::OVERLOADS,
+        json::OVERLOADS,
+    ]
+    .into_iter()
+    .flatten();
     let named: Vec<&Overload> =
         all.filter(|(names, ..)| names.split(' ').any(|known| known == name)).collect();
     let kinds = scalar::kinds(&arguments);
@@ -81,6 +91,7 @@ fn cost(from: Kind, to: Kind) -> Option<u8> {
         _ if from == to => 0,
         (Kind::Numeric(_), Kind::Numeric(_)) | (Kind::Unknown, Kind::Text) => 0,
         (Kind::Int, Kind::Bigint)
+        | (Kind::Char, Kind::Text)
         | (Kind::Real | Kind::Unknown, Kind::Double)
         | (Kind::Date | Kind::Unknown, Kind::Timestamptz) => 1,
         (Kind::Int | Kind::Bigint, Kind::Double) | (Kind::Date, Kind::Timestamp) | (Kind::Unknown, _) => 2,

@@ -8,12 +8,12 @@ use super::{Typed, casts, scalar};
 use crate::values::Kind;
 
 pub(crate) fn compare(left: Typed, operator: Operator, right: Typed) -> Result<Expr> {
-    let [left, right] = comparable(left, operator, right)?;
+    let [left, right] = comparable(left, right)?;
     Ok(binary_expr(left, operator, right))
 }
 
 /// Returns two expressions that DataFusion compares as PostgreSQL compares the values.
-pub(crate) fn comparable(left: Typed, operator: Operator, right: Typed) -> Result<[Expr; 2]> {
+pub(crate) fn comparable(left: Typed, right: Typed) -> Result<[Expr; 2]> {
     let [left, right] = match (left.kind, right.kind) {
         (Kind::Real, other) | (other, Kind::Real) if other.is_number() => {
             [casts::convert(left, Kind::Double)?, casts::convert(right, Kind::Double)?]
@@ -21,14 +21,10 @@ pub(crate) fn comparable(left: Typed, operator: Operator, right: Typed) -> Resul
         (Kind::Text, time) | (time, Kind::Text) if time.has_date() => {
             [casts::convert(left, time)?, casts::convert(right, time)?]
         }
+        (Kind::Char, Kind::Text) => [casts::convert(left, Kind::Text)?, right],
         _ => casts::unify_pair(left, right)?,
     };
-    Ok(match operator {
-        Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq => {
-            [left.sort_key()?, right.sort_key()?]
-        }
-        _ => [left.key(), right.key()],
-    })
+    Ok([left.key(), right.key()])
 }
 
 /// `results` has one more value than `conditions`, for `ELSE`.
@@ -67,9 +63,9 @@ pub(super) fn nullif(value: &Typed, other: &Typed) -> Result<Typed> {
 /// Plans `greatest` or `least`.
 pub(super) fn extreme(values: Vec<Typed>, function: fn(Vec<Expr>) -> Expr) -> Result<Typed> {
     let (values, kind) = casts::unify(values)?;
-    let keys: Vec<Expr> = values.iter().map(Typed::sort_key).collect::<Result<_>>()?;
+    let keys: Vec<Expr> = values.iter().map(Typed::key).collect();
     let best = function(keys.clone());
-    let has_key = matches!(kind, Kind::Interval | Kind::Json | Kind::Jsonb);
+    let has_key = matches!(kind, Kind::Interval | Kind::Json | Kind::Jsonb | Kind::Array(_));
     if !has_key && !kind.has_varying_scale() || best.is_volatile() {
         return Ok(Typed::new(function(scalar::exprs(values)), kind));
     }

@@ -39,14 +39,19 @@ fn member(row: &Row<'_>) -> Result<Value> {
         }
         ref key => json::members(whole).unwrap_or_default().remove(key.text()?).map(|member| member.get()),
     };
-    let Some(found) = found.filter(|_| row.result == Text) else {
-        return Ok(found.map(str::to_owned).into());
-    };
-    match serde_json::from_str::<Option<String>>(found) {
-        Ok(text) => Ok(text.into()),
-        Err(_) if is_binary => json::canonical(found).map(Value::Text),
-        Err(_) if found.starts_with(['{', '[']) => unsupported("the text of a json value", "use jsonb"),
-        Err(_) => Ok(found.to_owned().into()),
+    match found {
+        Some(found) if row.result == Text => unquoted(found, is_binary).map(Value::from),
+        _ => Ok(found.map(str::to_owned).into()),
+    }
+}
+
+/// Returns a value as `->>` does.
+pub(super) fn unquoted(json: &str, is_binary: bool) -> Result<Option<String>> {
+    match serde_json::from_str::<Option<String>>(json) {
+        Ok(text) => Ok(text),
+        Err(_) if is_binary => json::canonical(json).map(Some),
+        Err(_) if json.starts_with(['{', '[']) => unsupported("the text of a json value", "use jsonb"),
+        Err(_) => Ok(Some(json.to_owned())),
     }
 }
 

@@ -19,6 +19,7 @@ pub(crate) mod patterns;
 mod percentile;
 mod regexp;
 pub(crate) mod scalar;
+pub(crate) mod set_returning;
 mod special;
 mod statistics;
 mod sum;

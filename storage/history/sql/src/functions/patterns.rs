@@ -19,7 +19,8 @@ pub(crate) enum Syntax {
 
 pub(crate) fn matches(syntax: Syntax, text: Typed, pattern: Typed, escape: Option<Typed>) -> Result<Expr> {
     let arguments = vec![pattern, escape.unwrap_or_else(|| Typed::string("\\"))];
-    let is_text = |value: &&Typed| matches!(value.kind, Kind::Text | Kind::Unknown | Kind::Jsonb);
+    let is_text =
+        |value: &&Typed| matches!(value.kind, Kind::Text | Kind::Char | Kind::Unknown | Kind::Jsonb);
     if let Some(other) = arguments.iter().chain([&text]).find(|value| !is_text(value)) {
         return plan_err!("patterns apply to text, not to {}: add ::text", other.kind);
     }

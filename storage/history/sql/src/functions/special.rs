@@ -32,6 +32,12 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
             (Array(_), _) | (_, Array(_)) | (Jsonb, Jsonb | Unknown) | (Unknown, Jsonb) => {
                 unsupported("|| on arrays and JSON values", "cast them to text, or use jsonb_build_object")
             }
+            (Kind::Bytea, Kind::Bytea | Unknown) | (Unknown, Kind::Bytea) => {
+                let halves = vec![convert(left.clone(), Kind::Bytea)?, convert(right.clone(), Kind::Bytea)?];
+                Ok(scalar::strict(name, halves, Kind::Bytea, |row| {
+                    Ok([row.text(0)?, row.text(1)?.trim_start_matches("\\x")].concat().into())
+                }))
+            }
             _ => catalog::call(
                 name,
                 arguments.into_iter().map(|value| convert(value, Text)).collect::<Result<_>>()?,
@@ -46,6 +52,9 @@ pub(crate) fn call(name: &str, arguments: Vec<Typed>) -> Result<Typed> {
         }
         ("log", [base, value]) if [base.kind, value.kind].contains(&Kind::Double) => {
             convert(call(name, vec![to_numeric(base.clone())?, to_numeric(value.clone())?])?, Kind::Double)
+        }
+        ("encode", [text, encoding]) if text.kind == Text => {
+            call(name, vec![convert(text.clone(), Kind::Bytea)?, encoding.clone()])
         }
         ("date", [value]) => convert(value.clone(), Date),
         ("extract", [field, value]) => date_parts::extract(field, value.clone(), false),

@@ -1,16 +1,15 @@
 //! Functions of text.
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use datafusion::common::exec_err;
 use datafusion::error::Result;
 use datafusion::functions::{string, unicode};
 
 use super::catalog::Body::{Native, Rows};
 use super::catalog::Overload;
-use super::{arrays, number_format};
+use super::number_format;
 use crate::errors::{fit, unsupported};
-use crate::values::Kind::{Array, Bigint, Bool, Double, Int, Text};
-use crate::values::{NUMERIC, Row, Value};
+use crate::values::Kind::{Bigint, Bool, Bytea, Char, Double, Int, Text};
+use crate::values::{NUMERIC, Row, Value, bytes};
 
 #[rustfmt::skip]
 pub(super) const OVERLOADS: &[Overload] = &[
@@ -56,9 +55,11 @@ pub(super) const OVERLOADS: &[Overload] = &[
     ("uuid gen_random_uuid", &[], Text, Native(string::uuid)),
     ("to_char", &[NUMERIC, Text], Text, Rows(number_format::to_char)),
     ("to_char", &[Double, Text], Text, Rows(number_format::to_char)),
-    ("cardinality", &[Array(&Text)], Int, Rows(arrays::cardinality)),
-    ("array_to_string", &[Array(&Text), Text], Text, Rows(arrays::to_string)),
-    ("encode", &[Text, Text], Text, Rows(encode)),
+    ("version", &[], Text, Rows(|_| Ok(concat!("Only1MCP ", env!("CARGO_PKG_VERSION")).to_owned().into()))),
+    ("encode", &[Bytea, Text], Text, Rows(|row| Ok(bytes::encode(&bytes::parse(row.text(0)?)?, row.text(1)?)?.into()))),
+    ("decode", &[Text, Text], Bytea, Rows(|row| Ok(bytes::text(&bytes::decode(row.text(0)?, row.text(1)?)?).into()))),
+    ("length octet_length", &[Bytea], Int, Rows(|row| fit(bytes::parse(row.text(0)?)?.len()).map(Value::Int))),
+    ("octet_length", &[Char], Int, Native(string::octet_length)),
 ];
 
 /// Maps each character to one character, so `ß` stays. `is_upper` sees the previous one.
@@ -111,22 +112,6 @@ fn split_part(row: &Row<'_>) -> Result<Value> {
         position => parts.iter().nth_back(fit(-(position + 1))?),
     };
     Ok(part.copied().unwrap_or_default().to_owned().into())
-}
-
-fn encode(row: &Row<'_>) -> Result<Value> {
-    const LINE_BYTES: usize = 57;
-    let bytes = row.text(0)?.as_bytes();
-    let line =
-        |bytes: &[u8]| BASE64_STANDARD.encode(bytes) + if bytes.len() == LINE_BYTES { "\n" } else { "" };
-    Ok(Value::Text(match row.text(1)?.to_lowercase().as_str() {
-        _ if bytes.contains(&b'\\') => {
-            return unsupported("a backslash in encode, which is an escape in bytea", "replace it");
-        }
-        "hex" => bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
-        "base64" => bytes.chunks(LINE_BYTES).map(line).collect(),
-        "base64pad" => BASE64_STANDARD.encode(bytes),
-        other => return unsupported(format!("the encoding {other}"), "use hex or base64"),
-    }))
 }
 
 pub(super) fn concat_ws(row: &Row<'_>) -> Result<Value> {

@@ -2,9 +2,11 @@
 
 use datafusion::common::plan_err;
 use datafusion::error::Result;
+use datafusion::functions::string::expr_fn::rtrim;
 use datafusion::logical_expr::{Expr, cast, lit};
 use datafusion::scalar::ScalarValue;
 
+use super::arrays;
 use super::{casts, scalar};
 use crate::errors::{fit, unsupported};
 use crate::values::{Interval, Kind, Value, json, number};
@@ -81,7 +83,7 @@ impl Typed {
         }
     }
 
-    /// Returns an expression that is equal for equal values, such as `1 day` and `24 hours`.
+    /// Returns an expression that sorts as the value does, and is equal for equal values, such as `1 day` and `24 hours`.
     pub(crate) fn key(&self) -> Expr {
         match self.kind {
             Kind::Interval => {
@@ -96,14 +98,9 @@ impl Typed {
                 })
                 .expr
             }
+            Kind::Array(_) => scalar::strict("key", vec![self.clone()], Kind::Text, arrays::key).expr,
+            Kind::Char => cast(rtrim(vec![self.expr.clone()]), Kind::Text.data_type()),
             _ => self.expr.clone(),
-        }
-    }
-
-    pub(crate) fn sort_key(&self) -> Result<Expr> {
-        match self.kind {
-            Kind::Array(_) => unsupported(format!("the order of {} values", self.kind), "cast them to text"),
-            _ => Ok(self.key()),
         }
     }
 

@@ -16,6 +16,7 @@ use super::scope::{Scope, object_name};
 use super::windows;
 use crate::errors::unsupported;
 use crate::functions::aggregates::Clauses;
+use crate::functions::set_returning;
 use crate::functions::{self, Typed, conditional};
 use crate::values::Kind;
 
@@ -84,7 +85,11 @@ impl Scope<'_> {
     }
 
     /// Returns the arguments, their order, and whether they are distinct.
-    fn arguments<'a>(&self, name: &str, call: &'a Function) -> Result<(Vec<Typed>, &'a [OrderByExpr], bool)> {
+    pub(super) fn arguments<'a>(
+        &self,
+        name: &str,
+        call: &'a Function,
+    ) -> Result<(Vec<Typed>, &'a [OrderByExpr], bool)> {
         let list = match (&call.args, &call.parameters) {
             (FunctionArguments::None, _) => return Ok((Vec::new(), &[], false)),
             (FunctionArguments::List(list), FunctionArguments::None) => list,
@@ -105,11 +110,6 @@ impl Scope<'_> {
                 FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(table)) if name == "count" => {
                     arguments.push(self.counted_row(&object_name(table), is_distinct)?)
                 }
-                FunctionArg::Unnamed(FunctionArgExpr::Expr(ast::Expr::Cast {
-                    expr,
-                    data_type: ast::DataType::Bytea,
-                    ..
-                })) if name == "encode" => arguments.push(self.expr(expr)?),
                 FunctionArg::Unnamed(FunctionArgExpr::Expr(expr))
                     if matches!(name, "date" | "date_trunc" | "to_char") =>
                 {
@@ -171,7 +171,11 @@ impl Scope<'_> {
             ("age", [since]) => functions::call(name, vec![now(Kind::Date)?, since.clone()]),
             // Such as a column named `user`.
             _ if is_keyword => self.column(None, name),
-            _ => functions::call(name, arguments),
+            _ => match set_returning::columns(name, &arguments)?.as_deref() {
+                None => functions::call(name, arguments),
+                Some([column]) => set_returning::each_element(column.array.clone()),
+                Some(_) => unsupported(format!("the rows of {name} as values"), "call it in FROM"),
+            },
         }
     }
 }

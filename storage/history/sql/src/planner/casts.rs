@@ -29,6 +29,8 @@ pub(super) fn cast(mut value: Typed, target: &DataType, is_lenient: bool) -> Res
         ("real" | "float4", []) | ("float", [1..=24]) => Kind::Real,
         ("double precision" | "double" | "float8" | "float", []) | ("float", [25..=53]) => Kind::Double,
         ("text" | "string", []) | ("varchar" | "character varying", [] | [1..=i64::MAX]) => Kind::Text,
+        ("char" | "character", [] | [1..=10_485_760]) => Kind::Char,
+        ("bytea", []) => Kind::Bytea,
         ("date", []) => Kind::Date,
         ("time" | "time without time zone", []) => Kind::Time,
         ("timestamp" | "timestamp without time zone", [] | [0..=i64::MAX]) => Kind::Timestamp,
@@ -43,6 +45,10 @@ pub(super) fn cast(mut value: Typed, target: &DataType, is_lenient: bool) -> Res
             );
         }
     };
+    if kind == Kind::Char {
+        let length = Typed::integer(limits.first().copied().unwrap_or(1));
+        return Ok(Typed::new(call("rpad", vec![casts::convert(value, Kind::Text)?, length])?.expr, kind));
+    }
     if is_lenient && matches!(value.kind, Kind::Text | Kind::Unknown) {
         value = casts::if_valid(value, kind)?;
     }

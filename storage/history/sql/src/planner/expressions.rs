@@ -2,6 +2,7 @@
 
 use datafusion::error::Result;
 use datafusion::logical_expr::{Operator, lit};
+use datafusion::sql::sqlparser::ast::{AccessExpr, Subscript};
 use datafusion::sql::sqlparser::ast::{
     CaseWhen, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, TrimWhereField, Value,
 };
@@ -9,6 +10,7 @@ use datafusion::sql::sqlparser::ast::{
 use super::casts;
 use super::scope::{Scope, name, object_name};
 use crate::errors::unsupported;
+use crate::functions::arrays;
 use crate::functions::{self, Typed, conditional};
 use crate::values::Kind;
 
@@ -35,6 +37,8 @@ impl Scope<'_> {
                 }
                 _ => unsupported(expr, "write table.column"),
             },
+            Expr::CompoundFieldAccess { root, access_chain } => self.access(root, access_chain),
+            Expr::Array(array) => arrays::literal(self.exprs(&array.elem)?),
             Expr::Value(value) => literal(&value.value),
             Expr::Nested(inner) => self.expr(inner),
             Expr::Collate { expr, collation } if matches!(object_name(collation).as_str(), "C" | "POSIX") => {
@@ -102,6 +106,20 @@ impl Scope<'_> {
             ),
             _ => Ok(Typed::new(self.predicate(expr)?, Kind::Bool)),
         }
+    }
+
+    /// Plans `value[index]`. The parser also counts the dot of `table.column[index]` as an access.
+    fn access(&self, root: &Expr, chain: &[AccessExpr]) -> Result<Typed> {
+        let (value, subscripts) = match (root, chain) {
+            (Expr::Identifier(table), [AccessExpr::Dot(Expr::Identifier(column)), rest @ ..]) => {
+                (self.column(Some(&name(table)), &name(column))?, rest)
+            }
+            _ => (self.expr(root)?, chain),
+        };
+        subscripts.iter().try_fold(value, |value, access| match access {
+            AccessExpr::Subscript(Subscript::Index { index }) => arrays::subscript(value, self.expr(index)?),
+            other => unsupported(other, "select one element, as in [1]"),
+        })
     }
 
     fn case(&self, operand: Option<&Expr>, branches: &[CaseWhen], otherwise: Option<&Expr>) -> Result<Typed> {

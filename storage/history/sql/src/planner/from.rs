@@ -14,6 +14,7 @@ use only1mcp_tables::TABLES;
 use super::correlation::is_correlated;
 use super::relation::{Item, Relation};
 use super::scope::{Scope, find, object_name};
+use super::set_returning::is_lateral;
 use super::subqueries;
 use crate::errors::unsupported;
 use crate::functions::{Typed, casts, conditional};
@@ -26,20 +27,39 @@ impl Scope<'_> {
             return Relation::new(LogicalPlanBuilder::empty(true), Vec::new());
         };
         others.iter().try_fold(self.joined(first, None)?, |left, table| {
+            let keeps_left = |join| matches!(join_type(join), Ok((JoinType::Inner | JoinType::Left, _)));
+            if table.joins.iter().all(keeps_left)
+                && let Some(call) = self.table_call(&table.relation, Some(&left))?.filter(is_lateral)
+            {
+                let first = self.join_call(left, call, JoinType::Inner, &JoinConstraint::None)?;
+                return self.join_all(first, &table.joins);
+            }
             let right = self.joined(table, Some(&left))?;
             self.join(left, right, JoinType::Inner, &JoinConstraint::None)
         })
     }
 
     fn joined(&self, table: &TableWithJoins, before: Option<&Relation>) -> Result<Relation> {
-        table.joins.iter().try_fold(self.factor(&table.relation, before)?, |left, join| {
-            let ((kind, constraint), right) = (join_type(join)?, self.factor(&join.relation, Some(&left))?);
+        self.join_all(self.factor(&table.relation, before)?, &table.joins)
+    }
+
+    fn join_all(&self, first: Relation, joins: &[Join]) -> Result<Relation> {
+        joins.iter().try_fold(first, |left, join| {
+            let (kind, constraint) = join_type(join)?;
+            if let Some(call) = self.table_call(&join.relation, Some(&left))?.filter(is_lateral) {
+                return self.join_call(left, call, kind, constraint);
+            }
+            let right = self.factor(&join.relation, Some(&left))?;
             self.join(left, right, kind, constraint)
         })
     }
 
     /// `before` is what a lateral subquery may refer to.
     fn factor(&self, factor: &TableFactor, before: Option<&Relation>) -> Result<Relation> {
+        if let Some(mut call) = self.table_call(factor, None)? {
+            self.expand(&mut call, false)?;
+            return self.derived(call, false);
+        }
         let (mut relation, alias) = match factor {
             TableFactor::Table {
                 name,

@@ -7,10 +7,12 @@ use datafusion::functions_aggregate::expr_fn::{count, first_value};
 use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, ident, lit, when};
 use datafusion::sql::sqlparser::ast::{self, GroupByExpr};
 
+use super::relation::Item;
 use super::relation::{Columns, Relation, contains, has_subquery, is_subquery};
 use super::scope::{Scope, name};
 use crate::errors::unsupported;
 use crate::functions::Typed;
+use crate::functions::set_returning::list_of;
 
 /// PostgreSQL's limit.
 const SETS_MAX: usize = 4_096;
@@ -36,7 +38,7 @@ impl Scope<'_> {
                 .map(|item| &item.value.expr)
                 .chain(relation.order.iter().map(|key| &key.expr))
                 .any(has_aggregate);
-        let sets = match clause {
+        let mut sets = match clause {
             GroupByExpr::Expressions(elements, _) if elements.is_empty() && !aggregates_rows => {
                 return Ok(false);
             }
@@ -52,6 +54,16 @@ impl Scope<'_> {
             ],
             other => return unsupported(other, "write GROUP BY ROLLUP (…)"),
         };
+        // Rows that are grouped by a function's rows are expanded first.
+        let returns_rows = |key: &Typed| contains(&key.expr, |expr| list_of(expr).is_some());
+        let width = relation.items.len();
+        if sets.iter().flatten().any(returns_rows) {
+            relation.items.extend(sets.iter().flatten().map(|key| Item::new(String::new(), key.clone())));
+            self.expand(relation, false)?;
+        }
+        for (key, item) in sets.iter_mut().flatten().zip(relation.items.split_off(width)) {
+            *key = item.value;
+        }
         self.aggregate(relation, &sets)?;
         Ok(true)
     }

@@ -15,6 +15,7 @@ mod query;
 mod relation;
 mod scope;
 mod select;
+mod set_returning;
 mod sets;
 mod subqueries;
 mod windows;

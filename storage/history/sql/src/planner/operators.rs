@@ -8,6 +8,7 @@ use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr as Sql, UnaryOperator
 use super::expressions::number;
 use super::relation::{contains, has_subquery};
 use super::scope::Scope;
+use super::scope::object_name;
 use crate::errors::unsupported;
 use crate::functions::conditional::compare;
 use crate::functions::patterns::{self, Syntax};
@@ -73,12 +74,16 @@ impl Scope<'_> {
 
     pub(super) fn predicate(&self, predicate: &Sql) -> Result<Expr> {
         let condition = |operand| self.expr(operand)?.condition();
+        let each = |row, test: fn(Expr) -> Expr| {
+            self.row(row)
+                .map(|values| connect(values.into_iter().map(|value| test(value.expr)).collect(), true))
+        };
         let matches = |syntax, text, pattern, escape: Option<&Sql>| {
             patterns::matches(syntax, self.expr(text)?, self.expr(pattern)?, self.exprs(escape)?.pop())
         };
         Ok(match predicate {
-            Sql::IsNull(operand) => self.expr(operand)?.expr.is_null(),
-            Sql::IsNotNull(operand) => self.expr(operand)?.expr.is_not_null(),
+            Sql::IsNull(operand) => each(operand, Expr::is_null)?,
+            Sql::IsNotNull(operand) => each(operand, Expr::is_not_null)?,
             Sql::IsTrue(operand) => condition(operand)?.is_true(),
             Sql::IsNotTrue(operand) => condition(operand)?.is_not_true(),
             Sql::IsFalse(operand) => condition(operand)?.is_false(),
@@ -129,10 +134,11 @@ impl Scope<'_> {
         })
     }
 
-    /// Plans `(a, b)`, or one value.
+    /// Plans `(a, b)`, `ROW(a, b)`, or one value.
     pub(super) fn row(&self, row: &Sql) -> Result<Vec<Typed>> {
         match row {
             Sql::Tuple(values) => self.exprs(values),
+            Sql::Function(call) if object_name(&call.name) == "row" => Ok(self.arguments("row", call)?.0),
             value => self.exprs([value]),
         }
     }

@@ -145,7 +145,7 @@ pub(super) fn sort_keys(
         };
         values
             .iter()
-            .map(|value| Ok(value.sort_key()?.sort(is_ascending, nulls_first.unwrap_or(!is_ascending))))
+            .map(|value| Ok(value.key().sort(is_ascending, nulls_first.unwrap_or(!is_ascending))))
             .collect()
     });
     Ok(keys.collect::<Result<Vec<Vec<_>>>>()?.concat())

@@ -56,6 +56,7 @@ impl Scope<'_> {
         filter_by_last_item(&mut relation, select.having.is_some())?;
         self.compute_windows(&mut relation, inherited)?;
         filter_by_last_item(&mut relation, select.qualify.is_some())?;
+        self.expand(&mut relation, false)?;
         relation.project(self)?;
         if is_distinct || !distinct_on.is_empty() {
             let keys = relation.keys().split_off(if is_distinct { 0 } else { outputs.len() });
@@ -137,6 +138,7 @@ fn implied_name(expr: &ast::Expr) -> Option<String> {
         ast::Expr::Extract { .. } => Some("extract".to_owned()),
         ast::Expr::Nested(expr)
         | ast::Expr::Cast { expr, .. }
+        | ast::Expr::CompoundFieldAccess { root: expr, .. }
         | ast::Expr::Collate { expr, .. }
         | ast::Expr::Case { else_result: Some(expr), .. } => implied_name(expr),
         ast::Expr::Subquery(query) => match query.body.as_select()?.projection.first()? {

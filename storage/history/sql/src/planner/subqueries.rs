@@ -115,7 +115,7 @@ impl Scope<'_> {
             )?));
         }
         let (is_true, is_unknown) = if let ([value], [column]) = (values, columns.as_slice()) {
-            let [value, column] = conditional::comparable(value.clone(), operator, column.clone())?;
+            let [value, column] = conditional::comparable(value.clone(), column.clone())?;
             let against = |extreme: fn(Expr) -> Expr| {
                 self.total(&plan, extreme(column.clone()))
                     .map(|extreme| binary_expr(value.clone(), operator, extreme))

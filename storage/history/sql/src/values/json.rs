@@ -55,7 +55,8 @@ pub(crate) fn sort_key(json: &str) -> Result<String> {
     if items(json).is_some_and(|items| items.is_empty()) { Ok(String::new()) } else { nested_key(json) }
 }
 
-fn nested_key(json: &str) -> Result<String> {
+/// No key begins with another, so keys can be joined.
+pub(crate) fn nested_key(json: &str) -> Result<String> {
     let string = |text: &str| format!("1{}\0\0", text.replace('\0', "\0\x01"));
     match type_name(json) {
         "null" => Ok("0".to_owned()),

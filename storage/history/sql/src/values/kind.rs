@@ -17,6 +17,10 @@ pub(crate) enum Kind {
     Real,
     Double,
     Text,
+    /// `char(n)`, stored with its padding, which comparisons and a cast to text ignore.
+    Char,
+    /// `bytea`, stored as it is printed: `\x` and hexadecimal digits.
+    Bytea,
     Date,
     Time,
     Timestamp,
@@ -25,7 +29,7 @@ pub(crate) enum Kind {
     Interval,
     Json,
     Jsonb,
-    /// The result of `array_agg`, stored as a JSON array of texts. Elements that cannot be compared are `Unknown`.
+    /// It has one dimension, and is stored as a JSON array of texts.
     Array(&'static Kind),
 }
 
@@ -70,24 +74,31 @@ impl Kind {
         self.digits().is_some() || matches!(self, Self::Real | Self::Double)
     }
 
-    pub(crate) fn array(self) -> Self {
-        Self::Array(match self {
-            Self::Int => &Self::Bigint,
-            Self::Numeric(_) => &NUMERIC,
-            _ => [
-                Self::Bool,
-                Self::Bigint,
-                Self::Double,
-                Self::Text,
-                Self::Date,
-                Self::Time,
-                Self::Timestamp,
-                Self::Timestamptz,
-            ]
-            .iter()
-            .find(|kind| **kind == self)
-            .unwrap_or(&Self::Unknown),
-        })
+    /// Returns `None` for an array.
+    pub(crate) fn array(self) -> Option<Self> {
+        const ELEMENTS: &[Kind] = &[
+            Kind::Bool,
+            Kind::Int,
+            Kind::Bigint,
+            Kind::Real,
+            Kind::Double,
+            Kind::Text,
+            Kind::Char,
+            Kind::Bytea,
+            Kind::Date,
+            Kind::Time,
+            Kind::Timestamp,
+            Kind::Timestamptz,
+            Kind::Interval,
+            Kind::Json,
+            Kind::Jsonb,
+        ];
+        match self {
+            Self::Numeric(_) => Some(&NUMERIC),
+            Self::Unknown => Some(&Self::Text),
+            _ => ELEMENTS.iter().find(|kind| **kind == self),
+        }
+        .map(Self::Array)
     }
 
     pub(crate) fn has_date(self) -> bool {
@@ -101,6 +112,10 @@ impl Kind {
             _ if self == other => Some(self),
             (Self::Unknown, kind) | (kind, Self::Unknown) => Some(kind),
             (Self::Int | Self::Bigint, Self::Int | Self::Bigint) => Some(Self::Bigint),
+            (Self::Text | Self::Char, Self::Text | Self::Char) => Some(self),
+            (Self::Array(Self::Int | Self::Bigint), Self::Array(Self::Int | Self::Bigint)) => {
+                Self::Bigint.array()
+            }
             _ if self.has_date() && other.has_date() => either([Self::Timestamptz, Self::Timestamp]),
             _ if self.is_number() && other.is_number() => either([Self::Double, Self::Real]).or_else(|| {
                 let (left, right) = self.digits().zip(other.digits())?;
@@ -113,7 +128,13 @@ impl Kind {
 
     pub(crate) fn data_type(self) -> DataType {
         match self {
-            Self::Unknown | Self::Text | Self::Json | Self::Jsonb | Self::Array(_) => DataType::Utf8View,
+            Self::Unknown
+            | Self::Text
+            | Self::Char
+            | Self::Bytea
+            | Self::Json
+            | Self::Jsonb
+            | Self::Array(_) => DataType::Utf8View,
             Self::Bool => DataType::Boolean,
             Self::Int | Self::Bigint => DataType::Int64,
             Self::Numeric(Digits { whole, scale, .. }) => match (whole + scale).max(1) {
@@ -138,7 +159,13 @@ impl Kind {
             Self::Date => Type::Date,
             Self::Timestamp | Self::Timestamptz => Type::Timestamp,
             Self::Json | Self::Jsonb => Type::Json,
-            Self::Unknown | Self::Text | Self::Time | Self::Interval | Self::Array(_) => Type::Text,
+            Self::Unknown
+            | Self::Text
+            | Self::Char
+            | Self::Bytea
+            | Self::Time
+            | Self::Interval
+            | Self::Array(_) => Type::Text,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! PostgreSQL's types: how their values are stored in Arrow arrays, parsed and printed.
 
+pub(crate) mod bytes;
 mod interval;
 pub(crate) mod json;
 mod kind;

@@ -156,7 +156,13 @@ impl Value {
                 primitive::<TimestampMicrosecondType>(values, kind, |value| time::checked(value.int()?))
             }
             Kind::Interval => primitive::<Decimal128Type>(values, kind, |value| Ok(value.interval()?.pack())),
-            Kind::Unknown | Kind::Text | Kind::Json | Kind::Jsonb | Kind::Array(_) => {
+            Kind::Unknown
+            | Kind::Text
+            | Kind::Char
+            | Kind::Bytea
+            | Kind::Json
+            | Kind::Jsonb
+            | Kind::Array(_) => {
                 let texts = values.map(|value| match value? {
                     None => Ok(None),
                     Some(Self::Text(text)) => Ok(Some(text)),

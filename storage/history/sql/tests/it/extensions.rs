@@ -57,6 +57,7 @@ fn forms_that_postgresql_lacks_have_their_evident_meaning() {
         ("* FROM (VALUES (1), (2)) a (n) LEFT ANTI JOIN (VALUES (1)) b (n) USING (n)", "2"),
         ("* FROM (VALUES (1), (2)) a (n) LEFT SEMI JOIN (VALUES (1), (1)) b (m) ON n = m", "1"),
         ("role, count(*) AS n FROM grants GROUP BY ALL HAVING n > 5", "developer|6"),
+        ("version() LIKE 'Only1MCP 0.%', max(n) FROM generate_series(1, 1000000) n", "true|1000000"),
         ("id FROM grants QUALIFY row_number() OVER (ORDER BY id) = 2", "g1"),
     ] {
         assert_eq!(node.query(&format!("SELECT {query}")).lines(), [expected], "{query}");

@@ -59,7 +59,6 @@ fn everything_but_one_select_is_refused() {
         (format!("CREATE EXTERNAL TABLE t STORED AS CSV LOCATION '{file}'"), ""),
         (format!("SELECT * FROM '{file}'"), "there is no table"),
         (format!("SELECT * FROM read_csv('{file}')"), "read_csv"),
-        ("SELECT * FROM generate_series(1, 9)".into(), "generate_series"),
         ("SELECT * FROM information_schema.df_settings".into(), "the tables are cost_records"),
         ("WITH RECURSIVE r AS (SELECT 1 UNION ALL SELECT * FROM r) SELECT * FROM r".into(), "recursive"),
         ("SELECT cost FROM cost_records".into(), "no field named cost"),

@@ -328,3 +328,62 @@ SELECT date_trunc('hour', timestamp::time)::text, timestamp::timestamp AT TIME Z
 SELECT ('2026-06-30T15:00:00.000Z' AT TIME ZONE 'Asia/Tokyo')::date, ('2026-09-30T15:00:00.000Z' AT TIME ZONE 'Asia/Tokyo')::date - 1
 SELECT id, ROW(role, 1) = ROW('developer', 1), '1:00 PM'::time, '12:30 am'::time FROM grants ORDER BY ROW(role, id)
 SELECT public.grants.id FROM public.grants
+
+-- Functions that return rows
+SELECT * FROM generate_series(1, 3)
+SELECT count(*), sum(n) / 2 FROM generate_series(1, 10, 2) n
+SELECT count(*) FROM generate_series(1, 100000)
+SELECT n FROM generate_series(5, 1, -2) AS s (n) ORDER BY 1
+SELECT count(*) FROM generate_series(3, 1), generate_series(1, NULL::int) b
+SELECT n::text FROM generate_series(1.0, 2, 0.25) n
+SELECT * FROM generate_series(9223372036854775806, 9223372036854775807)
+SELECT d, d::date FROM generate_series(DATE '2027-01-31', DATE '2027-05-01', INTERVAL '1 month') d ORDER BY 1
+SELECT d::text FROM generate_series(TIMESTAMP '2027-01-02', '2027-01-01', '-7 hours') d
+SELECT day::date, count(id), coalesce(sum(total_cost), 0) FROM generate_series(date_trunc('day', now()) - INTERVAL '20 days', now(), '1 day') day LEFT JOIN cost_records ON date_trunc('day', timestamp) = day GROUP BY 1 ORDER BY 1
+SELECT count(*) FROM generate_series((SELECT min(timestamp) FROM cost_records), (SELECT max(timestamp) FROM cost_records), '1 day')
+SELECT n, count(id) FROM grants RIGHT JOIN generate_series(1, 12) n ON length(role) = n GROUP BY 1
+SELECT a, b FROM generate_series(1, 3) a, generate_series(1, a) b
+SELECT generate_series(1, 3), generate_series(1, 2) * 10, generate_series(1, 3) + 1
+SELECT id, generate_series(1, length(role) - 6) AS n FROM grants ORDER BY n DESC, id LIMIT 5
+SELECT key, value, sum(total_cost) FROM cost_records, jsonb_each_text(tags) GROUP BY 1, 2
+SELECT c.id, t.k, t.v FROM cost_records c CROSS JOIN LATERAL jsonb_each_text(c.tags) AS t (k, v)
+SELECT id, key FROM cost_records LEFT JOIN LATERAL jsonb_each_text(tags) ON true
+SELECT id, value FROM cost_records JOIN jsonb_each_text(tags) t ON t.key = 'ticket'
+SELECT count(*), count(DISTINCT id) FROM cost_records, jsonb_object_keys(tags)
+SELECT c.id, key, g.id FROM cost_records c, jsonb_each_text(tags) t LEFT JOIN grants g ON g.role = t.value
+SELECT * FROM jsonb_each_text('{"bb": null, "c": [1, {"a":2}], "a": "x", "dd": 1.50}') WITH ORDINALITY
+SELECT * FROM jsonb_each('{"b": "x", "a": [1]}')
+SELECT value ->> 'a' FROM jsonb_array_elements('[{"a": 1}, 2]')
+SELECT jsonb_array_elements_text('["a", null, 1]')
+SELECT role, unnest(array_agg(id ORDER BY id)) FROM grants GROUP BY 1
+SELECT DISTINCT role FROM (SELECT role, unnest(array_agg(id)) AS id FROM grants GROUP BY 1) g
+SELECT role, id FROM (SELECT role, unnest(array_agg(id ORDER BY id)) AS id FROM grants GROUP BY 1) g ORDER BY role, id DESC
+SELECT role, id, count(*) FROM (SELECT role, unnest(array_agg(id)) AS id FROM grants GROUP BY 1) g GROUP BY 1, 2
+SELECT role, count(*) FROM (SELECT role, array_agg(id) AS ids FROM grants GROUP BY 1) g, unnest(ids) GROUP BY 1
+SELECT unnest(string_to_array(tool_name, '_')) AS part, count(*) FROM calls GROUP BY 1
+SELECT unnest(array_agg(total_cost))::text, unnest(array_agg(timestamp)) FROM cost_records
+SELECT unnest(regexp_match(tool_name, '(.*)__(.*)')) FROM calls
+SELECT * FROM unnest(ARRAY[1, 2], ARRAY['a']) WITH ORDINALITY AS u (n, letter, position)
+SELECT id FROM grants WHERE role IN (SELECT unnest(ARRAY['developer', 'viewer']))
+
+-- Arrays
+SELECT ARRAY[1, 2]::text, ARRAY[1.50, 2, NULL]::text, ARRAY['a b', '']::text, ARRAY[true]::text
+SELECT role, (array_agg(id ORDER BY id DESC))[1], (array_agg(length(id)))[1] / 2, (array_agg(id))[0], (array_agg(id))[99] FROM grants GROUP BY 1
+SELECT (regexp_match(tool_name, '(.*)__(.*)'))[2], (string_to_array(tool_name, '__'))[1] FROM calls
+SELECT g.ids[1], ids[cardinality(ids)], ids[-1], ids[NULL] FROM (SELECT array_agg(id ORDER BY id) AS ids FROM grants) g
+SELECT (array_agg(total_cost ORDER BY id))[2]::text, (array_agg(timestamp ORDER BY id))[2], (array_agg(now() - now()))[1]::text FROM cost_records
+SELECT tags['ticket'] FROM cost_records
+SELECT role FROM grants GROUP BY 1 ORDER BY array_agg(id ORDER BY id) DESC
+SELECT a::text FROM (VALUES (ARRAY[10]), (ARRAY[9, 1]), (ARRAY[9]), (ARRAY[9, NULL]), (ARRAY[-1])) v (a) ORDER BY v.a
+SELECT min(a)::text, max(a)::text FROM (VALUES (ARRAY[10.5::float8]), (ARRAY[-9::float8]), (ARRAY[-10::float8]), (NULL)) v (a)
+SELECT ARRAY[1.0] = ARRAY[1.00], ARRAY['a', 'b'] < ARRAY['ab'], greatest(ARRAY[2], ARRAY[10])::text
+
+-- bytea, char(n), rows and reals
+SELECT encode('\x41', 'hex'), encode(decode('4869', 'hex'), 'base64'), decode('SGk=', 'base64')::text, 'Hi'::bytea::text
+SELECT length(role::bytea), decode(encode(role::bytea, 'base64'), 'base64') = role::bytea, (role::bytea || 'x')::text FROM grants
+SELECT id FROM grants ORDER BY role::bytea DESC, id
+SELECT 'ab'::char(5), 'abc'::char, 'ab'::char(5) = 'ab', 'ab'::char(5) || 'c', length('ab'::char(5)), octet_length('ab'::char(5)), 12::char(3)::int
+SELECT role::char(7), count(*), concat(role::char(7), '.'), role::char(7) LIKE '% ', upper(role::char(7)) FROM grants GROUP BY 1
+SELECT id FROM grants WHERE role::char(12) = role AND role::char(12) IN ('developer', 'x')
+SELECT (team, user_id) IS NULL, (team, user_id) IS NOT NULL, ROW(team, 1) = ROW('ads', 1) FROM cost_records
+SELECT sum(total_cost::real ORDER BY id)::text, sum(1.5::real) FROM cost_records

@@ -39,3 +39,11 @@ SELECT role FROM grants LIMIT -1
 SELECT '{'::jsonb
 SELECT now() + 1
 SELECT 1 FROM grants GROUP BY CUBE (id, id, id, id, id, id, id), CUBE (id, id, id, id, id, id)
+SELECT * FROM generate_series(1, 3, 0)
+SELECT * FROM generate_series(now(), now(), '0 days')
+SELECT * FROM jsonb_each_text('[1]')
+SELECT * FROM jsonb_array_elements('{}')
+SELECT decode('4g', 'hex')
+SELECT role[1] FROM grants
+SELECT id FROM grants WHERE generate_series(1, 2) = 1
+SELECT sum(generate_series(1, 2))
