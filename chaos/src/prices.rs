@@ -109,6 +109,8 @@ pub fn put(tools: &str) -> Result<[Command; 2], String> {
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     };
     let metering = Metering {
         id: MeteringId::new(METERING).map_err(|error| text(&error))?,

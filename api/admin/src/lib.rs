@@ -62,6 +62,7 @@ mod self_service;
 mod sinks;
 mod sql;
 mod statements;
+mod steps;
 mod subjects;
 mod tenants;
 mod tool_settings;

@@ -64,7 +64,7 @@ impl<'a> PriceMatcher<'a> {
             price: price.map(|price| price.id.to_string()).unwrap_or_default(),
             context_tokens_max: limits.context,
             output_tokens_max: limits.output,
-            rates: price.filter(|_| self.shows_rates).map(rates),
+            rates: price.filter(|_| self.shows_rates).map(|price| rates(price)),
         }
     }
 }

@@ -143,6 +143,8 @@ pub fn prices(tenant: &TenantId) -> Result<Vec<Command>> {
             free: Vec::new(),
             variants: Vec::new(),
             token_limits: Default::default(),
+            imported: false,
+            validity: Default::default(),
         });
         commands.push(Command::Record(RecordCommand::PutPrice { price, if_revision: None }));
     }

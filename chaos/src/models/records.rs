@@ -124,5 +124,7 @@ fn price(tenant: &TenantId, name: &str) -> Built<PriceEntry> {
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     })
 }

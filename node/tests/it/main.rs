@@ -53,6 +53,7 @@ mod doctor;
 mod encryption;
 #[cfg(target_os = "linux")]
 mod erasure;
+mod failed_calls;
 mod faults;
 mod first_steps;
 mod forming_with_kms;
@@ -100,6 +101,7 @@ mod permits;
 mod plan;
 mod policy;
 mod portable;
+mod prices;
 mod privacy;
 mod proofs;
 mod provisioning;
@@ -109,6 +111,7 @@ mod records;
 mod regions;
 mod residency;
 mod rolling;
+mod roster;
 mod route_gates;
 mod runbooks;
 #[cfg(feature = "sql")]

@@ -64,6 +64,7 @@ async fn queries_run_on_a_node() {
     make_calls(&cluster).await;
     let mut steps = Steps::default();
     step!(steps, queries_of_the_specification_find_the_calls(&cluster));
+    step!(steps, http_answers_with_plain_documents(&cluster));
     step!(steps, queries_are_authorized_and_audited(&cluster));
     step!(steps, process_is_confined_and_ends_with_its_query(&cluster));
     step!(steps, spare_process_serves_one_query_and_is_replaced(&cluster));
@@ -86,6 +87,41 @@ async fn queries_of_the_specification_find_the_calls(cluster: &Cluster) {
     let used = review.as_array().unwrap().iter().filter(|row| !row["last_access"].is_null());
     let used: Vec<_> = used.map(|row| [&row["user_id"], &row["role"], &row["permissions_used"]]).collect();
     assert_eq!(used, [["ann", "developer", "demo__echo"]], "{review}");
+}
+
+async fn http_answers_with_plain_documents(cluster: &Cluster) {
+    let ask = async |format: &str, query: &str| {
+        let url = format!(
+            "https://127.0.0.1:{}/only1mcp.admin.v1.Sql/RunQuery?format={format}",
+            cluster.http_port(1) + 2
+        );
+        let mut curl = tokio::process::Command::new("curl");
+        curl.args([
+            "-s",
+            "--noproxy",
+            "*",
+            "-w",
+            "%{http_code}",
+            "--json",
+            &json!({"query": query}).to_string(),
+            &url,
+        ]);
+        curl.args(["--oauth2-bearer", &cluster.key("admin"), "--cacert"]).arg(cluster.path("pki/ca.pem"));
+        let output = curl.output().await.unwrap();
+        (output.status.success(), String::from_utf8(output.stdout).unwrap())
+    };
+    let query = "SELECT '=' || user_id AS who, count(*) AS calls, sum(total_cost) AS cost FROM cost_records GROUP BY 1";
+    assert_eq!(ask("csv", query).await.1, "who,calls,cost\n'=ann,3,0.06\n200");
+    assert_eq!(
+        ask("json", query).await.1,
+        "[\n  {\"who\": \"=ann\", \"calls\": 3, \"cost\": \"0.06\"}\n]\n200"
+    );
+    assert_eq!(ask("json", "SELECT 1 WHERE false").await.1, "[]\n200");
+    assert!(ask("csv", "SELECT 1 / (n - 2) FROM generate_series(1, 3) n").await.1.ends_with("}409"));
+    assert!(ask("xml", "SELECT 1").await.1.ends_with("}400"));
+    let fails_late = "SELECT repeat('x', 100), 1 / (n - 99000) FROM generate_series(1, 100) a, generate_series(a * 1000 - 999, a * 1000) n";
+    let (is_complete, text) = ask("csv", fails_late).await;
+    assert!(!is_complete || text.ends_with("}409"));
 }
 
 async fn queries_are_authorized_and_audited(cluster: &Cluster) {

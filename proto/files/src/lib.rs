@@ -27,6 +27,7 @@ mod read;
 pub mod references;
 mod schema;
 mod section;
+pub mod sql_rows;
 mod tree;
 pub mod values;
 mod waf;

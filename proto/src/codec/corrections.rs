@@ -12,7 +12,12 @@ use super::messages::{codecs, messages, pairs};
 use super::parts::{Decoded, enumeration, money, wire_enum, write_money};
 use crate::{log, model};
 
-wire_enum!(AdjustmentKind, log::AdjustmentKind, "AdjustmentKind", [Refund, Reprice, Restore, OpeningBalance]);
+wire_enum!(
+    AdjustmentKind,
+    log::AdjustmentKind,
+    "AdjustmentKind",
+    [Refund, Reprice, Restore, OpeningBalance, Reassign]
+);
 wire_enum!(CostBasis, log::CostBasis, "CostBasis", [Reported, Estimated, Hold, Unpriced]);
 
 impl From<&Adjustment> for log::Adjustment {
@@ -28,6 +33,9 @@ impl From<&Adjustment> for log::Adjustment {
             provider: of.model.as_ref().map(|(provider, _)| provider.clone()),
             model: of.model.as_ref().map(|(_, model)| model.clone()),
             earlier_calls: of.earlier_calls,
+            cost_center: of.owner.as_ref().map(|(cost_center, _)| cost_center.clone()),
+            team: of.owner.as_ref().map(|(_, team)| team.clone()),
+            parts: message_list::write(&of.parts),
         }
     }
 }
@@ -46,6 +54,8 @@ impl TryFrom<log::Adjustment> for Adjustment {
             discounts: message_list::read("Adjustment.discounts", wire.discounts)?,
             model: wire.provider.zip(wire.model),
             earlier_calls: wire.earlier_calls,
+            owner: wire.cost_center.zip(wire.team),
+            parts: message_list::read("Adjustment.parts", wire.parts)?,
         })
     }
 }

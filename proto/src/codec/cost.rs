@@ -5,7 +5,7 @@ use only1mcp_domain::command::CorrectCost;
 use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostOwner, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::DiscountId;
 use only1mcp_domain::ledger::AccountKey;
-use only1mcp_domain::price::{Amounts, ServiceMode};
+use only1mcp_domain::price::{Amounts, Exchange, ServiceMode};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -38,7 +38,9 @@ messages! {
     PromptSize <=> log::PromptSize { id: raw, tokens, cached_until as cached_until_ms: number }
     PricedLine <=> log::PricedLine {
         meter: enumeration, units, price: optional_text, price_version, exchange_version, pico_usd as amount: usd,
+        exchange: optional_message,
     }
+    Exchange <=> log::Exchange { currency: text, usd_per_unit: text }
     CostCharge <=> log::CostCharge { account: message, measure: enumeration_or_zero, amount: money }
     CostPosition <=> log::CorrectedRecord { at as log_time_ms: number, index as audit_index: number, part }
     CostRecord <=> log::CostRecord {
@@ -49,14 +51,20 @@ messages! {
     CorrectCost <=> log::CorrectCost { tenant: text, record: message, charges: message_list, reason }
 }
 
-pub(super) fn write_month(tenant: String, month: TimestampMs, used: &Amounts) -> log::MonthUsageRow {
-    log::MonthUsageRow { tenant, month_ms: month.0, used: write_amounts(used) }
+pub(super) fn write_month(
+    tenant: String,
+    month: TimestampMs,
+    scope: String,
+    used: &Amounts,
+) -> log::MonthUsageRow {
+    log::MonthUsageRow { tenant, month_ms: month.0, scope, used: write_amounts(used) }
 }
 
 pub(super) fn read_month(wire: &log::MonthUsageRow) -> Decoded<RowValue> {
     Ok(RowValue::MonthUsage {
         tenant: text("MonthUsageRow.tenant", &wire.tenant)?,
         month: TimestampMs(wire.month_ms),
+        scope: wire.scope.clone(),
         used: read_amounts("MonthUsageRow.used", &wire.used)?,
     })
 }

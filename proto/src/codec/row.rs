@@ -101,8 +101,8 @@ fn write(row: &RowValue) -> Option<Kind> {
         RowValue::Account { key, account } => Kind::Account(ledger::write_account(key, account)),
         RowValue::Waiter { place, waiter } => Kind::Waiter(ledger::write_waiter(*place, waiter)),
         RowValue::Settled { node, at } => Kind::Settled(log::ClockRow { node: node.0, at_ms: at.0 }),
-        RowValue::MonthUsage { tenant, month, used } => {
-            Kind::MonthUsage(cost::write_month(tenant.to_wire(), *month, used))
+        RowValue::MonthUsage { tenant, month, scope, used } => {
+            Kind::MonthUsage(cost::write_month(tenant.to_wire(), *month, scope.clone(), used))
         }
         RowValue::Corrected { tenant, record, part, posted_at } => {
             let tenant = tenant.to_wire();

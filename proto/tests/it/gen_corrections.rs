@@ -24,6 +24,8 @@ impl Gen {
                 calls: g.option(|_| -1).unwrap_or(0),
                 lines: cost.lines.clone(),
                 discounts: cost.discounts.clone(),
+                owner: g.later(|g| Some((g.text(), g.text()))),
+                parts: g.later(|_| cost.lines.clone()),
                 ..Adjustment::new(AdjustmentKind::Reprice, CostBasis::Hold)
             },
             charges: vec![ChargeChange { charge, end: g.time() }],

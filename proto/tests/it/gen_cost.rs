@@ -13,6 +13,7 @@ use only1mcp_domain::price::{
     HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step,
     UsageSource, VolumeDiscount, VolumeTier,
 };
+use only1mcp_domain::price::{Exchange, Validity};
 use only1mcp_domain::row::RowValue;
 
 use crate::random::Gen;
@@ -76,7 +77,13 @@ impl Gen {
             free: self.list(Gen::meter),
             variants: Vec::new(),
             token_limits: Default::default(),
+            imported: self.later(Gen::flag),
+            validity: self.later(Gen::validity),
         }
+    }
+
+    fn validity(&mut self) -> Validity {
+        Validity { until: self.option(Gen::time), is_dated: self.option(Gen::flag) }
     }
 
     pub fn metering(&mut self) -> Metering {
@@ -123,6 +130,8 @@ impl Gen {
             kind: self.pick(&kinds),
             valid_from: self.time(),
             version: self.number(),
+            provider: self.later(Gen::text),
+            validity: self.later(Gen::validity),
         }
     }
 
@@ -151,6 +160,7 @@ impl Gen {
                     steps: g.list(|g| Step { from: g.number(), price: g.exact() }),
                     usd_per_unit: g.exact(),
                     exchange_version: g.number(),
+                    currency: g.later(|g| Some(g.rate().currency)),
                 }),
             }),
             discounts: Discounts {
@@ -183,6 +193,8 @@ impl Gen {
                 price_version: g.number(),
                 exchange_version: g.number(),
                 pico_usd: PicoUsd(g.money()),
+                exchange: g
+                    .later(|g| Some(Exchange { currency: g.rate().currency, usd_per_unit: g.exact() })),
             }),
             discounts: self.list(|g| (g.discount_id(), g.number())),
             held: PicoUsd(self.money()),
@@ -264,7 +276,12 @@ impl Gen {
             RowValue::from(self.versioned(|g| Arc::new(g.metering()))),
             RowValue::from(self.versioned(|g| Arc::new(g.discount()))),
             RowValue::from(self.versioned(Gen::rate)),
-            RowValue::MonthUsage { tenant: self.tenant_id(), month: self.time(), used: self.amounts() },
+            RowValue::MonthUsage {
+                tenant: self.tenant_id(),
+                month: self.time(),
+                used: self.amounts(),
+                scope: self.later(Gen::text),
+            },
             RowValue::Corrected {
                 tenant: self.tenant_id(),
                 record: AuditIndex(self.number()),

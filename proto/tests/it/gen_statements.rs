@@ -26,6 +26,7 @@ impl Gen {
             part_starts: g.list(Gen::number),
             part_sizes: vec![3, 4],
             template_events: 2,
+            corrections_through: g.later(Gen::number),
         };
         let statements = g.list(|g| IssuedStatement { cost: -i128::from(g.number()), content: g.text() });
         let command = CloseMonth { month, issued_before: 7, template: g.text(), statements };

@@ -27,6 +27,7 @@ impl Gen {
             price_version: self.number(),
             exchange_version: self.number(),
             pico_usd: PicoUsd(self.money()),
+            exchange: None,
         };
         Box::new(Cost { tags: self.tags(), lines: vec![stored], ..self.cost() })
     }

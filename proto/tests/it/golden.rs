@@ -275,6 +275,7 @@ fn plain_records_keep_their_bytes() {
         "alert" => vec![17, 18],
         "approval" => vec![15],
         "attribution" => vec![6],
+        "closed_month" => vec![15],
         "credential" => vec![10, 11],
         "login_policy" => vec![13],
         "provider" => vec![15, 37, 39],

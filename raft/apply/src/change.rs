@@ -6,6 +6,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use only1mcp_domain::audit::{AuditEvent, ChainHead, ChainedEvent, encode_any};
 use only1mcp_domain::command::{Actor, Entry, Via};
+use only1mcp_domain::cost::UsageKey;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, CommandId, McpSessionId, MeteringId, NodeId, PrincipalId, Revision, SourceId,
@@ -45,7 +46,7 @@ pub(super) struct Change<'a> {
     /// thousand times.
     accounts: BTreeSet<AccountKey>,
     waiters: BTreeSet<(u64, u32)>,
-    months: BTreeSet<(TenantId, TimestampMs)>,
+    months: BTreeSet<UsageKey>,
     /// The state before the command, by which the actor's authority is checked. The copy shares all unchanged parts.
     before: Option<State>,
     /// False in a dry run for a caller who may read but not write.
@@ -60,7 +61,7 @@ pub(super) struct Savepoint {
     effects: usize,
     accounts: BTreeSet<AccountKey>,
     waiters: BTreeSet<(u64, u32)>,
-    months: BTreeSet<(TenantId, TimestampMs)>,
+    months: BTreeSet<UsageKey>,
 }
 
 impl<'a> Change<'a> {
@@ -190,18 +191,18 @@ impl<'a> Change<'a> {
     }
 
     /// Adds a call's usage to the month of its admission.
-    pub(super) fn count_usage(&mut self, tenant: &TenantId, month: TimestampMs, used: &Amounts) {
-        if let Some(forgotten) = self.state.month_usage.add(tenant, month, used) {
-            self.months.insert(forgotten);
-        }
-        self.months.insert((tenant.clone(), month));
+    pub(super) fn count_usage(&mut self, key: UsageKey, used: &Amounts) {
+        self.months.extend(self.state.month_usage.add(key.clone(), used));
+        self.months.insert(key);
     }
 
     fn write_months(&mut self) {
-        for (tenant, month) in std::mem::take(&mut self.months) {
-            match self.state.month_usage.0.get(&(tenant.clone(), month)).copied() {
-                Some(used) => self.write(RowValue::MonthUsage { tenant, month, used }),
-                None => self.erase(RowKey::month_usage(&tenant, month)),
+        for key in std::mem::take(&mut self.months) {
+            let used = self.state.month_usage.0.get(&key).copied();
+            let (tenant, month, scope) = key;
+            match used {
+                Some(used) => self.write(RowValue::MonthUsage { tenant, month, scope, used }),
+                None => self.erase(RowKey::month_usage(&tenant, month, &scope)),
             }
         }
     }

@@ -135,9 +135,9 @@ fn costs(change: &mut Change<'_>, to: TimestampMs) {
     for (node, _) in old.ledger.settled_through.iter().filter(|(_, at)| **at > to) {
         change.put_settled(*node, to);
     }
-    for (key, _) in old.month_usage.iter().filter(|(key, _)| key.1 > to) {
+    for (key, _) in old.month_usage.0.iter().filter(|(key, _)| key.1 > to) {
         change.state.month_usage.0.remove(key);
-        change.erase(RowKey::month_usage(&key.0, key.1));
+        change.erase(RowKey::month_usage(&key.0, key.1, &key.2));
     }
     // A month that has not ended gets more costs, which could never be billed if it stayed closed.
     for (key, _) in old.plain.closed_months.iter().filter(|(_, month)| month.value.ends_at_ms > to.0) {

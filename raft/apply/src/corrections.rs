@@ -22,7 +22,7 @@ use crate::change::Change;
 use crate::cost_retention::ensure_cost_record_kept;
 use crate::kinds::tenant::ensure_open;
 use crate::operator_limits::may_refund;
-use crate::validate::{Check, ensure, invalid, list_of, stated_reason};
+use crate::validate::{Check, ensure, invalid, list_of, stated_reason, text};
 
 /// Invalidates all corrections that were computed before this entry.
 pub(super) fn advance_revision(change: &mut Change<'_>, tenant: &TenantId) {
@@ -80,6 +80,18 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
         let fits =
             |(provider, model): &(String, String)| provider.len().max(model.len()) <= limits::NAME_BYTES_MAX;
         ensure(adjustment.model.as_ref().is_none_or(fits), "model", "is too long")?;
+        let is_older = adjustment.owner.is_none()
+            && adjustment.parts.is_empty()
+            && adjustment.action != AdjustmentKind::Reassign;
+        ensure(
+            is_older || state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY,
+            "action",
+            "needs feature level 36",
+        )?;
+        list_of("parts", adjustment.parts.len(), 2 * Meter::ALL.len())?;
+        for label in adjustment.owner.iter().flat_map(|(cost_center, team)| [cost_center, team]) {
+            text("owner", label, limits::LABEL_BYTES_MAX)?;
+        }
         list_of("discounts", adjustment.discounts.len(), 3)?;
         list_of("charges", charges.len(), limits::COST_CHARGES_MAX)?;
         ensure(

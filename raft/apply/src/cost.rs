@@ -49,7 +49,16 @@ pub(super) fn count_usage(change: &mut Change<'_>, completion: &Completion) -> V
     let used = cost.usage();
     // A month from before a rewind would displace a real one.
     if cost.month <= change.now().plus_ms(MONTH_AHEAD_MS) {
-        change.count_usage(&completion.tenant, cost.month, &used);
+        let (state, tenant) = (&*change.state, &completion.tenant);
+        let has_scopes = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
+            && state.month_usage.has_scopes(tenant, cost.month);
+        let prices =
+            cost.lines.iter().filter_map(|line| Some((line.meter, line.price.as_ref()?, line.price_version)));
+        let scopes =
+            if has_scopes { state.usage_by_scope(tenant, cost, prices) } else { vec![(String::new(), used)] };
+        for (scope, used) in scopes {
+            change.count_usage((tenant.clone(), cost.month, scope), &used);
+        }
     }
     let Some(id) = &cost.metering else { return Vec::new() };
     let Some(declared) = known_bounds(change.state, &completion.tenant, id) else { return Vec::new() };
@@ -150,11 +159,7 @@ pub(super) fn record_call(
 fn resource_group(state: &State, tenant: &TenantId, cost: &Cost) -> String {
     let prefix = format!("{}__", cost.upstream);
     let pattern = cost.lines.iter().find_map(|line| {
-        let id = line.price.as_ref()?;
-        let mut prices = [tenant.clone(), TenantId::system()]
-            .into_iter()
-            .filter_map(|owner| state.prices.get(&(owner, id.clone())));
-        match &prices.find(|price| price.value.version == line.price_version)?.value.subject {
+        match &state.price_version(tenant, line.price.as_ref()?, line.price_version)?.value.subject {
             PriceSubject::Tool(tools) => Some(tools.as_str()).filter(|pattern| pattern.starts_with(&prefix)),
             PriceSubject::Model { .. } => None,
         }

@@ -139,7 +139,11 @@ fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
     highest.add_counts("pins_per_upstream", limits::PINS_PER_UPSTREAM_MAX, pins);
 
     let discounts = state.discounts.keys().map(|(tenant, _)| (tenant, ""));
-    highest.add_counts("discount_records", limits::DISCOUNTS_PER_TENANT_MAX, discounts);
+    highest.add_counts(
+        "discount_records",
+        limits::discounts_per_tenant_max(state.feature_level()),
+        discounts,
+    );
 
     for alert in state.plain.alerts.values().map(|record| &record.value) {
         let (used, limit) =

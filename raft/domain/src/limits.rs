@@ -472,7 +472,12 @@ pub const ATTRIBUTIONS_PER_TENANT_MAX: usize = 1_000_000;
 /// Charges in one cost record.
 pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.
-pub const DISCOUNTS_PER_TENANT_MAX: usize = 32;
+pub const DISCOUNTS_PER_TENANT_MAX: usize = 1_000;
+
+/// Below feature level 36, discounts had neither earlier versions nor providers.
+pub const fn discounts_per_tenant_max(feature_level: u32) -> usize {
+    if feature_level >= FEATURE_LEVEL_TRANSPARENCY { DISCOUNTS_PER_TENANT_MAX } else { 32 }
+}
 /// A JSON pointer to a number in a response, in bytes.
 pub const POINTER_BYTES_MAX: usize = 512;
 /// Numbers subtracted from another one, so that no unit is counted on two meters.

@@ -230,8 +230,9 @@ impl RowKey {
         Self::of(Table::Settled).number(node.0)
     }
 
-    pub fn month_usage(tenant: &TenantId, month: TimestampMs) -> Self {
-        Self::of(Table::MonthUsage).text(tenant).number(month.0)
+    pub fn month_usage(tenant: &TenantId, month: TimestampMs, scope: &str) -> Self {
+        let key = Self::of(Table::MonthUsage).text(tenant).number(month.0);
+        if scope.is_empty() { key } else { key.text(scope) }
     }
 
     /// Returns the key of a corrected cost record. The key of part 0 has no part number, as before records had parts.
@@ -408,6 +409,7 @@ pub enum RowValue {
     MonthUsage {
         tenant: TenantId,
         month: TimestampMs,
+        scope: String,
         used: Amounts,
     },
     Corrected {
@@ -471,7 +473,7 @@ impl RowValue {
             Self::Account { key, .. } => RowKey::account(key),
             Self::Waiter { place, .. } => RowKey::waiter(*place),
             Self::Settled { node, .. } => RowKey::settled(*node),
-            Self::MonthUsage { tenant, month, .. } => RowKey::month_usage(tenant, *month),
+            Self::MonthUsage { tenant, month, scope, .. } => RowKey::month_usage(tenant, *month, scope),
             Self::Corrected { tenant, record, part, .. } => RowKey::corrected(tenant, *record, *part),
             Self::Raised { tenant, metering, .. } => RowKey::raised(tenant, metering),
             Self::Cost(record) => {

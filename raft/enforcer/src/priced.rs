@@ -101,10 +101,11 @@ impl Priced {
                 && found.limit.measure == Measure::Cost
                 && matches!(found.account.limit, LimitId::Budget(_))
         };
+        let used_before = state.month_usage.of(tenant, month);
         let request = QuoteRequest {
             tenant,
             tool: item,
-            used_before: &state.month_usage.of(tenant, month),
+            used_before: &used_before,
             raised: &raised,
             at,
             hard: is_call && touches(Measure::Cost),
@@ -120,6 +121,7 @@ impl Priced {
                 book: book.clone(),
                 metering: metering.clone(),
                 item: item.to_owned(),
+                used_before,
                 at,
                 held,
             })

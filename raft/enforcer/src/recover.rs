@@ -173,7 +173,7 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission, used: &A
     let request = QuoteRequest {
         tenant: &admission.tenant,
         tool: &admission.item,
-        used_before: &quote.used_before,
+        used_before: &state.month_usage.of(&admission.tenant, month),
         raised: &quote.bounds(),
         at,
         hard: false,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::activity::{Admission, Hold};
 use only1mcp_domain::cost::Cost;
+use only1mcp_domain::cost::UsedBefore;
 use only1mcp_domain::ledger::{CallUse, TouchedLimit, uses};
 use only1mcp_domain::limits::CALL_ACCOUNTS_MAX;
 use only1mcp_domain::money::PicoUsd;
@@ -21,6 +22,7 @@ pub(crate) struct ModelChoice {
     pub(crate) book: Arc<PriceBook>,
     pub(crate) metering: Arc<Metering>,
     pub(crate) item: String,
+    pub(crate) used_before: UsedBefore,
     pub(crate) at: TimestampMs,
     /// The position of the held model in [`Metering::models`].
     pub(crate) held: usize,
@@ -52,11 +54,11 @@ impl ModelChoice {
     ) -> Option<ServingModel> {
         let (held_provider, held_model) = self.metering.models().nth(self.held)?;
         let held = quote.hold().ok()?;
-        let (used_before, raised) = (quote.used_before, quote.bounds());
+        let raised = quote.bounds();
         let request = QuoteRequest {
             tenant: &admission.tenant,
             tool: &self.item,
-            used_before: &used_before,
+            used_before: &self.used_before,
             raised: &raised,
             at: self.at,
             hard: false,
@@ -163,7 +165,7 @@ impl ServingModel {
         cost.held = self.held;
         cost.at_hold |= self.is_presumed;
         for line in cost.lines.iter_mut().filter(|line| self.unpriced.contains(&line.meter)) {
-            (line.price, line.price_version, line.exchange_version) = (None, 0, 0);
+            (line.price, line.price_version, line.exchange_version, line.exchange) = (None, 0, 0, None);
         }
     }
 }

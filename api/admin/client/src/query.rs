@@ -1,8 +1,7 @@
-//! Runs a SQL query, and writes its result as CSV.
+//! Runs a SQL query.
 
 use only1mcp_dashboards::{Column, QueryResult};
 use only1mcp_proto::admin as pb;
-use only1mcp_text::{csv_field, quoted_csv_field};
 use pb::run_query_response::Part;
 use tonic::{Request, Status, Streaming};
 
@@ -56,19 +55,4 @@ impl QueryRows {
         }
         Ok(result)
     }
-}
-
-/// Returns the first line of a result in CSV, with its line break.
-pub fn csv_header(columns: &[pb::SqlColumn]) -> String {
-    columns.iter().map(|column| csv_field(&column.name)).collect::<Vec<_>>().join(",") + "\n"
-}
-
-/// Returns a row in CSV, with its line break. NULL is an empty field, and empty text is `""`, as in PostgreSQL.
-pub fn csv_row(row: &pb::SqlRow) -> String {
-    let field = |value: &pb::SqlValue| match value.text.as_deref() {
-        None => String::new(),
-        Some("") => quoted_csv_field(""),
-        Some(text) => csv_field(text),
-    };
-    row.values.iter().map(field).collect::<Vec<_>>().join(",") + "\n"
 }

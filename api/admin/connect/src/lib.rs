@@ -14,6 +14,7 @@ mod error;
 mod events;
 mod json;
 mod openapi;
+mod plain_rows;
 mod request;
 mod server;
 

@@ -24,7 +24,7 @@ use crate::discard::discard;
 use crate::entries::{EncodedRequest, check_entries, is_large};
 use crate::error::RequestError;
 use crate::request::{self, Encoding, JSON, PROTOBUF};
-use crate::{descriptors, envelopes, events, json};
+use crate::{descriptors, envelopes, events, json, plain_rows};
 
 const OPENAPI_PATH: &str = "/openapi.json";
 /// Bodies that are parsed at once. It exceeds the number of bulk requests, so that they cannot block others.
@@ -209,6 +209,7 @@ impl Transport {
             };
         let bytes_max = server.request_bytes_max();
         let body = self.read(body, is_enveloped, is_gzip, bytes_max).await?;
+        let plain = plain_rows::Format::of(&head)?;
         let permit = self.admit(&head, &body, encoding).await?;
         let slot = self.conversions.clone().acquire_owned().await.map_err(|_| RequestError::Internal)?;
         let converted = method.clone();
@@ -231,6 +232,9 @@ impl Transport {
         let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
         if is_enveloped {
             return Ok(envelopes::respond(encoding, method.output(), responses));
+        }
+        if let Some(format) = plain {
+            return plain_rows::respond(format, responses).await;
         }
         if method.is_server_streaming() {
             return Ok(events::respond(method.output(), responses));

@@ -209,7 +209,10 @@ async function readFile(input) {
   if (!input.form || !(field instanceof HTMLInputElement)) return;
   const buttons = all('button', input.form);
   buttons.forEach((button) => button.setAttribute('disabled', ''));
-  field.value = (await input.files?.[0]?.text().catch(() => '')) ?? '';
+  const bytes = new Uint8Array((await input.files?.[0]?.arrayBuffer().catch(() => undefined)) ?? new ArrayBuffer(0));
+  const text = new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes);
+  // Excel on Windows saves CSV in this encoding.
+  field.value = text.includes('\ufffd') ? new TextDecoder('windows-1252').decode(bytes) : text;
   buttons.forEach((button) => button.removeAttribute('disabled'));
 }
 

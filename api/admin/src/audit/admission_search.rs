@@ -35,12 +35,15 @@ pub(crate) struct CallOrigin {
 }
 
 impl CallOrigin {
-    /// The fields of an admission that say how its caller acted.
-    pub(super) const FIELDS: [&str; 3] = ["via", "agent", "details.agent"];
-
-    /// Returns one of [`Self::FIELDS`].
+    /// Returns one of `CALLER_FIELDS`.
     pub(super) fn field(&self, name: &str) -> &str {
-        if name == "via" { &self.via } else { self.agent.as_deref().unwrap_or_default() }
+        match name {
+            "actor" => &self.caller,
+            "actor_tenant" => &self.caller_tenant,
+            "via" => &self.via,
+            "item" => &self.item,
+            _ => self.agent.as_deref().unwrap_or_default(),
+        }
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use only1mcp_domain::audit::{
-    AuditEvent, CONTEXT_FIELDS, ChainedEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS,
-    QUERY_FIELDS,
+    AuditEvent, CALLER_FIELDS, CONTEXT_FIELDS, ChainedEvent, EventKind, EventOutcome, FieldFilter,
+    OUTCOME_FIELDS, PERSONAL_FIELDS, QUERY_FIELDS,
 };
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
 use only1mcp_domain::{State, erasable, limits};
@@ -61,6 +61,8 @@ pub(super) struct Filter {
     /// In lower case.
     words: Vec<String>,
     join_calls: bool,
+    /// Whether the later events of a call also match by its admission.
+    asks_for_outcomes: bool,
     /// A condition is on the address, its country or the user agent.
     searches_context: bool,
 }
@@ -91,18 +93,21 @@ impl Filter {
         fields.entry("email".to_owned()).and_modify(|pattern| *pattern = pattern.to_lowercase());
         // The limit on patterns is for all conditions together.
         parse_conditions(&fields)?;
-        let (origin_fields, fields): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            fields.into_iter().partition(|(field, _)| {
-                includes_call_outcomes(kind, outcome) && CallOrigin::FIELDS.contains(&field.as_str())
-            });
+        let asks_for_outcomes = kind.is_some()
+            || outcome.is_some()
+            || OUTCOME_FIELDS.iter().any(|field| fields.contains_key(*field));
+        let (origin_fields, fields): (BTreeMap<_, _>, BTreeMap<_, _>) = fields
+            .into_iter()
+            .partition(|(field, _)| asks_for_outcomes && CALLER_FIELDS.contains(&field.as_str()));
         let trail = Trail::parse(call, &filter.tenant)?;
         let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
-        let by_admission = filter.join_calls || includes_call_outcomes(kind, outcome);
-        let mut selector = trail.selector().fields(&fields).actor_and_item(
-            Some(filter.principal.as_str()).filter(|id| !id.is_empty()),
-            Some(filter.item.as_str()).filter(|item| !item.is_empty() && !item.ends_with('*')),
-            by_admission,
-        );
+        let by_admission = filter.join_calls || asks_for_outcomes;
+        let mut selector =
+            trail.selector().fields(&fields).fields_or_admission(&origin_fields).actor_and_item(
+                Some(filter.principal.as_str()).filter(|id| !id.is_empty()),
+                Some(filter.item.as_str()).filter(|item| !item.is_empty() && !item.ends_with('*')),
+                by_admission,
+            );
         let related = if by_admission { Related::Admissions } else { Related::Nothing };
         let mut rows =
             RowFilter::new(trail.clone(), related).principal_and_item(&filter.principal, &filter.item);
@@ -134,6 +139,7 @@ impl Filter {
             from_ms: filter.from_ms,
             to_ms,
             join_calls: filter.join_calls,
+            asks_for_outcomes,
         })
     }
 
@@ -164,11 +170,13 @@ impl Filter {
         };
         self.matches_other_fields(event)
             && self.plain_fields.iter().all(may_hold)
-            && (follows_admission(event) || self.origin_fields.holds(|name| event.field(name)))
+            && (event.follows_admission()
+                || erasable::is_in(event.resource.id)
+                || self.origin_fields.holds(|name| event.field(name)))
             && (self.words.is_empty() || may_have_words())
     }
 
-    /// Decides whether the event matches. If the filter names a kind or an outcome, the event that records a
+    /// Decides whether the event matches. If the filter names a kind, an outcome or a reason, the event that records a
     /// call's outcome also matches by the call's principal, item, key and agent.
     pub(super) async fn matches(
         &self,
@@ -186,12 +194,12 @@ impl Filter {
             return Ok(Match::No);
         }
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
-        let has_origin_fields = self.origin_fields.holds(|name| event.field(name));
-        let is_match = has_origin_fields
-            && actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
+        let has_actor_and_item =
+            actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
+        let is_match = has_actor_and_item && self.origin_fields.holds(|name| event.field(name));
         let is_joined = self.join_calls && CallId::parse_hex(&event.resource.id) == event.call;
-        let may_match_by_call = !is_match && includes_call_outcomes(self.kind, self.outcome);
-        let call = event.call.filter(|_| (is_joined || may_match_by_call) && follows_admission(event));
+        let depends_on_call = self.asks_for_outcomes && (!is_match || self.origin_fields.has_negation());
+        let call = event.call.filter(|_| (is_joined || depends_on_call) && event.follows_admission());
         let without_origin = if is_match { Match::Yes(None) } else { Match::No };
         let Some(call) = call else { return Ok(without_origin) };
         let mut found = search.find(core, index, call).await?;
@@ -202,11 +210,11 @@ impl Filter {
                 core.ports.personal.reveal(&core.ports.cluster.view().state, &event.tenant, &origin.item);
         }
         let matches_origin = |origin: &CallOrigin| {
-            self.matches_actor_and_item(&origin.caller, &origin.item)
-                && (has_origin_fields || self.origin_fields.holds(|name| origin.field(name).into()))
+            (has_actor_and_item || self.matches_actor_and_item(&origin.caller, &origin.item))
+                && self.origin_fields.holds_for_either(|name| [event.field(name), origin.field(name).into()])
         };
         Ok(match found {
-            SearchResult::Found(origin) if is_match || matches_origin(&origin) => {
+            SearchResult::Found(origin) if matches_origin(&origin) => {
                 Match::Yes(self.join_calls.then_some(pb::CallOrigin {
                     principal: origin.caller,
                     principal_tenant: origin.caller_tenant,
@@ -214,7 +222,8 @@ impl Filter {
                     item: origin.item,
                 }))
             }
-            SearchResult::Found(_) | SearchResult::Missing => without_origin,
+            SearchResult::Found(_) => Match::No,
+            SearchResult::Missing => without_origin,
             SearchResult::Unfinished(read_to) => Match::Undecided(PausedSearch { event: index, read_to }),
         })
     }
@@ -296,21 +305,10 @@ fn parse_conditions(fields: &BTreeMap<String, String>) -> Result<FieldFilter, Ad
     FieldFilter::parse(fields, &QUERY_FIELDS).map_err(|problem| AdminError::invalid("filter.fields", problem))
 }
 
-/// Whether it is a later event of a call.
-fn follows_admission<T>(event: &AuditEvent<T>) -> bool {
-    event.call.is_some() && event.kind != EventKind::AccessGranted
-}
-
 fn searched_text(event: &AuditEvent<impl Deref<Target = str>>) -> String {
     let named = SEARCHED_FIELDS.map(|name| event.field(name));
     let texts = named.iter().map(|text| &**text).chain(event.details.iter().map(|(_, value)| &**value));
     texts.collect::<Vec<&str>>().join(" ")
-}
-
-/// Whether outcomes of calls match by the call's admission. Without a kind or an outcome in the filter they do
-/// not, so that a list of what a principal did holds each call once.
-fn includes_call_outcomes(kind: Option<EventKind>, outcome: Option<EventOutcome>) -> bool {
-    outcome.is_some() || kind.is_some()
 }
 
 fn kinds() -> String {

@@ -1,6 +1,6 @@
 //! Converts a cost record to its API message.
 
-use only1mcp_domain::cost::{CostBasis, CostCharge, CostKind, CostRecord};
+use only1mcp_domain::cost::{CostBasis, CostCharge, CostKind};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
@@ -18,17 +18,21 @@ pub(crate) fn with_corrected(
     posting: Posting<'_>,
     amount: PicoUsd,
 ) -> Result<pb::CostRecord, AdminError> {
-    let mut message = to_wire(core, posting.record, amount).map_err(|_| TOO_LARGE)?;
+    let mut message = to_wire(core, posting, amount).map_err(|_| TOO_LARGE)?;
     posting.basis().code().clone_into(&mut message.basis);
     if let Some(original) = posting.original {
-        let corrected = original.amount().and_then(|cost| to_wire(core, original, cost));
+        let corrected = original
+            .amount()
+            .and_then(|cost| to_wire(core, Posting { record: original, original: None }, cost));
         message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
     }
     Ok(message)
 }
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
-fn to_wire(core: &Core, record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+fn to_wire(core: &Core, posting: Posting<'_>, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
+    let record = posting.record;
+    let part = |class| posting.part(|meter| meter.class() == class).map(|part| part.to_string());
     let mut message = pb::CostRecord {
         id: id::of_record(record),
         tenant: record.tenant.to_string(),
@@ -38,17 +42,13 @@ fn to_wire(core: &Core, record: &CostRecord, amount: PicoUsd) -> Result<pb::Cost
         node: record.node.0,
         call: record.call.as_ref().map(ToString::to_string).unwrap_or_default(),
         observed_at_ms: record.observed_at.0,
-        token_cost: PicoUsd::ZERO.to_string(),
-        compute_cost: PicoUsd::ZERO.to_string(),
-        network_cost: PicoUsd::ZERO.to_string(),
-        storage_cost: PicoUsd::ZERO.to_string(),
+        token_cost: part(CostClass::Token)?,
+        compute_cost: part(CostClass::Compute)?,
+        network_cost: part(CostClass::Network)?,
+        storage_cost: part(CostClass::Storage)?,
         cost: amount.to_string(),
         charges: record.charges.iter().map(charge).collect(),
-        correction: match &record.adjustment {
-            Some(adjustment) => adjustment.action.code(),
-            None => record.corrects.map_or("", |_| "refund"),
-        }
-        .to_owned(),
+        correction: record.correction().to_owned(),
         corrects: record.corrects.map(id::format).unwrap_or_default(),
         unpriced: record.kind == CostKind::Call && record.basis() == CostBasis::Unpriced,
         basis: record.basis().code().to_owned(),
@@ -85,10 +85,6 @@ fn to_wire(core: &Core, record: &CostRecord, amount: PicoUsd) -> Result<pb::Cost
     let discounts =
         discounts.map(|(id, version)| pb::CostDiscount { discount: id.to_string(), version: *version });
     message.discounts = discounts.collect();
-    message.token_cost = cost.part(CostClass::Token)?.to_string();
-    message.compute_cost = cost.part(CostClass::Compute)?.to_string();
-    message.network_cost = cost.part(CostClass::Network)?.to_string();
-    message.storage_cost = cost.part(CostClass::Storage)?.to_string();
     message.tags.clone_from(&cost.tags);
     request_type(cost.kind).clone_into(&mut message.request_type);
     message.held = cost.held.to_string();

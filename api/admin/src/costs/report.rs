@@ -8,6 +8,7 @@ use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPO
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
+use only1mcp_totals::Report;
 use only1mcp_totals::{BasisSums, Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
 
 use super::scope::{self, Scope};
@@ -42,11 +43,11 @@ pub(crate) async fn report(
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
     Progress::current().expect_until(to.min(history.now()).0);
-    let mut report = history.breakdown(&query).await?;
+    let mut report = add_up(&history, &query, message.by_call_date).await?;
     let mut previous = None;
     if let Some(compared) = &compared {
         Progress::current().expect_until(compared.to.min(history.now()).0);
-        let other = history.breakdown(compared).await?;
+        let other = add_up(&history, compared, message.by_call_date).await?;
         report.groups.add_missing_from(&other.groups)?;
         report.records += other.records;
         previous = Some(other.groups);
@@ -74,6 +75,18 @@ pub(crate) async fn report(
         expired_before_ms: history.expired_since(earliest).unwrap_or_default().0,
         ..response
     })
+}
+
+async fn add_up(
+    history: &CostHistory<'_, PortSource<'_>>,
+    query: &Breakdown<'_>,
+    by_call_date: bool,
+) -> Result<Report, AdminError> {
+    if !by_call_date {
+        return history.breakdown(query).await;
+    }
+    let days = Box::pin(history.correction_days(query.from..query.to, query.to)).await?;
+    Box::pin(history.by_call_date(days).breakdown(query)).await
 }
 
 /// Parses the number of rows that a request asks for.

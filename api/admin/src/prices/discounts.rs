@@ -1,22 +1,27 @@
-//! Discounts: put, get, list, delete.
+//! Discounts: put, get, delete.
 
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::{DiscountId, TenantId};
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::limits::TIERS_MAX;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::price::{
     CacheDiscount, CommitmentDiscount, Discount, DiscountKind, VolumeDiscount, VolumeTier,
 };
+use only1mcp_domain::price::{PriceSubject, Validity};
+use only1mcp_domain::state::State;
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::discount::Kind;
 
-use super::values;
+use super::{history, values};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::records::{delete_handler, get_handler, list_handler};
+use crate::records::get_handler;
 use crate::wire;
 
 /// Builds the discount that a request describes. The caller sets `valid_from`.
@@ -47,6 +52,8 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Discount>) -> Resu
         tenant: wire::id("discount.tenant", &values::tenant(call, message.tenant))?,
         kind,
         valid_from: TimestampMs::default(),
+        validity: Validity { until: message.valid_until_ms.map(TimestampMs), is_dated: None },
+        provider: message.provider,
         version: 0,
     })
 }
@@ -56,16 +63,37 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutDiscountRequest,
 ) -> Result<pb::PutDiscountResponse, AdminError> {
-    let mut discount = from_wire(call, message.discount.clone())?;
+    let discount = Arc::new(from_wire(call, message.discount.clone())?);
     let valid_from = message.discount.as_ref().and_then(|discount| discount.valid_from_ms);
-    let write = core.write(call, &message, discount.tenant.clone(), |draft, _| {
-        discount.valid_from = values::valid_from(valid_from, draft);
-        Ok(Command::Record(RecordCommand::PutDiscount {
-            discount: Box::new(discount),
-            if_revision: draft.if_revision,
-        }))
+    let (view, tenant) = (core.ports.cluster.view(), discount.tenant.clone());
+    let mut warnings =
+        history::later_versions::<Arc<Discount>>(&view, &tenant, discount.id.as_str(), valid_from);
+    if !discount.provider.is_empty() && !is_known(&view.state, &tenant, &discount.provider) {
+        warnings.push(format!(
+            "no price, metering or server has the provider {}, so no call gets this discount yet",
+            discount.provider
+        ));
+    }
+    let write = core.write(call, &message, tenant, |draft, view| {
+        if discount.validity.until.is_some() || !discount.provider.is_empty() {
+            wire::check_level("a discount with an end or a provider", FEATURE_LEVEL_TRANSPARENCY, view)?;
+        }
+        let discount = Box::new(Arc::unwrap_or_clone(history::starting(discount, valid_from, view)));
+        Ok(Command::Record(RecordCommand::PutDiscount { discount, if_revision: draft.if_revision }))
     });
-    Ok(pb::PutDiscountResponse { result: write.await? })
+    Ok(pb::PutDiscountResponse { result: values::warn(write.await?, warnings) })
+}
+
+/// Whether cost records can name the provider. Those of a model provider name it as its prices do, not by its id.
+fn is_known(state: &State, tenant: &TenantId, name: &str) -> bool {
+    [tenant, &TenantId::system()].into_iter().any(|owner| {
+        of_tenant(&state.prices, owner)
+            .any(|price| matches!(&price.subject, PriceSubject::Model { provider, .. } if provider == name))
+            || of_tenant(&state.meterings, owner)
+                .any(|metering| metering.models().any(|(provider, _)| provider == name))
+            || of_tenant(&state.upstreams, owner)
+                .any(|upstream| upstream.id.as_str() == name && !upstream.is_model_provider())
+    })
 }
 
 pub(crate) fn to_wire(record: &Versioned<Arc<Discount>>) -> pb::DiscountRecord {
@@ -90,12 +118,25 @@ pub(crate) fn to_wire(record: &Versioned<Arc<Discount>>) -> pb::DiscountRecord {
         kind: Some(kind),
         valid_from_ms: Some(discount.valid_from.0),
         version: discount.version,
+        valid_until_ms: discount.validity.until.map(|until| until.0),
+        provider: discount.provider.clone(),
     };
-    pb::DiscountRecord { discount: Some(message), revision: record.revision }
+    pb::DiscountRecord { discount: Some(message), revision: record.revision, ..Default::default() }
 }
 
 get_handler! { get(GetDiscountRequest) -> GetDiscountResponse, discount in discounts, |_, record| to_wire(record) }
 
-list_handler! { list(ListDiscountsRequest) -> ListDiscountsResponse, discounts, |_, record| to_wire(record) }
-
-delete_handler! { delete(DeleteDiscountRequest) -> DeleteDiscountResponse, DeleteDiscount { discount } }
+pub(crate) async fn delete(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::DeleteDiscountRequest,
+) -> Result<pb::DeleteDiscountResponse, AdminError> {
+    let (tenant, discount): (_, DiscountId) =
+        (call.tenant(&message.tenant)?, wire::id("discount", &message.discount)?);
+    let warning =
+        history::left_version::<Arc<Discount>>(&core.ports.cluster.view(), &tenant, discount.as_str());
+    let write = core.write(call, &message, tenant.clone(), |_, _| {
+        Ok(Command::Record(RecordCommand::DeleteDiscount { tenant, discount }))
+    });
+    Ok(pb::DeleteDiscountResponse { result: values::warn(write.await?, warning) })
+}

@@ -1,8 +1,10 @@
-//! Price entries: put, get, list, delete.
+//! Price entries: put, get, delete.
 
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::PriceId;
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::limits::{
     FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, PRICE_LINES_MAX, PRICE_VARIANTS_MAX,
 };
@@ -10,16 +12,17 @@ use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{
     Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode, TokenLimits,
 };
+use only1mcp_domain::price::{Validity, version_at};
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::price::Subject;
 
-use super::values;
+use super::{history, values};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::records::{delete_handler, get_handler, list_handler};
+use crate::ports::View;
 use crate::wire;
 
 /// Builds the price that a request describes. The caller sets `valid_from`.
@@ -46,6 +49,8 @@ pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Price>) -> Result<
         subject,
         currency: values::currency("price.currency", &message.currency)?,
         valid_from: TimestampMs::default(),
+        validity: Validity { until: message.valid_until_ms.map(TimestampMs), is_dated: None },
+        imported: false,
         version: 0,
         lines: lines.collect::<Result<_, _>>()?,
         free: free.collect::<Result<_, _>>()?,
@@ -83,25 +88,53 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutPriceRequest,
 ) -> Result<pb::PutPriceResponse, AdminError> {
-    let mut price = from_wire(call, message.price.clone())?;
+    let price = from_wire(call, message.price.clone())?;
     let valid_from = message.price.as_ref().and_then(|price| price.valid_from_ms);
-    let write = core.write(call, &message, price.tenant.clone(), |draft, view| {
+    let (tenant, id) = (price.tenant.clone(), price.id.clone());
+    let warnings = history::later_versions::<Arc<PriceEntry>>(
+        &core.ports.cluster.view(),
+        &tenant,
+        id.as_str(),
+        valid_from,
+    );
+    let write = core.write(call, &message, tenant, |draft, view| {
         if price.needs_models_level() {
             wire::check_level("price", FEATURE_LEVEL_MODELS, view)?;
         }
-        price.valid_from = values::valid_from(valid_from, draft);
-        let (price, if_revision) = (Box::new(price), draft.if_revision);
-        Ok(Command::Record(if message.imported && view.state.feature_level() >= FEATURE_LEVEL_COST_BASIS {
-            RecordCommand::ImportPrice { price, if_revision }
-        } else {
-            RecordCommand::PutPrice { price, if_revision }
-        }))
+        if price.validity.until.is_some() {
+            wire::check_level("price.valid_until", FEATURE_LEVEL_TRANSPARENCY, view)?;
+        }
+        Ok(put_command(price, valid_from, message.imported, draft.if_revision, view))
     });
-    Ok(pb::PutPriceResponse { result: write.await? })
+    Ok(pb::PutPriceResponse { result: values::warn(write.await?, warnings) })
+}
+
+pub(super) fn put_command(
+    price: PriceEntry,
+    from_ms: Option<u64>,
+    is_import: bool,
+    if_revision: Option<u64>,
+    view: &View,
+) -> Command {
+    let level = view.state.feature_level();
+    let price = PriceEntry { imported: is_import && level >= FEATURE_LEVEL_TRANSPARENCY, ..price };
+    let price = Box::new(Arc::unwrap_or_clone(history::starting(Arc::new(price), from_ms, view)));
+    Command::Record(if is_import && level >= FEATURE_LEVEL_COST_BASIS {
+        RecordCommand::ImportPrice { price, if_revision }
+    } else {
+        RecordCommand::PutPrice { price, if_revision }
+    })
 }
 
 pub(crate) fn to_wire(record: &Versioned<Arc<PriceEntry>>) -> pb::PriceRecord {
-    let price = &record.value;
+    pb::PriceRecord {
+        price: Some(to_message(&record.value)),
+        revision: record.revision,
+        ..Default::default()
+    }
+}
+
+pub(super) fn to_message(price: &PriceEntry) -> pb::Price {
     let subject = match &price.subject {
         PriceSubject::Model { provider, model } => {
             Subject::Model(pb::ModelName { provider: provider.clone(), model: model.clone() })
@@ -122,7 +155,7 @@ pub(crate) fn to_wire(record: &Versioned<Arc<PriceEntry>>) -> pb::PriceRecord {
         lines: variant.lines.iter().map(line).collect(),
         factor: variant.factor.map(|factor| factor.to_string()).unwrap_or_default(),
     };
-    let message = pb::Price {
+    pb::Price {
         tenant: price.tenant.to_string(),
         id: price.id.to_string(),
         subject: Some(subject),
@@ -134,12 +167,37 @@ pub(crate) fn to_wire(record: &Versioned<Arc<PriceEntry>>) -> pb::PriceRecord {
         output_tokens_max: price.token_limits.output,
         free: price.free.iter().map(|meter: &Meter| meter.code().to_owned()).collect(),
         version: price.version,
-    };
-    pb::PriceRecord { price: Some(message), revision: record.revision }
+        valid_until_ms: price.validity.until.map(|until| until.0),
+        imported: price.is_imported(),
+    }
 }
 
-get_handler! { get(GetPriceRequest) -> GetPriceResponse, price in prices, |_, record| to_wire(record) }
+pub(crate) async fn get(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::GetPriceRequest,
+) -> Result<pb::GetPriceResponse, AdminError> {
+    let (tenant, id): (_, PriceId) = (call.tenant(&message.tenant)?, wire::id("price", &message.price)?);
+    let view = core.read(call, message.consistency, &tenant).await?;
+    let stored = view.state.prices.get(&(tenant.clone(), id.clone()));
+    let mut record = to_wire(stored.ok_or_else(|| AdminError::not_found_in("price", (&tenant, &id)))?);
+    let versions = view.state.versions_of::<Arc<PriceEntry>>(&tenant, id.as_str()).map(|one| &one.value);
+    if let Some(version) = message.at_ms.and_then(|at| version_at(versions, TimestampMs(at))) {
+        record.price = Some(pb::Price { id: id.to_string(), ..to_message(version) });
+    }
+    Ok(pb::GetPriceResponse { read: core.read_info(&view), record: Some(record) })
+}
 
-list_handler! { list(ListPricesRequest) -> ListPricesResponse, prices, |_, record| to_wire(record) }
-
-delete_handler! { delete(DeletePriceRequest) -> DeletePriceResponse, DeletePrice { price } }
+pub(crate) async fn delete(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::DeletePriceRequest,
+) -> Result<pb::DeletePriceResponse, AdminError> {
+    let (tenant, price): (_, PriceId) = (call.tenant(&message.tenant)?, wire::id("price", &message.price)?);
+    let warning =
+        history::left_version::<Arc<PriceEntry>>(&core.ports.cluster.view(), &tenant, price.as_str());
+    let write = core.write(call, &message, tenant.clone(), |_, _| {
+        Ok(Command::Record(RecordCommand::DeletePrice { tenant, price }))
+    });
+    Ok(pb::DeletePriceResponse { result: values::warn(write.await?, warning) })
+}

@@ -3,6 +3,10 @@
 
 pub(crate) mod discounts;
 pub(crate) mod entries;
+pub(crate) mod history;
+pub(crate) mod import;
+mod import_plan;
+pub(crate) mod list;
 pub(crate) mod meterings;
 pub(crate) mod rates;
 mod values;

@@ -3,6 +3,7 @@
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Currency, Meter};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::admin as pb;
 
 use crate::call::AdminCall;
 use crate::error::AdminError;
@@ -45,6 +46,15 @@ pub(super) fn check_length<T>(field: &str, items: &[T], max: usize) -> Result<()
         return Ok(());
     }
     Err(AdminError::invalid(field, format!("has {count} entries; at most {max} are allowed")))
+}
+
+pub(super) fn warn(
+    result: Option<pb::WriteResult>,
+    warnings: impl IntoIterator<Item = String>,
+) -> Option<pb::WriteResult> {
+    let mut result = result?;
+    result.warnings.extend(warnings);
+    Some(result)
 }
 
 #[cfg(test)]

@@ -72,21 +72,16 @@ impl RecordContext<'_> {
             }
             Kind::Price(message) => {
                 let valid_from = message.valid_from_ms;
-                let mut price = prices::entries::from_wire(call, Some(message))?;
-                let stored = state.prices.get(&(price.tenant.clone(), price.id.clone()));
-                price.valid_from = self.valid_from(valid_from, stored.map(|stored| stored.value.valid_from));
-                std::sync::Arc::new(price).into()
+                let price = std::sync::Arc::new(prices::entries::from_wire(call, Some(message))?);
+                prices::history::starting_in_file(price, valid_from, self.view).into()
             }
             Kind::Metering(message) => {
                 std::sync::Arc::new(prices::meterings::from_wire(call, Some(message))?).into()
             }
             Kind::Discount(message) => {
                 let valid_from = message.valid_from_ms;
-                let mut discount = prices::discounts::from_wire(call, Some(message))?;
-                let stored = state.discounts.get(&(discount.tenant.clone(), discount.id.clone()));
-                discount.valid_from =
-                    self.valid_from(valid_from, stored.map(|stored| stored.value.valid_from));
-                std::sync::Arc::new(discount).into()
+                let discount = std::sync::Arc::new(prices::discounts::from_wire(call, Some(message))?);
+                prices::history::starting_in_file(discount, valid_from, self.view).into()
             }
             Kind::ExchangeRate(message) => {
                 // A rate is named by its start, so it needs one.
@@ -170,10 +165,6 @@ impl RecordContext<'_> {
         message.fill_secrets_from(stored.as_ref().map(|stored| &stored.value));
         let record: AnyRecord = wire::record("record", Some(message))?;
         self.accept_references(record, stored.as_ref().map(|stored| &stored.value))
-    }
-
-    fn valid_from(&self, requested: Option<u64>, stored: Option<TimestampMs>) -> TimestampMs {
-        requested.map(TimestampMs).or(stored).unwrap_or(self.view.now)
     }
 
     /// A grant without an id is named by what it gives to whom.

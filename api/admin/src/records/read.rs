@@ -84,8 +84,8 @@ pub(crate) async fn list(
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, filters)?;
     let (state, after) = (&list.view.state, list.after.as_deref());
     // One more than a page can look at, which shows that there is a next page.
-    let count =
-        1 + if search.is_empty() { page_size(message.page_size)? } else { limits::PAGE_LOOKED_AT_MAX };
+    let lists_all = search.is_empty() && !["price", "discount"].contains(&message.kind.as_str());
+    let count = 1 + if lists_all { page_size(message.page_size)? } else { limits::PAGE_LOOKED_AT_MAX };
     // Operators see every tenant in the list of tenants.
     let records: Vec<(String, Versioned<AnyRecord>)> = if message.kind == "tenant" && tenant.is_system() {
         let rest = state.tenants.iter().filter(|(id, _)| after.is_none_or(|after| id.as_str() > after));
@@ -99,10 +99,11 @@ pub(crate) async fn list(
     let presenter = RecordPresenter { core, call, view: &newest, secrets: Secrets::Hidden };
     // The encoding holds each text of the record as the caller sees it, so a search reveals no secret.
     let matches = |name: &String, record: &Versioned<AnyRecord>| {
-        search.is_empty() || {
+        let is_found = || {
             let encoded = presenter.show(state, &record.value).encode_to_vec();
             search.matches(&[name.as_str(), &String::from_utf8_lossy(&encoded)])
-        }
+        };
+        !crate::prices::history::is_past(state, &record.value) && (search.is_empty() || is_found())
     };
     let range = records.iter().map(|(name, record)| (name, record));
     let (rows, next_page_token) = list.take_from(&core.pins, range, matches, String::clone);

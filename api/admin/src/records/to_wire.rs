@@ -154,7 +154,7 @@ pub(super) fn without_stamps(mut record: pb::Record) -> pb::Record {
         Some(Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::AccessReview(r)) })) => {
             r.next_at_ms = 0
         }
-        Some(Kind::Price(r)) => r.version = 0,
+        Some(Kind::Price(r)) => (r.version, r.imported) = (0, false),
         Some(Kind::Discount(r)) => r.version = 0,
         Some(Kind::ExchangeRate(r)) => r.version = 0,
         Some(Kind::ApiKey(_) | Kind::Restriction(_) | Kind::Deny(_) | Kind::Metering(_) | Kind::Plain(_))

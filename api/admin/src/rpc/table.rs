@@ -21,6 +21,7 @@ use crate::authority::RequiredAuthority::{
     self, Authenticated, InSystem, InTenant, Member, OfCommand, OfGateway, OwnKeyOr, ReadOr,
 };
 use crate::core::Core;
+use crate::prices::import::MAP_BYTES_MAX;
 use crate::write::impl_write;
 use crate::{
     approvals, audit, backup, budgets, cluster, costs, decisions, people, policy, prices, principals,
@@ -226,10 +227,11 @@ services! {
         unary RUN_SCHEDULE: InTenant(GlobalAdmin) => schedules::service::run, write(RunScheduleRequest);
     }
 
-    Prices in prices_methods {
+    Prices in prices_methods, request_bytes_max = MAP_BYTES_MAX {
+        stream IMPORT_PRICES: InTenant(CostBudgetSet) => prices::import::import;
         unary PUT_PRICE: InTenant(CostBudgetSet) => prices::entries::put, conditional(PutPriceRequest);
         unary GET_PRICE: InTenant(CostView) => prices::entries::get;
-        unary LIST_PRICES: InTenant(CostView) => prices::entries::list;
+        unary LIST_PRICES: InTenant(CostView) => prices::list::prices;
         unary DELETE_PRICE: InTenant(CostBudgetSet) => prices::entries::delete, write(DeletePriceRequest);
         unary PUT_METERING: InTenant(CostBudgetSet) => prices::meterings::put,
             conditional(PutMeteringRequest);
@@ -240,7 +242,7 @@ services! {
         unary PUT_DISCOUNT: InTenant(CostBudgetSet) => prices::discounts::put,
             conditional(PutDiscountRequest);
         unary GET_DISCOUNT: InTenant(CostView) => prices::discounts::get;
-        unary LIST_DISCOUNTS: InTenant(CostView) => prices::discounts::list;
+        unary LIST_DISCOUNTS: InTenant(CostView) => prices::list::discounts;
         unary DELETE_DISCOUNT: InTenant(CostBudgetSet) => prices::discounts::delete,
             write(DeleteDiscountRequest);
         // Rates hold for all tenants.

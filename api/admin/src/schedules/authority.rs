@@ -44,7 +44,9 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
 fn permissions(schedule: &Schedule) -> Vec<Permission> {
     match schedule.report() {
         ReportKind::CostReport | ReportKind::CostExport | ReportKind::Dashboard => vec![Permission::CostView],
-        ReportKind::Statements => vec![Permission::CostView, Permission::CostBudgetSet],
+        ReportKind::Statements | ReportKind::PriceImport => {
+            vec![Permission::CostView, Permission::CostBudgetSet]
+        }
         ReportKind::Sql => Vec::new(),
         ReportKind::Tables => {
             let tables = super::tables::selected(schedule).unwrap_or_default();

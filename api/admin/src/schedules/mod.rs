@@ -3,6 +3,7 @@
 
 mod authority;
 pub(crate) mod defaults;
+mod price_import;
 mod queries;
 mod reports;
 pub(crate) mod service;

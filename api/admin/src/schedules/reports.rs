@@ -60,6 +60,7 @@ impl ReportPort for ScheduledReports {
                 ReportKind::Sql => run.sql(files).await,
                 ReportKind::Dashboard => run.dashboard(files).await,
                 ReportKind::Tables => run.tables(files).await,
+                ReportKind::PriceImport => run.price_import(files).await,
                 ReportKind::Statements => {
                     statements_report(&self.statements, schedule, &run.calendar, period, files).await
                 }

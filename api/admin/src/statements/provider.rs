@@ -55,6 +55,7 @@ pub(crate) async fn sum_usage(
                 estimated_calls: sums.usage.estimated_calls,
                 is_priced: !sums.usage.is_unpriced() || sums.cost.0 != 0,
                 cost_usd: sums.cost.to_string(),
+                search_cost_usd: sums.search_cost.to_string(),
                 shares: shares_to_wire(&sums.shares),
             };
             outlet.send(response(Part::Usage(usage))).await?;

@@ -201,6 +201,17 @@ async fn failed_calls_are_found_by_principal_and_item() {
             assert_eq!(newest_first, expected, "{filter:?}");
         }
     }
+    for (field, pattern, expected) in [
+        ("actor", "developer", &[4, 3][..]),
+        ("actor", "!dev*", &[2]),
+        ("actor", "node-1", &[2, 4, 3]),
+        ("item", "files__*", &[2, 3]),
+    ] {
+        let fields =
+            [(field, pattern), ("outcome", "failure")].map(|(name, text)| (name.into(), text.into()));
+        let filter = pb::AuditFilter { fields: fields.into(), ..Default::default() };
+        assert_eq!(query_calls(&world, &filter, true, 1).await.0, expected, "{filter:?}");
+    }
     let by_kind = pb::AuditFilter { kind: "DataAccess".into(), ..filter("developer", "", "") };
     assert_eq!(query_calls(&world, &by_kind, true, 50).await.0, [1, 4, 3]);
     // Without a kind or an outcome in the filter each call is listed once.

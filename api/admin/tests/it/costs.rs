@@ -46,6 +46,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         price_version: 4,
         exchange_version: 0,
         pico_usd: PicoUsd(pico),
+        exchange: None,
     };
     let cost = Cost {
         caller_tenant: TenantId::new(if principal == "guest" { "other" } else { "acme" }).unwrap(),

@@ -77,7 +77,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 178);
+    assert_eq!(described.len(), 179);
 }
 
 #[tokio::test]

@@ -277,6 +277,11 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Prices/GetPrice" => pb::GetPriceRequest { tenant: t(), price: "p1".into(), ..Default::default() },
         "Prices/ListPrices" => pb::ListPricesRequest { tenant: t(), ..Default::default() },
         "Prices/DeletePrice" => pb::DeletePriceRequest { tenant: t(), price: "p1".into(), ..Default::default() },
+        "Prices/ImportPrices" => pb::ImportPricesRequest {
+            tenant: t(),
+            source: Some(pb::import_prices_request::Source::Map(r#"{"big": {"litellm_provider": "maker", "output_cost_per_token": 1}}"#.into())),
+            ..Default::default()
+        },
         "Prices/PutMetering" => pb::PutMeteringRequest { metering: Some(metering(&tenant, "p1")), ..Default::default() },
         "Prices/GetMetering" => pb::GetMeteringRequest { tenant: t(), metering: "p1".into(), ..Default::default() },
         "Prices/ListMeterings" => pb::ListMeteringsRequest { tenant: t(), ..Default::default() },

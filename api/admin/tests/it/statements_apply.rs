@@ -43,6 +43,7 @@ fn first_part(id: &str, starts_at_ms: u64) -> CloseMonth {
         part_starts: Vec::new(),
         part_sizes: Vec::new(),
         template_events: 0,
+        corrections_through: 0,
     };
     let statements = vec![IssuedStatement { cost: 1, content: "{}".into() }];
     CloseMonth { month, issued_before: 0, template: String::new(), statements }

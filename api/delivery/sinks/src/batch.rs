@@ -1,9 +1,14 @@
 //! Reads the batch for one attempt from the audit trail. Nothing is queued, so a receiver that is down for days uses no
 //! memory.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use only1mcp_domain::State;
+use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, Expired, decode};
 use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::ids::CallId;
+use only1mcp_index::Selector;
 use only1mcp_index::{Probe, Span};
 
 use crate::ports::JobPort;
@@ -57,6 +62,41 @@ impl Batch {
             }
         }
         Ok(batch)
+    }
+
+    /// Returns the admissions of the calls that it has later events of, except those that retention has dropped.
+    pub(crate) async fn admissions(
+        &self,
+        port: &dyn JobPort,
+    ) -> Result<BTreeMap<CallId, AuditEvent>, String> {
+        let later = self.items.iter().filter(|item| item.event.follows_admission());
+        let calls: BTreeSet<CallId> = later.filter_map(|item| item.event.call).collect();
+        let ids: Vec<String> = calls.iter().map(CallId::to_string).collect();
+        let selector = Selector::all_tenants().field("kind", EventKind::AccessGranted.name());
+        let probe = selector.field("call", &ids.join("|")).into();
+        let (mut found, state) = (BTreeMap::new(), port.state());
+        let mut to = self.items.last().map_or(0, |item| item.sealed.index.0);
+        while found.len() < calls.len() && to > 0 {
+            let step = port.seek(&probe, Span { from: 1, to }, true);
+            if step.read.is_empty() {
+                to = if step.left.is_empty() { 0 } else { step.left.to };
+                tokio::task::yield_now().await;
+                continue;
+            }
+            to = (step.read.from - 1).max(step.read.to.saturating_sub(READ_MAX as u64));
+            let mut after = to;
+            while after < step.read.to {
+                for sealed in page(port, after, step.read.to).await? {
+                    after = sealed.index.0;
+                    let admission = payload(&state, &sealed)?.filter(|event| !event.follows_admission());
+                    found.extend(
+                        admission
+                            .and_then(|event| Some((event.call.filter(|id| calls.contains(id))?, event))),
+                    );
+                }
+            }
+        }
+        Ok(found)
     }
 
     /// Reads towards `head`, up to the first event that has its payload.

@@ -77,6 +77,11 @@ async fn reconcile(
     resend: Resend,
 ) -> AttemptResult<Reconciled> {
     let (port, (from, to)) = (&*link.shared.port, range.into_inner());
+    if link.sink.takes_cost_records() {
+        return Err(
+            "takes cost records, not events: create it again with from_start to fill in missing rows".into(),
+        );
+    }
     // Do not resend events that the receiver was configured to delete.
     let kept_ms =
         if link.sink.retention_days == 0 { u64::MAX } else { u64::from(link.sink.retention_days) * DAY_MS };

@@ -4,10 +4,13 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::FieldFilter;
+use only1mcp_domain::audit::{AuditEvent, CALLER_FIELDS, FieldFilter, OUTCOME_FIELDS};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AlertSource, TenantStatus};
 use only1mcp_index::Selector;
+
+use crate::batch::Batch;
+use crate::runner::Shared;
 
 /// The records of a closed tenant cannot be changed, so its sinks and alerts pause automatically.
 pub(crate) fn is_closed(state: &State, tenant: &TenantId) -> bool {
@@ -18,15 +21,28 @@ pub(crate) struct Selection {
     tenants: Vec<String>,
     /// `None` if it cannot be read. Then nothing is selected.
     filter: Option<FieldFilter>,
+    /// The conditions that the admission of an event's call can meet. They are not among `filter`.
+    on_caller: Option<FieldFilter>,
     selector: Selector,
 }
 
 impl Selection {
     pub(crate) fn new(owner: &TenantId, tenants: &[String], filter: &BTreeMap<String, String>) -> Self {
         let tenants = if tenants.is_empty() { vec![owner.to_string()] } else { tenants.to_vec() };
-        let selector = Selector::tenants(&tenants).fields(filter);
+        let asks_for_outcomes = OUTCOME_FIELDS.iter().any(|field| filter.contains_key(*field));
+        let (on_caller, own): (BTreeMap<_, _>, BTreeMap<_, _>) = filter
+            .clone()
+            .into_iter()
+            .partition(|(field, _)| asks_for_outcomes && CALLER_FIELDS.contains(&field.as_str()));
+        let selector = Selector::tenants(&tenants).fields(&own).fields_or_admission(&on_caller);
         // Field names were validated when the record was written.
-        Self { tenants, filter: FieldFilter::parse(filter, &AlertSource::APPROVAL_FIELDS).ok(), selector }
+        let parse = |conditions| FieldFilter::parse(conditions, &AlertSource::APPROVAL_FIELDS).ok();
+        Self {
+            tenants,
+            filter: parse(filter).and(parse(&own)),
+            on_caller: parse(&on_caller).filter(|_| !on_caller.is_empty()),
+            selector,
+        }
     }
 
     pub(crate) fn has_tenant(&self, tenant: &str) -> bool {
@@ -44,6 +60,34 @@ impl Selection {
     }
 
     pub(crate) fn holds<'v>(&self, field: impl Fn(&str) -> Cow<'v, str>) -> bool {
+        self.holds_without_caller(&field) && self.on_caller.iter().all(|filter| filter.holds(&field))
+    }
+
+    fn holds_without_caller<'v>(&self, field: impl Fn(&str) -> Cow<'v, str>) -> bool {
         self.has_tenant(&field("tenant")) && self.filter.as_ref().is_some_and(|filter| filter.holds(field))
+    }
+
+    /// Works as [`Self::holds`], but leaves the caller of a call's later event to [`Self::narrow`].
+    pub(crate) fn may_hold(&self, event: &AuditEvent) -> bool {
+        let field = |name: &str| event.field(name);
+        if event.follows_admission() { self.holds_without_caller(field) } else { self.holds(field) }
+    }
+
+    /// Removes the later events of calls whose callers it does not select, unless `keeps` wants them anyway.
+    pub(crate) async fn narrow(
+        &self,
+        shared: &Shared,
+        batch: &mut Batch,
+        keeps: impl Fn(&AuditEvent) -> bool,
+    ) -> Result<(), String> {
+        let Some(on_caller) = &self.on_caller else { return Ok(()) };
+        let admissions = batch.admissions(&*shared.port).await?;
+        batch.items.retain(|item| {
+            let event = &item.event;
+            let admission = event.call.and_then(|call| admissions.get(&call)).unwrap_or(event);
+            let both = [event, admission].map(|event| shared.decrypted(event));
+            keeps(event) || on_caller.holds_for_either(|name| both.each_ref().map(|event| event.field(name)))
+        });
+        Ok(())
     }
 }

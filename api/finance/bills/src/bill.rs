@@ -12,6 +12,7 @@ use crate::amount;
 use crate::columns::Columns;
 use crate::currency::Converter;
 use crate::date::{self, DateOrder};
+use crate::discount::Discounts;
 use crate::item::Item;
 use crate::table::{cell, decode, quoted};
 use crate::total::{check_totals, is_total};
@@ -96,19 +97,27 @@ impl Bill {
             }
         }
         let (mut bill, mut converter) = (Self::default(), Converter::new(&columns, options));
-        let mut of_all_rows = 0_i128;
+        let (mut of_all_rows, discounts) =
+            (0_i128, Discounts::find(&columns).filter(|_| options.cost_column.is_none()));
         for row in charges() {
             check_shape(&row, &columns)?;
-            let cost = cell(&row, columns.cost);
-            let amount =
-                agreed(&decimals, |decimal| amount::parse(cost, decimal)).map_err(|is_ambiguous| {
+            let parse = |text: &str| {
+                agreed(&decimals, |decimal| amount::parse(text, decimal)).map_err(|is_ambiguous| {
                     let problem = match is_ambiguous {
                         true => "can be read in two ways: pass --decimal point or --decimal comma",
                         false => "is not an amount like those of the other rows",
                     };
-                    BillError::at(&row, format!("{} {problem}", quoted(cost)))
-                })?;
+                    BillError::at(&row, format!("{} {problem}", quoted(text)))
+                })
+            };
+            let mut amount = parse(cell(&row, columns.cost))?;
             of_all_rows = of_all_rows.saturating_add(amount);
+            if let Some(discounts) = &discounts {
+                let amounts = discounts.amounts(&row, columns.cost);
+                amount = amounts
+                    .iter()
+                    .try_fold(0_i128, |sum, text| parse(text).map(|one| sum.saturating_add(one)))?;
+            }
             if !is_in_period(&row, &columns, &orders, options)? {
                 bill.rows_outside_period += 1;
                 continue;
@@ -128,17 +137,22 @@ impl Bill {
             _ if bill.items.keys().all(|item| item.name().is_empty()) => Err(BillError::whole(
                 "no row names a model: export costs by model or line item, or name another column with --model-column",
             )),
-            _ => Ok(Self { layout: layout(&columns, converter.finish()?), ..bill }),
+            _ => Ok(Self { layout: layout(&columns, discounts.as_ref(), converter.finish()?), ..bill }),
         }
     }
 }
 
-fn layout(columns: &Columns<'_>, currency: Option<String>) -> Layout {
+fn layout(columns: &Columns<'_>, discounts: Option<&Discounts>, currency: Option<String>) -> Layout {
     let heading = |column: usize| columns.heading(column).to_owned();
     Layout {
         format: columns.format.name,
         model_columns: columns.names.iter().copied().map(heading).collect(),
-        cost_column: heading(columns.cost),
+        cost_column: [columns.cost]
+            .into_iter()
+            .chain(discounts.and_then(Discounts::column))
+            .map(heading)
+            .collect::<Vec<_>>()
+            .join(" with "),
         date_column: columns.date.map(heading),
         currency_column: columns.currency.map(heading),
         currency,

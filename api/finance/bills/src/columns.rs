@@ -7,9 +7,8 @@ use crate::bill::{BillError, ReadOptions};
 use crate::currency::currency_in;
 use crate::date::{self, DateOrder};
 use crate::format::{BILLING_CURRENCY, DATE, Format, RESOURCE, TABLE};
-use crate::table::{cell, key, quoted, rows, words};
+use crate::table::{DELIMITERS, cell, key, quoted, rows, words};
 
-const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// The rows among which the header is looked for.
 const HEADER_ROWS_MAX: usize = 50;
 /// The rows that show whether a column holds dates.
@@ -209,7 +208,7 @@ fn with_heading(header: &StringRecord, heading: &str) -> Vec<usize> {
 }
 
 /// Returns the columns with the first known heading that the header has.
-fn first(header: &StringRecord, known: &[&str]) -> Vec<usize> {
+pub(crate) fn first(header: &StringRecord, known: &[&str]) -> Vec<usize> {
     known.iter().map(|name| with_heading(header, name)).find(|found| !found.is_empty()).unwrap_or_default()
 }
 

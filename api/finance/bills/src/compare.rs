@@ -7,6 +7,8 @@ use only1mcp_domain::money::{Exact, Overflow, PicoUsd};
 use crate::bill::{Bill, times};
 use crate::names::Models;
 
+/// The row of the web searches of all models, if the bill lists them apart.
+const SEARCHES: &str = "web_search";
 const CENT: u128 = 10_000_000_000;
 
 /// What the cost records say about one model. There may be several for a model, such as one for each tenant.
@@ -20,6 +22,8 @@ pub struct Recorded {
     pub estimated_calls: u64,
     /// `None` if nothing had a price.
     pub cost: Option<PicoUsd>,
+    /// The part of `cost` that is for web searches.
+    pub search_cost: PicoUsd,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -82,7 +86,11 @@ pub fn compare(
     let (mut rows, mut all) = (BTreeMap::<&str, Row>::new(), Comparison::default());
     let add = |sum: Option<PicoUsd>, more: PicoUsd| sum.unwrap_or_default().checked_add(more).map(Some);
     let models = Models::new(recorded, provider, mapped);
-    let items: Vec<_> = bill.items.iter().map(|(item, amount)| (item, amount, models.of(item))).collect();
+    let items: Vec<_> = bill
+        .items
+        .iter()
+        .map(|(item, amount)| (item, amount, if item.is_search() { Some(SEARCHES) } else { models.of(item) }))
+        .collect();
     // A service is compared as a whole if it has a recorded item, and the bill if nothing else would be left.
     let compared = items
         .iter()
@@ -102,6 +110,14 @@ pub fn compare(
         (row.billed, all.billed) = (add(row.billed, *amount)?, all.billed.checked_add(*amount)?);
     }
     for one in recorded {
+        let mut cost = one.cost;
+        if let Some((row, cost)) =
+            rows.get_mut(SEARCHES).zip(cost.as_mut()).filter(|_| one.search_cost != PicoUsd::ZERO)
+        {
+            (row.recorded, all.recorded) =
+                (add(row.recorded, one.search_cost)?, all.recorded.checked_add(one.search_cost)?);
+            *cost = cost.checked_sub(one.search_cost)?;
+        }
         // Calls that asked for an alias are billed under the name of the model that answered.
         let answered = one.answered_models.iter().filter_map(|name| models.named(name));
         let mut names = std::iter::once(one.model.as_str()).chain(answered);
@@ -110,7 +126,7 @@ pub fn compare(
         row.calls = row.calls.saturating_add(one.calls);
         row.unpriced_calls = row.unpriced_calls.saturating_add(one.unpriced_calls);
         row.estimated_calls = row.estimated_calls.saturating_add(one.estimated_calls);
-        if let Some(cost) = one.cost {
+        if let Some(cost) = cost {
             (row.recorded, all.recorded) = (add(row.recorded, cost)?, all.recorded.checked_add(cost)?);
         }
     }

@@ -46,6 +46,11 @@ impl Item {
         Self { names, other_service: is_other.then(|| service.to_owned()), is_tax }
     }
 
+    /// Whether it charges for web searches, which providers bill apart from the models that ran them.
+    pub(crate) fn is_search(&self) -> bool {
+        self.name().to_ascii_lowercase().replace(['_', '-'], " ").starts_with("web search")
+    }
+
     pub fn name(&self) -> &str {
         self.names.first().map_or("", String::as_str)
     }
@@ -58,6 +63,6 @@ fn names_in(text: &str) -> Vec<String> {
             .iter()
             .filter_map(|name| Some(product.get(name)?.as_str()?.to_owned()))
             .collect(),
-        _ => Vec::from_iter((!text.is_empty()).then(|| text.to_owned())),
+        _ => Vec::from_iter((!text.trim_matches('-').is_empty()).then(|| text.to_owned())),
     }
 }

@@ -9,9 +9,11 @@ mod columns;
 mod compare;
 mod currency;
 mod date;
+mod discount;
 mod format;
 mod item;
 mod names;
+mod sheet;
 mod table;
 mod total;
 
@@ -19,3 +21,4 @@ pub use bill::{Bill, BillError, Layout, ReadOptions};
 pub use compare::{Comparison, Recorded, Row, Status, compare};
 pub use date::DateOrder;
 pub use item::Item;
+pub use sheet::Sheet;

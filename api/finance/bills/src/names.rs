@@ -9,7 +9,7 @@ use crate::table::{key, words};
 /// Words for the kind of token, the deployment, the region and the vendor. They do not tell models apart.
 const QUALIFIERS: &str = "input inp inpt in output outp outpt opt out cache cached cchd cd read write token tokens count units \
                           batch global glbl gl regional regnl rgnl data zone dzone dz cross region geo standard usage us eu \
-                          apac amazon aws bedrock edition azure openai anthropic meta cohere instruct latest 1k 1m 5m 1h v1";
+                          apac amazon aws bedrock edition azure openai anthropic meta cohere instruct latest 1k 1m 5m 1h v1 shortco longco pp wr";
 
 pub(crate) struct Models<'a> {
     by_name: BTreeMap<String, &'a str>,
@@ -38,14 +38,35 @@ impl<'a> Models<'a> {
 
     pub(crate) fn of(&self, item: &Item) -> Option<&'a str> {
         let mapped = item.names.iter().filter(|name| self.mapped.contains(&normalized(name)));
-        mapped.chain(&item.names).find_map(|name| {
+        // Azure files the meters of many models under one family, such as `Azure OpenAI GPT5`.
+        let is_family = |name: &str| {
+            name.trim().strip_prefix("Azure OpenAI ").is_some_and(|rest| !rest.contains([' ', '-', '.']))
+        };
+        let by_name = |name: &String| {
             let exact = readings(name).into_iter().find_map(|reading| self.named(reading));
-            exact.or_else(|| {
-                let parts =
-                    [" - ", " for ", " in "].iter().fold(name.clone(), |name, word| name.replace(word, "|"));
-                parts.split(['|', ',']).find_map(|part| self.similar(part))
-            })
-        })
+            let parts =
+                [" - ", " for ", " in "].iter().fold(name.clone(), |name, word| name.replace(word, "|"));
+            let similar = || {
+                parts.split(['|', ',']).filter(|part| !is_family(part)).find_map(|part| self.similar(part))
+            };
+            let model = exact.or_else(similar)?;
+            (!self.is_other_model(name, model)).then_some(model)
+        };
+        mapped.filter_map(|name| self.named(name)).chain(item.names.iter().filter_map(by_name)).next()
+    }
+
+    /// Whether the name is that of another release than any that was recorded, or of the model's `instruct` sibling.
+    fn is_other_model(&self, name: &str, model: &str) -> bool {
+        let known = || self.signatures.iter().filter(|(_, of)| *of == model).map(|(signature, _)| signature);
+        let wanted = Signature::of(readings(name)[1]);
+        let is_other_release = wanted.version.is_some()
+            && known().any(|one| one.version.is_some())
+            && known().all(|one| one.version != wanted.version);
+        let is_sibling =
+            wanted.is_instruct && wanted.letters.contains("gpt") && known().all(|one| !one.is_instruct);
+        (is_other_release || is_sibling)
+            && known().next().is_some()
+            && !self.mapped.contains(&normalized(readings(name)[1]))
     }
 
     /// Returns the model with the same signature, unless several have it.
@@ -74,6 +95,7 @@ struct Signature {
     numbers: Vec<String>,
     /// The month and day of its release.
     version: Option<String>,
+    is_instruct: bool,
 }
 
 impl Signature {
@@ -86,7 +108,8 @@ impl Signature {
             .flat_map(words)
             .filter(|word| !is_qualifier(word))
             .peekable();
-        let mut signature = Self::default();
+        let mut signature =
+            Self { is_instruct: name.to_ascii_lowercase().contains("instruct"), ..Self::default() };
         while let Some(word) = words.next() {
             match word.len() {
                 _ if !word.starts_with(|c: char| c.is_ascii_digit()) => signature.letters.extend([word]),

@@ -7,13 +7,15 @@ use only1mcp_text::TextDefect;
 
 use crate::bill::BillError;
 
+pub(crate) const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
+
 /// The first bytes of files that are not CSV.
 const OTHER_FILES: [(&[u8], &str); 5] = [
-    (b"PK\x03\x04", "a workbook or a ZIP archive: unpack it, or save the bill as CSV"),
-    (b"\xd0\xcf\x11\xe0", "a workbook: save the bill as CSV"),
-    (b"%PDF", "a PDF: export the costs as CSV"),
-    (b"PAR1", "a Parquet file: export the costs as CSV"),
-    (b"{", "JSON: export the costs as CSV"),
+    (b"PK\x03\x04", "a workbook or a ZIP archive: unpack it, or save it as CSV"),
+    (b"\xd0\xcf\x11\xe0", "a workbook: save it as CSV"),
+    (b"%PDF", "a PDF: export it as CSV"),
+    (b"PAR1", "a Parquet file: export it as CSV"),
+    (b"{", "JSON: export it as CSV"),
 ];
 
 pub(crate) fn decode(bytes: &[u8], bytes_max: u64) -> Result<String, BillError> {

@@ -5,7 +5,9 @@
 use std::cmp::Reverse;
 use std::num::NonZeroU128;
 
+use only1mcp_domain::cost::PricedLine;
 use only1mcp_domain::money::{Exact, Overflow, PICO_PLACES, PicoUsd, mul_div_ceil};
+use only1mcp_domain::price::Currency;
 
 use crate::error::ChargebackError;
 
@@ -29,13 +31,44 @@ impl Rates {
         Ok(Self { usd_per_unit: number(usd_per_unit)?, markup_percent: number(markup_percent)? })
     }
 
-    /// Returns the cost in the currency, and the markup on it.
-    pub(crate) fn apply(self, cost: PicoUsd) -> Result<(i128, i128), Overflow> {
-        let ten_to = |places: u8| 10_u128.checked_pow(places.into()).ok_or(Overflow);
+    /// Returns the cost in the currency, and the markup on it. The part `own` is not converted.
+    pub(crate) fn apply(self, cost: PicoUsd, own: OwnCurrency) -> Result<(i128, i128), Overflow> {
         let Self { usd_per_unit: rate, markup_percent: percent } = self;
-        let amount = scaled(cost.0, ten_to(rate.scale())?, rate.digits())?;
+        let amount = sum([converted(cost.checked_sub(own.cost)?, rate)?, own.amount])?;
         Ok((amount, scaled(amount, percent.digits(), ten_to(percent.scale() + 2)?)?))
     }
+}
+
+/// The part of a cost that was priced in the statement's currency.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct OwnCurrency {
+    cost: PicoUsd,
+    /// In the currency.
+    amount: i128,
+}
+
+impl OwnCurrency {
+    pub(crate) fn of(parts: &[PricedLine], currency: &str) -> Result<Self, Overflow> {
+        parts.iter().try_fold(Self::default(), |own, part| {
+            let Some(exchange) = part.exchange.filter(|of| Currency::parse(currency) == Ok(of.currency))
+            else {
+                return Ok(own);
+            };
+            own.plus(Self { cost: part.pico_usd, amount: converted(part.pico_usd, exchange.usd_per_unit)? })
+        })
+    }
+
+    pub(crate) fn plus(self, other: Self) -> Result<Self, Overflow> {
+        Ok(Self { cost: self.cost.checked_add(other.cost)?, amount: sum([self.amount, other.amount])? })
+    }
+}
+
+fn ten_to(places: u8) -> Result<u128, Overflow> {
+    10_u128.checked_pow(places.into()).ok_or(Overflow)
+}
+
+fn converted(cost: PicoUsd, usd_per_unit: Exact) -> Result<i128, Overflow> {
+    scaled(cost.0, ten_to(usd_per_unit.scale())?, usd_per_unit.digits())
 }
 
 /// Rounds away from zero, so that a full refund cancels its charge.

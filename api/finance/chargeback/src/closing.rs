@@ -15,6 +15,7 @@ use only1mcp_totals::BasisSums;
 
 use crate::amounts::{MinorUnit, Rates, sum};
 use crate::error::ChargebackError;
+use crate::statement::LineKind;
 use crate::statement::{Item, Line, STATEMENT_FORMAT, Statement, StatementShare};
 use crate::tally::{ItemSums, Tally};
 use crate::terms::Terms;
@@ -64,7 +65,8 @@ impl Closing {
     /// `earlier`: the tenant's closed months.
     pub fn new(tally: &Tally, terms: &Terms, earlier: &[ClosedMonth]) -> Result<Self, ChargebackError> {
         let unit = MinorUnit::of(&terms.currency);
-        let exact = tally.centers.iter().map(|(center, items)| price(center, items, terms, earlier));
+        let centers = tally.centers.iter().filter(|(_, items)| !is_moved_away(items, terms));
+        let exact = centers.map(|(center, items)| price(center, items, terms, earlier));
         let mut exact = exact.collect::<Result<Vec<_>, _>>()?;
         exact.sort_by_key(|statement| statement.cost_center.is_empty());
         let subtotals = unit.round_together(&exact.iter().map(|one| one.subtotal).collect::<Vec<_>>())?;
@@ -103,6 +105,7 @@ impl Closing {
             part_starts: Vec::new(),
             part_sizes: Vec::new(),
             template_events: 0,
+            corrections_through: terms.corrections_through,
         };
         Ok(Self { month, statements })
     }
@@ -121,6 +124,17 @@ impl Closing {
     }
 }
 
+/// Whether all calls of a cost center were reassigned, so that it needs no statement.
+fn is_moved_away(items: &BTreeMap<Item, ItemSums>, terms: &Terms) -> bool {
+    let is_left = |(item, sums): (&Item, &ItemSums)| match item.kind {
+        LineKind::Usage => sums.usage != Usage::default(),
+        LineKind::Unattributed | LineKind::Correction => item.corrects != terms.month,
+    };
+    terms.corrections_through > 0
+        && !items.iter().any(is_left)
+        && sum(items.values().map(|sums| sums.cost.0)) == Ok(0)
+}
+
 fn price<'a>(
     cost_center: &'a str,
     items: &'a BTreeMap<Item, ItemSums>,
@@ -131,14 +145,16 @@ fn price<'a>(
     let (lines, cost, subtotal, markup, has_earlier_terms, shares) = Default::default();
     let mut statement =
         ExactStatement { cost_center, lines, cost, subtotal, markup, has_earlier_terms, shares };
-    for (item, ItemSums { usage, cost, shares }) in items {
+    for (item, ItemSums { usage, cost, shares, own: unconverted, .. }) in
+        items.iter().filter(|(_, sums)| !sums.is_empty())
+    {
         // A correction gives back what was charged, whatever the rates are now.
         let charged_in = earlier
             .iter()
             .find(|month| month.id.as_str() == item.corrects && month.currency == terms.currency);
         let rates =
             charged_in.map_or(Ok(own), |month| Rates::parse(&month.usd_per_unit, &month.markup_percent))?;
-        let (amount, markup) = rates.apply(*cost)?;
+        let (amount, markup) = rates.apply(*cost, *unconverted)?;
         statement
             .lines
             .push((item, ExactLine { usage: usage.clone(), cost: *cost, amount, shares: *shares }));

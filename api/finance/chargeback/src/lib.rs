@@ -1,6 +1,6 @@
 //! Chargeback: turns a month's cost records into one statement for each cost center.
 //!
-//! A month covers the records that were posted in it, so it never changes once it has ended in log time, and later
+//! A month covers the records that were posted in it, and the corrections of its calls until it is closed. Later
 //! corrections fall into a later month. Equal records and terms give equal statements on every node.
 //!
 //! This crate does no I/O, reads no clock and renders nothing. Start at `closing.rs`. `terms.rs` decides whether and how

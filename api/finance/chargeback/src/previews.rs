@@ -24,6 +24,8 @@ pub(crate) struct PreviewKey {
     zone: String,
     shows_basis: bool,
     counts_estimates: bool,
+    follows_calls: bool,
+    currency: String,
     period: (TimestampMs, TimestampMs),
     /// The ends of the closed months, to which corrections are attributed.
     earlier_ends_ms: Vec<u64>,
@@ -37,6 +39,8 @@ impl PreviewKey {
             zone: terms.zone.clone(),
             shows_basis: terms.shows_basis,
             counts_estimates: terms.counts_estimates,
+            follows_calls: terms.corrections_through > 0,
+            currency: terms.currency.clone(),
             period: terms.period(),
             earlier_ends_ms: earlier.iter().map(|month| month.ends_at_ms).collect(),
             expired_before,
@@ -98,6 +102,8 @@ mod tests {
             period: Default::default(),
             earlier_ends_ms: Vec::new(),
             expired_before: None,
+            currency: String::new(),
+            follows_calls: Default::default(),
         }
     }
 

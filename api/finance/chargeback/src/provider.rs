@@ -6,7 +6,9 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostKind};
 use only1mcp_domain::limits;
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::rest_of_days;
 use only1mcp_totals::{BasisSums, Billed, CostHistory, Source, request_type};
 
 use crate::error::ChargebackError;
@@ -19,10 +21,12 @@ pub struct ModelUsage {
     pub usage: Usage,
     /// Includes corrections.
     pub cost: PicoUsd,
+    /// The part of `cost` that is for web searches.
+    pub search_cost: PicoUsd,
     pub shares: BasisSums,
 }
 
-/// Returns the usage of `period` by provider and model. Calls without a metering count by upstream and tool, and amounts
+/// Returns the usage of `period` by provider and model, with all corrections of its calls. Calls without a metering count by upstream and tool, and amounts
 /// without a call under empty names. Past the bound on groups, further models count under an empty name.
 pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
     history: &CostHistory<'_, S>,
@@ -30,8 +34,11 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
     progress: Progress<'_>,
 ) -> Result<BTreeMap<(String, String), ModelUsage>, S::Error> {
     let mut models: BTreeMap<(String, String), ModelUsage> = BTreeMap::new();
-    each_billed(history, (period.0, period.1, Reading::Records), progress, |billed, amount| {
+    let mut add = |billed: Billed<'_>, amount| {
         let Billed::Record(posting) = billed else { return Ok(()) };
+        if !(period.0..period.1).contains(&posting.call_time()) {
+            return Ok(());
+        }
         let (record, cost) = (posting.record, posting.call());
         let mut key = cost.map(names).unwrap_or_default();
         if models.len() >= limits::REPORT_GROUPS_HELD_MAX && !models.contains_key(&key) {
@@ -39,11 +46,12 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
         }
         let model = models.entry(key).or_default();
         model.cost = model.cost.checked_add(amount)?;
+        model.search_cost = model.search_cost.checked_add(posting.part(|meter| meter == Meter::Search)?)?;
         model.shares.add(&BasisSums::of(posting, amount, period.0))?;
         if record.kind == CostKind::Call {
             model.usage.add(Usage::with_basis(cost, posting.basis(), true));
-        } else if record.corrects.is_some_and(|corrected| corrected.at >= period.0) {
-            model.usage.correct(posting, true);
+        } else {
+            model.usage.correct(posting, true, false);
         }
         if let Some(answered) = cost.map(|cost| &cost.model_answered).filter(|name| !name.is_empty())
             && model.answered_models.len() < limits::LIST_MAX
@@ -51,8 +59,12 @@ pub async fn usage_by_model<S: Source<Error: From<ChargebackError>>>(
             model.answered_models.insert(answered.clone());
         }
         Ok(())
-    })
-    .await?;
+    };
+    each_billed(history, (period.0, period.1, Reading::Records), progress, &mut add).await?;
+    let days = Box::pin(history.correction_days(period.0..period.1, period.1)).await?;
+    for (from, to) in rest_of_days(&days, period.1) {
+        each_billed(history, (from, to, Reading::Totals), &|_| (), &mut add).await?;
+    }
     Ok(models)
 }
 

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_domain::cost::AdjustmentKind;
 use only1mcp_domain::cost::{CostKind, CostRecord};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::rest_of_days;
 use only1mcp_totals::{BasisSums, Billed, CallGroup, CostHistory, Dimension, Posting, Query, Source};
 
+use crate::amounts::OwnCurrency;
 use crate::error::ChargebackError;
 use crate::month::Month;
 use crate::previews::{PreviewCache, PreviewKey};
@@ -24,6 +27,15 @@ pub(crate) struct ItemSums {
     pub(crate) cost: PicoUsd,
     /// Empty unless the terms show them.
     pub(crate) shares: BasisSums,
+    pub(crate) own: OwnCurrency,
+    has_moves: bool,
+}
+
+impl ItemSums {
+    /// Whether all its calls were reassigned.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.has_moves && self.cost == PicoUsd::ZERO && self.usage == Usage::default()
+    }
 }
 
 /// The exact sums of a month.
@@ -31,7 +43,7 @@ pub(crate) struct ItemSums {
 pub struct Tally {
     pub(crate) centers: BTreeMap<String, BTreeMap<Item, ItemSums>>,
     pub(crate) cost: PicoUsd,
-    /// The sum of the records that are on no statement.
+    /// The sum of the month's records that are not on its statements.
     pub(crate) waived: PicoUsd,
     pub(crate) items: usize,
 }
@@ -50,6 +62,7 @@ impl Tally {
         Self::add_period(&mut tally, history, audit, terms, (from, to, Reading::Records), earlier, progress)
             .await?;
         tally.check_total(history, terms).await?;
+        Self::add_later_corrections(&mut tally, history, audit, terms, earlier).await?;
         Ok(tally)
     }
 
@@ -78,7 +91,27 @@ impl Tally {
             .await?;
         tally.check_total(history, terms).await?;
         cache.keep(key, ended, history.newest(), ended_sums);
+        Self::add_later_corrections(&mut tally, history, audit, terms, earlier).await?;
         Ok(tally)
+    }
+
+    async fn add_later_corrections<S: Source<Error: From<ChargebackError>>>(
+        tally: &mut Arc<Self>,
+        history: &CostHistory<'_, S>,
+        audit: &impl AuditSource<Error = S::Error>,
+        terms: &Terms,
+        earlier: &[ClosedMonth],
+    ) -> Result<(), S::Error> {
+        let (from, to) = terms.period();
+        if terms.corrections_through == 0 {
+            return Ok(());
+        }
+        let days = Box::pin(history.correction_days(from..to, to)).await?;
+        for (start, end) in rest_of_days(&days, to) {
+            let period = (start, end, Reading::Totals);
+            Box::pin(Self::add_period(tally, history, audit, terms, period, earlier, &|_| ())).await?;
+        }
+        Ok(())
     }
 
     /// Adds the records of a part of the month. Shared sums are copied only if there are any.
@@ -96,12 +129,20 @@ impl Tally {
         };
         // These are few: each stems from a node's failure or an operator's command.
         let mut without_call = Vec::new();
+        let is_later = period.0.0 >= terms.ends_at_ms;
         each_billed(history, period, progress, |billed, amount| {
             let posting = match billed {
+                Billed::Calls(_) if is_later => return Ok(()),
                 Billed::Calls(group) => return Arc::make_mut(tally).add_calls(group, terms),
                 Billed::Record(posting) => posting,
             };
             let (record, cost) = (posting.record, posting.call());
+            if !is_billed_in(posting, terms, earlier) {
+                if !is_later {
+                    Arc::make_mut(tally).waived = tally.waived.checked_add(amount)?;
+                }
+                return Ok(());
+            }
             if !terms.shows_basis && record.kind != CostKind::Call && amount == PicoUsd::ZERO {
                 return Ok(());
             }
@@ -159,7 +200,9 @@ impl Tally {
                 .map(|cost| format!("{}/{}", cost.provider, cost.model))
                 .unwrap_or_default(),
         };
+        let is_move = is_of_this_month && record.correction() == AdjustmentKind::Reassign.code();
         let (item, usage) = match record.kind {
+            CostKind::Correction if is_move => (of_call(LineKind::Usage, String::new()), Usage::default()),
             CostKind::Call if terms.shows_basis => (
                 of_call(LineKind::Usage, corrects),
                 Usage::with_basis(cost, posting.basis(), terms.counts_estimates),
@@ -177,11 +220,19 @@ impl Tally {
         };
         let center = cost.map_or("", |cost| &cost.cost_center);
         let shares = BasisSums::of(posting, amount, terms.period().0);
-        let items = self.add_to_item(center, item, ItemSums { usage, cost: amount, shares }, terms)?;
+        let own = OwnCurrency::of(&posting.parts(), &terms.currency)?;
+        let items = self.add_to_item(
+            center,
+            item,
+            ItemSums { usage, cost: amount, shares, own, has_moves: is_move },
+            terms,
+        )?;
         if terms.shows_basis && is_of_this_month {
             let charged = of_call(LineKind::Usage, String::new());
             let charged = if items.contains_key(&charged) { charged } else { Item::rest(LineKind::Usage) };
-            items.entry(charged).and_modify(|sums| sums.usage.correct(posting, terms.counts_estimates));
+            items
+                .entry(charged)
+                .and_modify(|sums| sums.usage.correct(posting, terms.counts_estimates, is_move));
         }
         Ok(())
     }
@@ -193,6 +244,7 @@ impl Tally {
             usage: Usage::of_group(group, terms),
             cost: group.sums.cost,
             shares: group.sums.shares,
+            ..ItemSums::default()
         };
         self.add_to_item(group.cost_center, item, sums, terms).map(|_| ())
     }
@@ -216,6 +268,7 @@ impl Tally {
         let sums = items.entry(item).or_default();
         sums.usage.add(added.usage);
         sums.cost = sums.cost.checked_add(added.cost)?;
+        (sums.own, sums.has_moves) = (sums.own.plus(added.own)?, sums.has_moves || added.has_moves);
         if terms.shows_basis {
             sums.shares.add(&added.shares)?;
         }
@@ -223,6 +276,22 @@ impl Tally {
         self.cost = self.cost.checked_add(added.cost)?;
         Ok(items)
     }
+}
+
+/// Whether a record of the month, or a later one, is on the month's statements. A correction belongs to the month of its call,
+/// unless that was closed before it.
+fn is_billed_in(posting: Posting<'_>, terms: &Terms, earlier: &[ClosedMonth]) -> bool {
+    let (index, called_ms) = (posting.record.audit_index.0, posting.call_time().0);
+    if posting.record.log_time.0 >= terms.ends_at_ms {
+        return (terms.starts_at_ms..terms.ends_at_ms).contains(&called_ms)
+            && index <= terms.corrections_through;
+    }
+    let is_open = earlier.last().is_none_or(|last| called_ms >= last.ends_at_ms);
+    let has_it = |month: &ClosedMonth| {
+        (month.starts_at_ms..month.ends_at_ms).contains(&called_ms) && index <= month.corrections_through
+    };
+    called_ms >= terms.starts_at_ms
+        || !((is_open && terms.corrections_through > 0) || earlier.iter().any(has_it))
 }
 
 /// Returns the month on whose statements a record that was posted at `at` is, or would have been.

@@ -58,6 +58,10 @@ pub struct Terms {
     /// Whether `estimated_calls` includes calls with estimated usage. Below feature level 33 it has only held ones.
     #[serde(default, skip_serializing_if = "is_default")]
     pub counts_estimates: bool,
+    /// Corrections of the month's calls that were posted after it are included up to this audit index. 0 below feature
+    /// level 36.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub corrections_through: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -143,6 +147,12 @@ impl Terms {
             billing_account: billing_account(state, tenant),
             shows_basis: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS,
             counts_estimates: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS,
+            corrections_through: match state.feature_level()
+                >= only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY
+            {
+                true => state.chain.index.0,
+                false => 0,
+            },
         })
     }
 

@@ -93,13 +93,11 @@ impl Usage {
         }
     }
 
-    /// Updates which calls count as unpriced or held, after a correction of one of them.
-    pub(crate) fn correct(&mut self, correction: Posting<'_>, counts_estimates: bool) {
-        let call = Self {
-            calls: 0,
-            tokens: 0,
-            ..Self::with_basis(correction.call(), correction.basis(), counts_estimates)
-        };
+    /// Updates which calls count as unpriced or held, after a correction of one of them. `is_move`: the call itself comes or
+    /// goes.
+    pub(crate) fn correct(&mut self, correction: Posting<'_>, counts_estimates: bool, is_move: bool) {
+        let call = Self::with_basis(correction.call(), correction.basis(), counts_estimates);
+        let call = if is_move { call } else { Self { calls: 0, tokens: 0, ..call } };
         if correction.calls() > 0 {
             self.add(call);
         } else if correction.calls() < 0 {

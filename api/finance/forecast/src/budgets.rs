@@ -10,6 +10,7 @@ use only1mcp_domain::model::{Budget, Measure, PeriodKind};
 use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones};
 use only1mcp_totals::{CostHistory, Source, account_key};
 
+use crate::history::by_call_date;
 use crate::history::{DAYS_READ, History, day_before};
 use crate::profile::{Estimate, Method, Profile};
 
@@ -67,6 +68,7 @@ pub async fn forecast_budgets<'s, S: Source>(
         let key = account_key(&account.budget.id, account.budget.measure, &account.subject);
         account.days = Some((key, Vec::new()));
     }
+    let costs = &by_call_date(costs, now, now).await?;
     for ago in 1..=DAYS_READ {
         if accounts.iter().all(|account| account.days.is_none()) {
             break;

@@ -6,6 +6,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{BasisSums, Breakdown, Condition, CostHistory, Source, Sums};
 
 use crate::history::History;
+use crate::history::by_call_date;
 use crate::profile::{Estimate, Method, Profile};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,6 +28,7 @@ pub async fn forecast_costs<S: Source>(
     period: Period,
     now: TimestampMs,
 ) -> Result<CostForecast, S::Error> {
+    let costs = &by_call_date(costs, period.start, now).await?;
     let history = History::read(costs, filter, now).await?;
     let query = Breakdown { from: period.start, to: period.end, by: &[], filter, limit: None };
     let report = costs.breakdown(&query).await?;

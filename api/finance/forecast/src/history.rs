@@ -44,6 +44,16 @@ impl History {
     }
 }
 
+/// Returns the costs with each correction at the time of its call, for the days that forecasts read and those from `from` on.
+pub(crate) async fn by_call_date<'a, S: Source>(
+    costs: &CostHistory<'a, S>,
+    from: TimestampMs,
+    now: TimestampMs,
+) -> Result<CostHistory<'a, S>, S::Error> {
+    let from = from.min(day_before(now, DAYS_READ).0);
+    Ok(costs.by_call_date(Box::pin(costs.correction_days(from..now.plus_ms(1), from)).await?))
+}
+
 /// Returns the start and end of the UTC day `ago` days before that of `now`.
 pub(crate) fn day_before(now: TimestampMs, ago: u64) -> (TimestampMs, TimestampMs) {
     let start = TimestampMs((now.0 / DAY_MS).saturating_sub(ago) * DAY_MS);

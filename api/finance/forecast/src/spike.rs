@@ -6,6 +6,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{Attribute, Breakdown, Condition, CostHistory, Dimension, Groups, Source};
 
+use crate::history::by_call_date;
 use crate::history::{History, day_before};
 use crate::profile::DAYS_MIN;
 
@@ -63,6 +64,7 @@ impl Baseline {
         by: &[Attribute],
         now: TimestampMs,
     ) -> Result<Self, S::Error> {
+        let costs = &by_call_date(costs, now, now).await?;
         let days = History::read(costs, &[], now).await?.days().len() as u64;
         let (today, by) = (day_before(now, 0), by.to_vec());
         Self { rule, today, days, by, usual: BTreeMap::new(), usual_of_others: None }.filled(costs, &[]).await
@@ -131,7 +133,7 @@ impl Baseline {
         if self.usual.is_empty() && self.usual_of_others.is_none() {
             return Ok(Vec::new());
         }
-        let today = self.groups(costs, filter, self.today).await?;
+        let today = self.groups(&costs.by_call_date(Vec::new()), filter, self.today).await?;
         let above = today.iter().filter_map(|(key, sums)| {
             let usual = self
                 .usual
@@ -171,6 +173,7 @@ impl Baseline {
         let values = self.by.iter().zip(only1mcp_totals::key_values(&spike.key, self.by.len()));
         let filter: Vec<_> =
             values.map(|(by, value)| Condition { dimension: Dimension::Attribute(*by), value }).collect();
+        let costs = &by_call_date(costs, self.today.0, self.today.0).await?;
         let within =
             Self { by: vec![attribute], usual: BTreeMap::new(), ..*self }.filled(costs, &filter).await?;
         let risen = within.increases(costs, &filter).await?.into_iter();

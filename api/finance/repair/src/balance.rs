@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::cost::Cost;
 use only1mcp_domain::cost::{
     AdjustmentKind, CostBasis, CostCharge, CostKind, CostPosition, CostRecord, PricedLine,
 };
@@ -40,6 +41,8 @@ pub struct Balance {
     pub prices: Option<Prices>,
     /// The provider and model, if repricing has moved it to others.
     pub model: Option<(String, String)>,
+    /// The cost center and team, if it was reassigned.
+    pub owner: Option<(String, String)>,
     /// In full or in part.
     pub is_refunded: bool,
 }
@@ -48,6 +51,16 @@ impl Balance {
     pub(crate) fn as_posted(record: &CostRecord) -> Result<Self, TotalsError> {
         let (amount, tokens) = (record.amount().map_err(|_| TotalsError::Overflow)?, charged_tokens(record));
         Ok(Self { amount, tokens, basis: Some(record.basis()), ..Self::default() })
+    }
+
+    /// Returns the call as it counts now.
+    pub(crate) fn applied_to(&self, cost: &Cost) -> Cost {
+        let mut cost = cost.clone();
+        cost.count_under(self.model.as_ref(), self.owner.as_ref());
+        if let Some(prices) = &self.prices {
+            cost.lines.clone_from(&prices.lines);
+        }
+        cost
     }
 
     pub fn refunded() -> Self {
@@ -115,10 +128,14 @@ impl Corrections {
         net.tokens = net.tokens.saturating_add(correction.counted_tokens());
         correction.charges.iter().for_each(|charge| add_charge(charges, charge));
         charges.shrink_to_fit();
-        net.is_refunded = correction.adjustment.as_ref().is_none_or(|of| of.action == AdjustmentKind::Refund);
+        net.is_refunded = match correction.adjustment.as_ref().map(|of| of.action) {
+            None | Some(AdjustmentKind::Refund) => true,
+            Some(AdjustmentKind::Reassign) => net.is_refunded,
+            Some(AdjustmentKind::Reprice | AdjustmentKind::Restore | AdjustmentKind::OpeningBalance) => false,
+        };
         if let Some(of) = &correction.adjustment {
             *has_adjustment = true;
-            net.model.clone_from(&of.model);
+            (net.model, net.owner) = (of.model.clone(), of.owner.clone());
             net.basis = (of.calls >= 0).then_some(of.basis);
             net.prices = (!of.lines.is_empty())
                 .then(|| Prices { lines: of.lines.clone(), discounts: of.discounts.clone() });

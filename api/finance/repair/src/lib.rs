@@ -1,4 +1,4 @@
-//! Refunds, reprices and restores cost records in bulk. A repair computes what each record should charge and plans the
+//! Refunds, reprices, reassigns and restores cost records in bulk. A repair computes what each record should charge and plans the
 //! difference from what it does, so repeating it is safe.
 //!
 //! This crate does no I/O and reads no clock: records come from a [`RepairSource`], and the caller proposes the
@@ -17,6 +17,6 @@ pub use balance::{Balance, Corrections, Prices, RecordKey, key_of};
 pub use counted::{charged_tokens, opening_period};
 pub use difference::Difference;
 pub use pace::Pace;
-pub use plan::{Planned, Planner, Repair};
+pub use plan::{OwnerOf, Planned, Planner, Repair};
 pub use source::{PeriodTooLong, RepairSource};
 pub use summary::{Skip, Summary};

@@ -1,6 +1,7 @@
 //! Computes the corrections of a repair, a page of records at a time. The same state gives the same corrections.
 
 use only1mcp_domain::State;
+use only1mcp_domain::cost::Cost;
 use only1mcp_domain::cost::{AdjustmentKind, Correction, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::model::PeriodKind;
@@ -27,12 +28,18 @@ pub struct Repair<'a, S> {
     pub filter: &'a [Condition<'a>],
     /// Records of later events are left out.
     pub through: AuditIndex,
+    pub owner_of: &'a OwnerOf<'a>,
 }
+
+/// Returns the cost center and team that a reassignment gives a call; `None` if they cannot be known.
+pub type OwnerOf<'a> = dyn Fn(&Cost, TimestampMs) -> Option<(String, String)> + Sync + 'a;
 
 /// The corrections of one record, which are posted together.
 pub struct Planned {
     pub record: CostPosition,
     pub before: PicoUsd,
+    /// The cost center and team before and after, if they change.
+    pub moved: Option<[(String, String); 2]>,
     pub corrections: Vec<Correction>,
 }
 
@@ -78,7 +85,7 @@ impl<'a, S: RepairSource> Planner<'a, S> {
                 planned.extend(self.plan(record, summary).await?);
             }
             if let (Some(repricer), Some(cost)) = (&mut self.repricer, &record.cost) {
-                repricer.count(cost);
+                repricer.count(cost, record.observed_at);
             }
         }
         Ok(Some(planned))
@@ -97,8 +104,18 @@ impl<'a, S: RepairSource> Planner<'a, S> {
         let after = match &mut self.repricer {
             Some(repricer) => repricer.reprice(record, &before).await?,
             None if action == AdjustmentKind::Refund => Ok(Balance::refunded()),
+            None if action == AdjustmentKind::Reassign => self.reassigned(record, &before),
             None => Ok(Balance::as_posted(record)?),
         };
+        let owners =
+            record.cost.as_deref().zip(after.as_ref().ok().filter(|after| after.basis.is_some())).map(
+                |(cost, after)| {
+                    [&before, after].map(|one| {
+                        one.owner.clone().unwrap_or_else(|| (cost.cost_center.clone(), cost.team.clone()))
+                    })
+                },
+            );
+        let moved = owners.filter(|[old, new]| old != new);
         let position = CostPosition::of(record);
         let corrections = after.map(|after| {
             Difference { state, zones, record, posted: &posted, before: &before, after: &after }
@@ -106,7 +123,7 @@ impl<'a, S: RepairSource> Planner<'a, S> {
         });
         let reason = match corrections {
             Ok(corrections) if !corrections.is_empty() => {
-                return Ok(Some(Planned { record: position, before: before.amount, corrections }));
+                return Ok(Some(Planned { record: position, before: before.amount, moved, corrections }));
             }
             Ok(_) if before.is_refunded && action == AdjustmentKind::Refund => Skip::Refunded,
             Ok(_) => Skip::Unchanged,
@@ -116,19 +133,25 @@ impl<'a, S: RepairSource> Planner<'a, S> {
         Ok(None)
     }
 
-    /// A repriced call is selected by its present basis and model. Except for a refund its first ones count too, so that the
-    /// filter of a mistaken repair finds the same calls again.
+    fn reassigned(&self, record: &CostRecord, now: &Balance) -> Result<Balance, Skip> {
+        let cost = record.cost.as_deref().ok_or(Skip::NoCall)?;
+        now.basis.ok_or(Skip::Refunded)?;
+        let owner = (self.repair.owner_of)(&now.applied_to(cost), record.log_time).ok_or(Skip::CallerGone)?;
+        let is_original = (&owner.0, &owner.1) == (&cost.cost_center, &cost.team);
+        Ok(Balance { owner: (!is_original).then_some(owner), ..now.clone() })
+    }
+
+    /// A corrected call is selected by its present basis, model and owner. For repricing and restoring its first ones count
+    /// too, so that the filter of a mistaken repair finds the same calls again.
     async fn is_selected(&self, record: &CostRecord, balance: &Balance) -> Result<bool, S::Error> {
         let Repair { history, filter, action, .. } = *self.repair;
         let as_posted = history.matches(record, filter).await?;
-        let Some(prices) = &balance.prices else { return Ok(as_posted) };
-        let mut repriced = record.clone();
-        if let Some(cost) = &mut repriced.cost {
-            cost.lines.clone_from(&prices.lines);
-            if let Some(name) = balance.model.clone() {
-                (cost.provider, cost.model) = name;
-            }
+        if balance.prices.is_none() && balance.owner.is_none() {
+            return Ok(as_posted);
         }
-        Ok((as_posted && action != AdjustmentKind::Refund) || history.matches(&repriced, filter).await?)
+        let cost = record.cost.as_deref().map(|cost| Box::new(balance.applied_to(cost)));
+        let is_undoing = matches!(action, AdjustmentKind::Reprice | AdjustmentKind::Restore);
+        Ok((as_posted && is_undoing)
+            || history.matches(&CostRecord { cost, ..record.clone() }, filter).await?)
     }
 }

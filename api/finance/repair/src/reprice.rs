@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::cost::MonthUsage;
 use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, PricedLine};
 use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Validity;
 use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine};
 use only1mcp_domain::time::TimestampMs;
 
@@ -24,8 +26,9 @@ pub(crate) struct Repricer<'a, S> {
     state: &'a State,
     tenant: &'a TenantId,
     book: PriceBook,
-    /// The usage of the calls so far, by month, for tiers and volume discounts.
-    used: BTreeMap<TimestampMs, Amounts>,
+    /// The usage of the calls so far, for tiers and volume discounts.
+    used: MonthUsage,
+    has_tiers: bool,
     /// `used` lacks the calls before this time.
     counted_from: TimestampMs,
     /// By audit index; 0 if the event has expired.
@@ -44,17 +47,22 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
             state,
             tenant,
             book: PriceBook::of(state),
-            used: BTreeMap::new(),
+            used: MonthUsage::default(),
+            has_tiers: state.prices.values().any(|price| price.value.has_tiers()),
             counted_from,
             durations_ms: BTreeMap::new(),
         }
     }
 
     /// Must see every call from the start of the month, each after it was repriced.
-    pub(crate) fn count(&mut self, cost: &Cost) {
-        let used = self.used.entry(cost.month).or_default();
-        for line in &cost.lines {
-            used.set(line.meter, used.get(line.meter).unwrap_or(0).saturating_add(line.units));
+    pub(crate) fn count(&mut self, cost: &Cost, at: TimestampMs) {
+        // A call counts under the price that should have applied to it.
+        let quote = self.has_tiers.then(|| self.quote(cost, at)).flatten();
+        let lines = quote.iter().flat_map(|(quote, _)| &quote.lines);
+        let prices = lines
+            .filter_map(|line| line.rate.as_ref().map(|rate| (line.meter, &rate.price, rate.price_version)));
+        for (scope, used) in self.state.usage_by_scope(self.tenant, cost, prices) {
+            self.used.add((self.tenant.clone(), cost.month, scope), &used);
         }
     }
 
@@ -82,12 +90,7 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
     }
 
     fn quote(&self, cost: &Cost, at: TimestampMs) -> Option<(Quote, Option<(String, String)>)> {
-        self.book.quote_recorded(
-            self.tenant,
-            cost,
-            &self.used.get(&cost.month).copied().unwrap_or_default(),
-            at,
-        )
+        self.book.quote_recorded(self.tenant, cost, &self.used.of(self.tenant, cost.month), at)
     }
 
     async fn duration_ms(&mut self, index: u64) -> Result<u64, S::Error> {
@@ -123,8 +126,8 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
         Ok(Balance { amount, basis: Some(repriced.basis()), prices: Some(new), ..now.clone() })
     }
 
-    /// Whether a price or discount of the call now begins after it and has no predecessor. Setting one again does that,
-    /// and does not mean that the call was charged wrongly.
+    /// Whether a price or discount of the call now begins after it and has no predecessor. Setting one again did that
+    /// below feature level 36, and does not mean that the call was charged wrongly.
     fn was_overwritten(&self, current: &Prices, new: &Prices, at: TimestampMs) -> bool {
         let owners = || [self.tenant.clone(), TenantId::system()].into_iter();
         let price = |id: &PriceId| {
@@ -133,18 +136,22 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
         let discount = |id: &DiscountId| {
             owners().find_map(|of| self.state.discounts.get(&(of, id.clone()))).map(|one| &*one.value)
         };
+        let is_later = |from: TimestampMs, validity: Validity| from > at && validity.is_dated.is_none();
         let has_lost_price = current.lines.iter().any(|line| {
             let successor = price_of(new, line.meter).and_then(price);
             let is_continued = |old: &PriceEntry| {
                 successor.is_some_and(|new| (&new.tenant, &new.subject) == (&old.tenant, &old.subject))
             };
-            line.price.as_ref().and_then(price).is_some_and(|old| old.valid_from > at && !is_continued(old))
+            line.price
+                .as_ref()
+                .and_then(price)
+                .is_some_and(|old| is_later(old.valid_from, old.validity) && !is_continued(old))
         });
         has_lost_price
             || current.discounts.iter().filter_map(|(id, _)| discount(id)).any(|old| {
                 let mut others = new.discounts.iter().filter_map(|(id, _)| discount(id));
                 let kind = std::mem::discriminant(&old.kind);
-                old.valid_from > at
+                is_later(old.valid_from, old.validity)
                     && !others
                         .any(|new| new.tenant == old.tenant && std::mem::discriminant(&new.kind) == kind)
             })
@@ -196,17 +203,9 @@ fn prices_of(cost: &Cost, quote: &Quote) -> Result<Prices, Skip> {
     // Without usage, a quote charges its bounds with the discounts of a hold.
     let usage = if cost.at_hold { Amounts::default() } else { quote.bounds() };
     let costed = quote.cost(&usage).map_err(|_| Skip::NoPrice)?;
-    let line = |QuoteLine { meter, bound, rate }: &QuoteLine| PricedLine {
-        meter: *meter,
-        units: bound.unwrap_or(0),
-        price: rate.as_ref().map(|rate| rate.price.clone()),
-        price_version: rate.as_ref().map_or(0, |rate| rate.price_version),
-        exchange_version: rate.as_ref().map_or(0, |rate| rate.exchange_version),
-        pico_usd: costed
-            .lines
-            .iter()
-            .find(|line| line.meter == *meter)
-            .map_or(PicoUsd::ZERO, |line| line.pico_usd),
+    let line = |line: &QuoteLine| {
+        let priced = costed.lines.iter().find(|priced| priced.meter == line.meter);
+        PricedLine::of(line, line.bound.unwrap_or(0), priced.map_or(PicoUsd::ZERO, |priced| priced.pico_usd))
     };
     Ok(Prices { lines: quote.lines.iter().map(line).collect(), discounts: quote.discounts.versions() })
 }

@@ -9,6 +9,9 @@ use only1mcp_tables::costs::record_id;
 
 use crate::plan::Planned;
 
+/// Further moves are made, but not listed.
+const MOVES_MAX: usize = 1_000;
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Skip {
     Unchanged,
@@ -18,6 +21,7 @@ pub enum Skip {
     PriceOverwritten,
     UsageUnknown,
     VariantUnknown,
+    CallerGone,
     CorrectedMeanwhile,
 }
 
@@ -41,6 +45,9 @@ impl Skip {
             Self::VariantUnknown => {
                 ("variant_unknown", "it was charged at its hold, by iteration or with tool fees")
             }
+            Self::CallerGone => {
+                ("caller_gone", "its caller was deleted; select such calls, and name their cost center")
+            }
             Self::CorrectedMeanwhile => {
                 ("corrected_meanwhile", "another request corrected it after the preview")
             }
@@ -56,6 +63,8 @@ pub struct Summary {
     tokens: i128,
     /// The number of records, and the first of them.
     skipped: BTreeMap<Skip, (u64, CostPosition)>,
+    /// The number and the cost of the records, by their owners before and after.
+    moves: BTreeMap<[(String, String); 2], (u64, i128)>,
 }
 
 impl Summary {
@@ -63,6 +72,14 @@ impl Summary {
         self.records += 1;
         self.before = self.before.saturating_add(planned.before.0);
         self.after = self.after.saturating_add(planned.before.0);
+        if let Some(owners) = planned
+            .moved
+            .as_ref()
+            .filter(|owners| self.moves.len() < MOVES_MAX || self.moves.contains_key(*owners))
+        {
+            let (records, cost) = self.moves.entry(owners.clone()).or_default();
+            (*records, *cost) = (*records + 1, cost.saturating_add(planned.before.0));
+        }
         for correction in &planned.corrections {
             self.after = self.after.saturating_add(correction.adjustment.amount.0);
             self.tokens = self.tokens.saturating_add(correction.adjustment.tokens);
@@ -83,7 +100,19 @@ impl Summary {
                 example: record_id(*first),
             }
         });
+        let moves = self.moves.iter().map(|(owners, (records, cost))| {
+            let [(from_cost_center, from_team), (cost_center, team)] = owners.clone();
+            pb::CostMove {
+                from_cost_center,
+                from_team,
+                cost_center,
+                team,
+                records: *records,
+                cost: PicoUsd(*cost).to_string(),
+            }
+        });
         pb::CostRepairSummary {
+            moves: moves.collect(),
             records: self.records,
             cost_before: PicoUsd(self.before).to_string(),
             cost_after: PicoUsd(self.after).to_string(),

@@ -54,6 +54,8 @@ struct Record<'a> {
     service_tier: &'a str,
     speed: &'a str,
     geography: &'a str,
+    call_time: String,
+    correction: &'a str,
 }
 
 #[derive(Serialize)]
@@ -145,11 +147,16 @@ impl<'a> Record<'a> {
             service_tier: &call.service_tier,
             speed: &call.speed,
             geography: &call.geography,
+            // The id of a record begins with its time.
+            call_time: time_text(
+                record.corrects.split('-').next().and_then(|ms| ms.parse().ok()).unwrap_or(record.at_ms),
+            ),
+            correction: &record.correction,
         }
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 31] {
+    fn columns(&self) -> [(&'static str, &str); 33] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -182,6 +189,8 @@ impl<'a> Record<'a> {
             ("service_tier", self.service_tier),
             ("speed", self.speed),
             ("geography", self.geography),
+            ("call_time", &self.call_time),
+            ("correction", self.correction),
         ]
     }
 }
@@ -280,7 +289,7 @@ mod tests {
         write_csv(&mut out, &correction).unwrap();
         let expected = concat!(
             ",correction,,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,demo,maker,big,,,,,,-4,no,,,",
-            "'+search,,bot,ann/s1,big-2,flex,fast,us\n",
+            "'+search,,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.000Z,\n",
         );
         let line = String::from_utf8(out).unwrap();
         assert!(line.ends_with(expected), "{line}");
@@ -302,12 +311,13 @@ mod tests {
             r#""discounts":[{"id":"d","version":4}],"token_usd":"1","compute_usd":"2","storage_usd":"3","#,
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
             r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot","#,
-            r#""agent_session":"ann/s1","service_tier":"flex","speed":"fast","geography":"us"}"#,
+            r#""agent_session":"ann/s1","service_tier":"flex","speed":"fast","geography":"us","#,
+            r#""call_time":"1970-01-01T00:00:00.001Z","correction":""}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
             "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent,",
-            "agent_session,model_answered,service_tier,speed,geography\n",
+            "agent_session,model_answered,service_tier,speed,geography,call_time,correction\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.001Z,\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

@@ -20,8 +20,14 @@ const WIDGETS: [(&str, WidgetType, &str, &str); 8] = [
        successful_calls, active_people
 FROM (SELECT sum(total_cost) AS spend FROM cost_records WHERE RECENT) AS costs
 CROSS JOIN (
-  SELECT count(CASE WHEN outcome = 'success' THEN 1 END) AS successful_calls, count(DISTINCT p.user_id) AS active_people
-  FROM calls c LEFT JOIN principals p ON p.user_id = c.user_id AND p.kind = 'person'
+  SELECT count(CASE WHEN outcome = 'success' THEN 1 END) AS successful_calls,
+    count(DISTINCT CASE WHEN coalesce(p.kind, gone.kind, 'person') = 'person' AND c.user_id NOT LIKE 'system/%'
+      THEN c.user_id END) AS active_people
+  FROM calls c LEFT JOIN principals p ON p.user_id = c.user_id
+  LEFT JOIN (
+    SELECT resource_id, min(before_state::jsonb ->> 'kind') AS kind FROM audit_log
+    WHERE event_type = 'DataDeletion' AND resource_type = 'principal' AND RECENT GROUP BY 1
+  ) AS gone ON gone.resource_id = c.user_id
   WHERE RECENT
 ) AS activity",
     ),

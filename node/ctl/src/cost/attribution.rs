@@ -1,6 +1,7 @@
 //! `ctl cost attribution`: the cost centers and teams of principals, groups, projects and keys.
 
 use clap::{ArgGroup, Args, Subcommand};
+use only1mcp_client::roster::Roster;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::json;
@@ -9,6 +10,7 @@ use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use crate::records::roster;
 
 const KIND: &str = "attribution";
 
@@ -22,7 +24,7 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl cost attribution set tenant --cost-center-attribute cost_center --team-attribute team
 
 For cost center and team separately, a call uses the first value found in: its key, its project, its principal, the
-principal's groups and attribute, the tenant's cost center. Earlier cost records do not change.
+principal's groups and attribute, the tenant's cost center. `ctl cost reassign` moves earlier cost records.
 
 Needs CostAllocate or CostBudgetSet. Naming a new attribute, or taking calls out of a hard budget, needs CostBudgetSet.";
 
@@ -34,6 +36,9 @@ pub(crate) enum Command {
     /// Sets the cost center or team of a principal, group, project or key. Omitted fields are unchanged; '' clears a field.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
+    /// Sets cost centers and teams from a CSV file, after a preview.
+    #[command(after_help = roster::ATTRIBUTIONS_EXAMPLE)]
+    Import(roster::RosterArgs),
     /// Lists the tenant's attributions.
     List(TenantArgs),
     /// Deletes an attribution, such as principal/ann.
@@ -67,6 +72,7 @@ pub(crate) struct SetArgs {
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create(args) | Command::Set(args) => set(session, args).await,
+        Command::Import(args) => Box::pin(roster::import(session, Roster::Attributions, args)).await,
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
             let request = pb::DeleteRecordRequest { options: write.options(), name: name(&tenant, &id) };

@@ -9,6 +9,7 @@ use super::attribution;
 use super::export::{self, ExportArgs};
 use super::forecast::{self, ForecastArgs};
 use super::reconcile::{self, ReconcileArgs};
+use super::repair::OwnerArgs;
 use super::repair::{self, RepairArgs};
 use super::report::{self, ReportArgs};
 use crate::client::session::Session;
@@ -50,6 +51,14 @@ pub(crate) enum Command {
     /// Undoes the refunds and repricings of all records that match a filter, after a preview.
     #[command(after_help = repair::RESTORE_EXAMPLE)]
     Restore(RepairArgs),
+    /// Moves the calls of a period to another cost center or team.
+    #[command(after_help = repair::REASSIGN_EXAMPLE)]
+    Reassign {
+        #[command(flatten)]
+        args: RepairArgs,
+        #[command(flatten)]
+        owner: OwnerArgs,
+    },
     /// Compares a provider's bill with the cost records, model by model.
     #[command(after_help = reconcile::EXAMPLE)]
     Reconcile(ReconcileArgs),
@@ -82,9 +91,18 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Attribution(command) => attribution::run(session, command).await,
         Command::Export(args) => export::run(session, args).await,
         Command::Correct(args) => correct(session, args).await,
-        Command::Refund(args) => repair::run(session, pb::CostRepair::Refund, args).await,
-        Command::Reprice(args) => repair::run(session, pb::CostRepair::Reprice, args).await,
-        Command::Restore(args) => repair::run(session, pb::CostRepair::Restore, args).await,
+        Command::Refund(args) => {
+            repair::run(session, pb::CostRepair::Refund, args, OwnerArgs::default()).await
+        }
+        Command::Reprice(args) => {
+            repair::run(session, pb::CostRepair::Reprice, args, OwnerArgs::default()).await
+        }
+        Command::Reassign { args, owner } => {
+            repair::run(session, pb::CostRepair::Reassign, args, owner).await
+        }
+        Command::Restore(args) => {
+            repair::run(session, pb::CostRepair::Restore, args, OwnerArgs::default()).await
+        }
         Command::Reconcile(args) => reconcile::run(session, args).await,
     }
 }

@@ -217,7 +217,17 @@ async fn read_recorded(
         } = usage;
         if provider.eq_ignore_ascii_case(&args.provider) {
             let cost = usage.is_priced.then(|| PicoUsd::parse(&usage.cost_usd)).transpose()?;
-            recorded.push(Recorded { model, answered_models, calls, unpriced_calls, estimated_calls, cost });
+            // An older node leaves it out.
+            let search_cost = PicoUsd::parse(&usage.search_cost_usd).unwrap_or_default();
+            recorded.push(Recorded {
+                model,
+                answered_models,
+                calls,
+                unpriced_calls,
+                estimated_calls,
+                cost,
+                search_cost,
+            });
         } else if provider.is_empty() && usage.cost_usd != "0" {
             eprintln!("note: {} USD in the ledger belong to no call, and so to no provider", usage.cost_usd);
         }

@@ -1,4 +1,4 @@
-//! `ctl cost refund`, `reprice` and `restore`: correct all records that match a filter.
+//! `ctl cost refund`, `reprice`, `reassign` and `restore`: correct all records that match a filter.
 
 use std::io::IsTerminal as _;
 
@@ -25,6 +25,12 @@ pub(super) const REPRICE_EXAMPLE: &str = "Examples:
   Give unpriced calls their cost, after `price set --valid-from`:
     only1mcp ctl cost reprice --period this-month --where basis=unpriced --reason 'price was missing'
 
+Repeating the command is safe, and continues an interrupted run. `cost restore` undoes it.";
+pub(super) const REASSIGN_EXAMPLE: &str = "Examples:
+  Give calls without a cost center the one that their callers have now:
+    only1mcp ctl cost reassign --period last-month --where cost-center= --reason 'attribution was late'
+  Correct a mistyped cost center:
+    only1mcp ctl cost reassign --period last-month --where cost-center=4171 --cost-center 4711 --reason typo
 Repeating the command is safe, and continues an interrupted run. `cost restore` undoes it.";
 pub(super) const RESTORE_EXAMPLE: &str = "Example:
   only1mcp ctl cost restore --period yesterday --where upstream=llm --reason 'refunded the wrong day'";
@@ -59,7 +65,22 @@ pub(crate) struct RepairArgs {
     tenant: String,
 }
 
-pub(super) async fn run(session: &Session, action: pb::CostRepair, args: RepairArgs) -> anyhow::Result<()> {
+#[derive(Args, Debug, Default)]
+pub(crate) struct OwnerArgs {
+    /// The new cost center. Without this and --team, each call gets what its caller's attributions say now.
+    #[arg(long)]
+    cost_center: Option<String>,
+    /// The new team.
+    #[arg(long)]
+    team: Option<String>,
+}
+
+pub(super) async fn run(
+    session: &Session,
+    action: pb::CostRepair,
+    args: RepairArgs,
+    owner: OwnerArgs,
+) -> anyhow::Result<()> {
     let text = args.period.as_deref().unwrap_or("this-month");
     let period = args.time.resolve(session, &args.tenant, text, args.zone.as_deref()).await?;
     let mut request = pb::RepairCostsRequest {
@@ -71,6 +92,8 @@ pub(super) async fn run(session: &Session, action: pb::CostRepair, args: RepairA
         post: !args.dry_run && (args.yes || args.preview.is_some()),
         preview_token: args.preview.unwrap_or_default(),
         reason: args.reason.unwrap_or_default(),
+        cost_center: owner.cost_center,
+        team: owner.team,
     };
     let verb = action.as_str_name().trim_start_matches("COST_REPAIR_").to_lowercase();
     let mut response = Box::pin(send(session, &request)).await?;
@@ -95,10 +118,19 @@ pub(super) async fn run(session: &Session, action: pb::CostRepair, args: RepairA
                 response.preview_token
             );
         }
+        if request.post && summary.records > 0 {
+            eprintln!(
+                "note: reports count corrections today; `cost report --call-date` counts them with their calls"
+            );
+        }
         return period.print(session);
     }
     let skipped = summary.skipped.iter().map(|one| {
         json!({"reason": one.reason, "explanation": one.explanation, "records": one.records, "example": one.example})
+    });
+    let moves = summary.moves.iter().map(|one| {
+        let pb::CostMove { from_cost_center, from_team, cost_center, team, records, cost } = one;
+        json!({"from_cost_center": from_cost_center, "from_team": from_team, "cost_center": cost_center, "team": team, "records": records, "cost_usd": cost})
     });
     session.printer.record(&period.added_to(json!({
         "action": verb,
@@ -109,6 +141,7 @@ pub(super) async fn run(session: &Session, action: pb::CostRepair, args: RepairA
         "difference_usd": summary.difference,
         "tokens": summary.tokens.parse::<i64>().ok(),
         "skipped": skipped.collect::<Vec<_>>(),
+        "moves": moves.collect::<Vec<_>>(),
         "preview_token": response.preview_token,
     })))
 }
@@ -149,7 +182,8 @@ fn progress(latest: &pb::RepairCostsResponse) -> String {
 }
 
 fn lines(verb: &str, summary: &pb::CostRepairSummary, is_posted: bool) -> Vec<String> {
-    let pb::CostRepairSummary { records, cost_before, cost_after, difference, tokens, skipped } = summary;
+    let pb::CostRepairSummary { records, cost_before, cost_after, difference, tokens, skipped, moves } =
+        summary;
     let quantity =
         |number: u64| format!("{} {}", count(number), if number == 1 { "record" } else { "records" });
     let done = if is_posted { format!("{}ed", verb.trim_end_matches('e')) } else { format!("would {verb}") };
@@ -173,7 +207,15 @@ fn lines(verb: &str, summary: &pb::CostRepairSummary, is_posted: bool) -> Vec<St
             one.explanation
         )
     });
-    std::iter::once(first).chain(skipped).collect()
+    let owner = |cost_center: &str, team: &str| {
+        let cost_center = if cost_center.is_empty() { "no cost center" } else { cost_center };
+        if team.is_empty() { cost_center.to_owned() } else { format!("{cost_center} (team {team})") }
+    };
+    let moves = moves.iter().map(|one| {
+        let (from, to) = (owner(&one.from_cost_center, &one.from_team), owner(&one.cost_center, &one.team));
+        format!("  from {from} to {to}: {}, {} USD", quantity(one.records), one.cost)
+    });
+    std::iter::once(first).chain(moves).chain(skipped).collect()
 }
 
 fn confirm() -> anyhow::Result<()> {

@@ -56,6 +56,9 @@ pub(crate) struct ReportArgs {
     /// the current one.
     #[arg(long, value_name = "PERIOD", num_args = 0..=1, default_missing_value = "previous")]
     compare: Option<String>,
+    /// Count each correction at the time of its call, and not when it was posted.
+    #[arg(long)]
+    call_date: bool,
     /// The period, such as yesterday, last-month, 2026-11, 2026-Q3, FY2027, last-fiscal-quarter, 2026-04..2027-03 or
     /// 2026-11-01..=2026-11-15.
     #[arg(long, default_value = "this-month")]
@@ -179,6 +182,7 @@ fn request(
         tenant: args.tenant.clone(),
         from_ms: period.from_ms,
         to_ms: period.to_ms,
+        by_call_date: args.call_date,
         by: first.by,
         tag: first.tag,
         then_by: by.collect(),

@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
+use only1mcp_client::roster::Roster;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -10,6 +11,7 @@ use super::{account_access, group, key};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{pair, set_pairs};
+use crate::records::roster;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -25,6 +27,9 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
+    /// Creates and changes people from a CSV file, after a preview.
+    #[command(after_help = roster::PEOPLE_EXAMPLE)]
+    Import(roster::RosterArgs),
     /// Lists the tenant's principals.
     List(ListArgs),
     /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
@@ -148,6 +153,7 @@ impl PrincipalFields {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create { who, kind, fields, write } => create(session, who, kind, fields, write).await,
+        Command::Import(args) => Box::pin(roster::import(session, Roster::People, args)).await,
         Command::List(args) => list(session, args).await,
         Command::Groups(args) => group::list(session, args).await,
         Command::Show(who) => session.printer.record(&to_json(&get(session, &who).await?)),

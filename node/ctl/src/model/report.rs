@@ -115,7 +115,7 @@ fn notes(provider: &Provider, rows: &[ModelRow], comparison: &Comparison) -> Vec
             let priced_as = priced_as.replace('\'', "'\\''");
             format!(
                 "A hard budget refuses them. Import a price map, or set each price:\n  \
-             only1mcp ctl price import FILE --tenant {tenant}\n  \
+             only1mcp ctl price import --tenant {tenant}\n  \
              only1mcp ctl price set {model} --tenant {tenant} --model '{priced_as}' \
              --line uncached_input=USD/1M --line output=USD/1M"
             )

@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 use tonic::Code;
 
 use super::import::ImportArgs;
-use super::text::{Line, count, line, line_json, line_text, meter, unit_of_price, units};
+use super::text::{Line, line, line_json, line_text, meter, unit_of_price, units};
 use super::{discount, import, metering, rate, variant};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse;
-use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use crate::record::{DeleteArgs, RecordArgs};
 
 const EXAMPLE: &str = "From a price to a charge:
   1. A price says what the units of a meter cost, for a model or for the tools of a pattern:
@@ -35,11 +35,13 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl price set big --variant input_above=200k,uncached_input=5/1M,output=15/1M --variant geography=us,factor=1.1
   Cheaper after a million calls in a month, in euros (needs `ctl price rate set EUR …`):
     only1mcp ctl price set search --tools 'search__*' --currency EUR --line call=0.02 --line call=0.015@1M
-  From the new year on, with bytes free of charge:
-    only1mcp ctl price set search-2027 --tools 'search__*' --line call=0.03 --free byte \\
+  From the new year on, with bytes free of charge. The present price applies until then:
+    only1mcp ctl price set search --line call=0.03 --free byte \\
       --valid-from 2027-01-01T00:00:00Z";
-const LIST_EXAMPLE: &str = "Example:
-  only1mcp ctl price list --tenant system --output json";
+const LIST_EXAMPLE: &str = "Examples:
+    only1mcp ctl price list --tenant system --output json
+  Every price that a model has had, with those of `system`, and which one applies now:
+    only1mcp ctl price list --model maker/big-1 --history";
 const SHOW_EXAMPLE: &str = "Example:
   only1mcp ctl price show big";
 const DELETE_EXAMPLE: &str = "Example:
@@ -51,19 +53,19 @@ pub(crate) enum Command {
     /// Creates a price. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
     Create(Box<SetArgs>),
-    /// Creates a price, replaces its lines, or sets one of them. Calls that have begun keep the old price.
+    /// Sets a price, or one of its lines, from now or another time on. What applied before stays in its history.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
-    /// Lists the tenant's prices.
+    /// Lists the tenant's prices, and whether each applies now.
     #[command(after_help = LIST_EXAMPLE)]
-    List(TenantArgs),
+    List(ListArgs),
     /// Shows one price with all its lines.
     #[command(after_help = SHOW_EXAMPLE)]
     Show(RecordArgs),
-    /// Deletes a price. Existing cost records are unchanged.
+    /// Ends a price now, or cancels its scheduled change. Existing cost records are unchanged.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete(DeleteArgs),
-    /// Imports prices from a file in LiteLLM's format.
+    /// Imports prices from LiteLLM's price map, or from another in its format.
     #[command(after_help = import::EXAMPLE)]
     Import(ImportArgs),
     /// How the usage of tools is measured.
@@ -106,7 +108,7 @@ pub(crate) struct SetArgs {
     /// The number of units that --price is for, such as 1000000 or 1M.
     #[arg(long, value_parser = unit_of_price, requires = "meter", default_value = "1")]
     unit: u64,
-    /// The tier: the usage in the month after which the line applies, such as 1000000 or 1M units.
+    /// The tier: the usage of this price in the month, after which the line applies, such as 1000000 or 1M units.
     #[arg(long, value_parser = units, requires = "meter", default_value = "0", value_name = "TIER")]
     from: u64,
     /// A variant, as conditions (input_above, service_tier, speed, geography) and lines or a factor, separated by commas.
@@ -119,10 +121,28 @@ pub(crate) struct SetArgs {
     /// When the price begins to apply: a time, such as 2027-01-01, or a duration from now, such as 30d; now by default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
+    /// When it ends; never by default. With --valid-from, the earlier price then applies again.
+    #[arg(long, value_parser = parse::future_time)]
+    valid_until: Option<u64>,
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ListArgs {
+    /// Only the prices that match this model, including those of `system`.
+    #[arg(long, value_name = "PROVIDER/MODEL", conflicts_with = "tool")]
+    model: Option<String>,
+    /// Only the prices that match this tool, including those of `system`.
+    #[arg(long)]
+    tool: Option<String>,
+    /// Include the versions that will not apply again.
+    #[arg(long)]
+    history: bool,
+    #[arg(long, default_value = "")]
+    tenant: String,
 }
 
 impl SetArgs {
@@ -151,9 +171,9 @@ pub(crate) fn model_name(provider: Option<String>, text: &str) -> anyhow::Result
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create(args) | Command::Set(args) => set(session, *args).await,
-        Command::List(TenantArgs { tenant }) => list(session, tenant).await,
+        Command::List(args) => list(session, args).await,
         Command::Show(RecordArgs { id, tenant }) => {
-            let record = get(session, &tenant, &id).await?;
+            let record = get(session, &tenant, &id, None).await?;
             session.printer.record(&to_json(&record))
         }
         Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
@@ -167,16 +187,22 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-async fn get(session: &Session, tenant: &str, id: &str) -> Result<pb::PriceRecord, tonic::Status> {
+async fn get(
+    session: &Session,
+    tenant: &str,
+    id: &str,
+    at_ms: Option<u64>,
+) -> Result<pb::PriceRecord, tonic::Status> {
     let consistency = session.consistency();
-    let request = pb::GetPriceRequest { consistency, tenant: tenant.to_owned(), price: id.to_owned() };
+    let request = pb::GetPriceRequest { consistency, tenant: tenant.to_owned(), price: id.to_owned(), at_ms };
     let record = session.call_once(request).await?.record;
     record.ok_or_else(|| tonic::Status::internal("the server's answer is incomplete"))
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let id = args.id.clone();
-    let before = match get(session, &args.tenant, &id).await {
+    let at_ms = args.valid_from.unwrap_or_else(|| only1mcp_tls::host::HostClock.now_ms());
+    let before = match get(session, &args.tenant, &id, Some(at_ms)).await {
         Ok(record) => Some(record),
         Err(status) if status.code() == Code::NotFound => None,
         Err(status) => return Err(status.into()),
@@ -231,6 +257,10 @@ fn to_message(args: SetArgs, before: Option<pb::Price>) -> anyhow::Result<pb::Pr
         subject,
         currency: args.currency.unwrap_or(before.currency),
         valid_from_ms: args.valid_from,
+        valid_until_ms: args
+            .valid_until
+            .or(before.valid_until_ms.filter(|_| is_partial && args.valid_from.is_none())),
+        imported: false,
         lines,
         free,
         version: 0,
@@ -240,14 +270,13 @@ fn to_message(args: SetArgs, before: Option<pb::Price>) -> anyhow::Result<pb::Pr
     })
 }
 
-/// Fetches all prices of a tenant.
-pub(crate) async fn all(session: &Session, tenant: &str) -> anyhow::Result<Vec<pb::PriceRecord>> {
-    let request = pb::ListPricesRequest { tenant: tenant.to_owned(), ..Default::default() };
-    Ok(session.list_all(request).await?)
-}
-
-async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let records = all(session, &tenant).await?.iter().map(to_json).collect();
+async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
+    use pb::list_prices_request::Subject::{Model, Tool};
+    let model = args.model.map(|name| model_name(None, &name)).transpose()?;
+    let subject = model.map(Model).or(args.tool.map(Tool));
+    let request =
+        pb::ListPricesRequest { tenant: args.tenant, history: args.history, subject, ..Default::default() };
+    let records = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("FOR", "for"),
@@ -256,6 +285,8 @@ async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
         ("CURRENCY", "currency"),
         ("VALID FROM", "valid_from"),
         ("VERSION", "version"),
+        ("STATUS", "status"),
+        ("WHY", "reason"),
     ];
     session.printer.list(&columns, records)
 }
@@ -286,6 +317,11 @@ fn to_json(record: &pb::PriceRecord) -> Value {
         "revision": record.revision,
     });
     let optional = [
+        ("valid_until", price.valid_until_ms.map(|ms| json!(parse::time_text(ms)))),
+        ("valid_until_ms", price.valid_until_ms.map(|ms| json!(ms))),
+        ("imported", price.imported.then(|| json!(true))),
+        ("status", (!record.status.is_empty()).then(|| json!(record.status))),
+        ("reason", (!record.reason.is_empty()).then(|| json!(record.reason))),
         (
             "variants",
             (!price.variants.is_empty())
@@ -298,11 +334,6 @@ fn to_json(record: &pb::PriceRecord) -> Value {
         fields.extend(optional.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))));
     }
     shown
-}
-
-/// Prints `1 price` or `2 prices`.
-pub(crate) fn prices_text(number: usize) -> String {
-    format!("{} {}", count(number as u64), if number == 1 { "price" } else { "prices" })
 }
 
 #[cfg(test)]

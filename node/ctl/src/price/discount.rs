@@ -19,8 +19,10 @@ const SET_EXAMPLE: &str = "Examples:
     only1mcp ctl price discount set volume --volume 1M=0.9 --volume 10M=0.8
   An agreed discount on all calls:
     only1mcp ctl price discount set agreed --commitment 0.85
+  Only for one provider, and only this year:
+    only1mcp ctl price discount set contract --commitment 0.8 --provider anthropic --valid-until 2028-01-01
 
-Only the newest discount of each kind applies. Discounts of different kinds multiply. A factor of 1 ends a discount.";
+Of each kind, the provider's discount applies, or else the general one. Discounts of different kinds multiply.";
 const LIST_EXAMPLE: &str = "Example:
   only1mcp ctl price discount list";
 const SHOW_EXAMPLE: &str = "Example:
@@ -33,16 +35,22 @@ pub(crate) enum Command {
     /// Creates a discount. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
     Create(SetArgs),
-    /// Creates a discount or replaces it.
+    /// Sets a discount from now or another time on. What applied before stays in its history.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
     /// Lists the tenant's discounts.
     #[command(after_help = LIST_EXAMPLE)]
-    List(TenantArgs),
+    List {
+        /// Include the versions that will not apply again.
+        #[arg(long)]
+        history: bool,
+        #[command(flatten)]
+        tenant: TenantArgs,
+    },
     /// Shows one discount.
     #[command(after_help = SHOW_EXAMPLE)]
     Show(RecordArgs),
-    /// Deletes a discount. Calls that have begun still get it.
+    /// Ends a discount now, or cancels its scheduled change. Calls that have begun still get it.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete(DeleteArgs),
 }
@@ -65,6 +73,12 @@ pub(crate) struct SetArgs {
     /// default.
     #[arg(long, value_parser = parse::future_time)]
     valid_from: Option<u64>,
+    /// When it ends; never by default. With --valid-from, the earlier discount then applies again.
+    #[arg(long, value_parser = parse::future_time)]
+    valid_until: Option<u64>,
+    /// Only for this provider, as `cost report --by provider` names it, or for this server's tools without a metering.
+    #[arg(long)]
+    provider: Option<String>,
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
@@ -84,7 +98,7 @@ fn tier(text: &str) -> Result<pb::VolumeTier, String> {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create(args) | Command::Set(args) => set(session, args).await,
-        Command::List(TenantArgs { tenant }) => list(session, tenant).await,
+        Command::List { history, tenant } => list(session, tenant.tenant, history).await,
         Command::Show(RecordArgs { id, tenant }) => {
             let consistency = session.consistency();
             let request = pb::GetDiscountRequest { consistency, tenant, discount: id };
@@ -111,6 +125,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         id: args.id,
         kind: Some(kind),
         valid_from_ms: args.valid_from,
+        valid_until_ms: args.valid_until,
+        provider: args.provider.unwrap_or_default(),
         version: 0,
     };
     let request = pb::PutDiscountRequest { options: args.write.options(), discount: Some(discount) };
@@ -121,8 +137,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
-    let request = pb::ListDiscountsRequest { tenant, ..Default::default() };
+async fn list(session: &Session, tenant: String, history: bool) -> anyhow::Result<()> {
+    let request = pb::ListDiscountsRequest { tenant, history, ..Default::default() };
     let records: Vec<Value> = session.list_all(request).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
@@ -130,6 +146,8 @@ async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
         ("TERMS", "text"),
         ("VALID FROM", "valid_from"),
         ("VERSION", "version"),
+        ("STATUS", "status"),
+        ("WHY", "reason"),
     ];
     session.printer.list(&columns, records)
 }
@@ -162,6 +180,11 @@ fn to_json(record: &pb::DiscountRecord) -> Value {
         "terms": terms,
         "valid_from": discount.valid_from_ms.map(parse::time_text),
         "valid_from_ms": discount.valid_from_ms,
+        "valid_until": discount.valid_until_ms.map(parse::time_text),
+        "valid_until_ms": discount.valid_until_ms,
+        "provider": discount.provider,
+        "status": record.status,
+        "reason": record.reason,
         "version": discount.version,
         "revision": record.revision,
     })

@@ -210,7 +210,11 @@ fn record(document: &Document, response: &pb::ApplyResponse) -> Value {
 }
 
 /// Shows what would change.
-fn show(session: &Session, document: &Document, planned: &pb::ApplyResponse) -> anyhow::Result<()> {
+pub(super) fn show(
+    session: &Session,
+    document: &Document,
+    planned: &pb::ApplyResponse,
+) -> anyhow::Result<()> {
     warn(planned);
     let text = format!("{}{}", text(&planned.differences), summary(planned, false));
     session.printer.done(&text, &record(document, planned))

@@ -8,6 +8,7 @@ mod differences;
 mod edit;
 mod export;
 mod files;
+pub(crate) mod roster;
 mod single;
 mod verb;
 

@@ -3,10 +3,9 @@
 use std::io::Write;
 
 use comfy_table::CellAlignment;
-use only1mcp_client::{csv_header, csv_row};
+use only1mcp_files::sql_rows::{csv_header, csv_row, json_end, json_row, typed};
 use only1mcp_proto::admin as pb;
 use serde_json::Value;
-use serde_json::value::RawValue;
 
 use crate::output::{Output, Printer, new_table, printable};
 
@@ -14,8 +13,6 @@ pub(super) struct ResultWriter<W> {
     rows: u64,
     format: Output,
     columns: Vec<pb::SqlColumn>,
-    /// What precedes the value of each column in a JSON object.
-    json_prefixes: Vec<String>,
     /// The rows of a table, which is laid out at the end.
     held: Vec<Vec<String>>,
     out: W,
@@ -26,11 +23,7 @@ impl<W: Write> ResultWriter<W> {
         if printer.is_csv() {
             out.write_all(csv_header(&columns).as_bytes())?;
         }
-        let prefix = |(position, column): (usize, &pb::SqlColumn)| {
-            format!("{}{}: ", if position == 0 { "" } else { ", " }, Value::from(column.name.as_str()))
-        };
-        let json_prefixes = columns.iter().enumerate().map(prefix).collect();
-        Ok(Self { rows: 0, format: printer.format(), columns, json_prefixes, held: Vec::new(), out })
+        Ok(Self { rows: 0, format: printer.format(), columns, held: Vec::new(), out })
     }
 
     pub(super) fn write(&mut self, row: pb::SqlRow) -> anyhow::Result<()> {
@@ -40,14 +33,7 @@ impl<W: Write> ResultWriter<W> {
                 self.held.push(values.map(|text| text.map_or("-".into(), |text| printable(&text))).collect())
             }
             Output::Csv => self.out.write_all(csv_row(&row).as_bytes())?,
-            Output::Json => {
-                self.out.write_all(if self.rows == 0 { b"[\n  {" } else { b",\n  {" })?;
-                for ((column, prefix), text) in self.columns.iter().zip(&self.json_prefixes).zip(values) {
-                    self.out.write_all(prefix.as_bytes())?;
-                    write_json(&mut self.out, column, text)?;
-                }
-                self.out.write_all(b"}")?;
-            }
+            Output::Json => self.out.write_all(json_row(&self.columns, &row, self.rows == 0).as_bytes())?,
             Output::Yaml => {
                 let members = self
                     .columns
@@ -63,8 +49,8 @@ impl<W: Write> ResultWriter<W> {
 
     pub(super) fn finish(mut self) -> anyhow::Result<()> {
         match self.format {
-            Output::Json | Output::Yaml if self.rows == 0 => writeln!(self.out, "[]")?,
-            Output::Json => writeln!(self.out, "\n]")?,
+            Output::Json => self.out.write_all(json_end(self.rows == 0).as_bytes())?,
+            Output::Yaml if self.rows == 0 => writeln!(self.out, "[]")?,
             Output::Csv | Output::Yaml => {}
             Output::Table => {
                 let mut table = new_table();
@@ -80,25 +66,6 @@ impl<W: Write> ResultWriter<W> {
             }
         }
         Ok(self.out.flush()?)
-    }
-}
-
-/// JSON columns are embedded unparsed, so that their numbers keep all digits.
-fn write_json(out: &mut impl Write, column: &pb::SqlColumn, text: Option<String>) -> std::io::Result<()> {
-    match text {
-        Some(text) if column.r#type == "json" && serde_json::from_str::<&RawValue>(&text).is_ok() => {
-            out.write_all(text.as_bytes())
-        }
-        text => Ok(serde_json::to_writer(out, &typed(column, text))?),
-    }
-}
-
-/// Decimals stay text, because most readers would turn a JSON number into a float.
-fn typed(column: &pb::SqlColumn, text: Option<String>) -> Value {
-    let Some(text) = text else { return Value::Null };
-    match column.r#type.as_str() {
-        "bigint" | "double" | "boolean" => serde_json::from_str(&text).unwrap_or(Value::String(text)),
-        _ => Value::String(text),
     }
 }
 

@@ -187,6 +187,8 @@ fn price(tenant: &TenantId, id: &str, subject: PriceSubject, lines: Vec<PriceLin
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     });
     Ok(Command::Record(RecordCommand::PutPrice { price, if_revision: None }))
 }

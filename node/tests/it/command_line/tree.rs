@@ -177,7 +177,7 @@ fn default_tenant_reaches_no_destructive_or_cluster_wide_command() {
     );
     assert_eq!(
         Vec::from_iter(refusing).join(" "),
-        "clear close correct delete disable erase force-close logout refund release reprice reset restore \
+        "clear close correct delete disable erase force-close logout reassign refund release reprice reset restore \
          revoke rotate sandbox tool-disable withdraw"
     );
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::money::Exact;
+use only1mcp_domain::price::Validity;
 use only1mcp_domain::price::{
     Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
     HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, PriceVariant, Quote, QuoteLine,
@@ -149,8 +150,9 @@ messages! {
         + service: ServiceMode { tier as service_tier, speed, geography }
     PriceEntry <=> model::PriceEntry {
         subject: message, tenant: text, id: text, currency: text, valid_from as valid_from_ms: number, version,
-        lines: message_list, free: enumeration_list, variants: message_list,
+        lines: message_list, free: enumeration_list, variants: message_list, imported,
     } + token_limits: TokenLimits { context as context_tokens, output as output_tokens_max }
+        + validity: Validity { until as valid_until_ms: optional_number, is_dated }
     Metering <=> model::Metering {
         tenant: text, id: text, tools: text, provider, model, other_models: message_list, model_pointer,
         total_pointer, usage: message_list, bounds: amounts, tags,
@@ -159,13 +161,15 @@ messages! {
     VolumeTier <=> model::VolumeTier { from, factor: text }
     VolumeDiscount <=> model::VolumeDiscount { tiers: message_list }
     CommitmentDiscount <=> model::CommitmentDiscount { factor: text }
-    Discount <=> model::Discount { tenant: text, id: text, kind: message, valid_from as valid_from_ms: number, version }
+    Discount <=> model::Discount { tenant: text, id: text, kind: message, valid_from as valid_from_ms: number, version, provider }
+        + validity: Validity { until as valid_until_ms: optional_number, is_dated }
     ExchangeRate <=> model::ExchangeRate {
         currency: text, usd_per_unit: text, valid_from as valid_from_ms: number, version,
     }
     Step <=> model::QuoteStep { from, price: text }
     QuoteRate <=> model::QuoteRate {
         price: text, price_version, unit, steps: message_list, usd_per_unit: text, exchange_version,
+        currency: optional_text,
     }
     QuoteLine <=> model::QuoteLine { meter: enumeration, bound, rate: optional_message }
 }
@@ -210,11 +214,10 @@ impl From<&Quote> for model::Quote {
 /// Encodes a discount in a quote. Only its terms and version matter, so tenant and start are left empty.
 fn write_taken<T>(taken: &HeldDiscount<T>, kind: DiscountKind) -> model::Discount {
     model::Discount {
-        tenant: String::new(),
         id: taken.id.to_wire(),
-        valid_from_ms: 0,
         version: taken.version,
         kind: Some((&kind).into()),
+        ..Default::default()
     }
 }
 

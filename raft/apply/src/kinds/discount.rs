@@ -3,15 +3,18 @@
 use std::sync::Arc;
 
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::DISCOUNTS_PER_TENANT_MAX;
+use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::price::Validity;
 use only1mcp_domain::price::{Discount, DiscountKind, check_discounts};
 use only1mcp_domain::state::State;
 
+use crate::audit::Report;
 use crate::change::Change;
 use crate::json::Object;
+use crate::kinds::price_history;
 use crate::records::{Kind, displaced_by, sweep_one};
 use crate::validate::Check;
 
@@ -34,27 +37,40 @@ impl Kind for Arc<Discount> {
                 Object::new().text("kind", "commitment").text("factor", terms.factor.to_string())
             }
         };
-        object
+        let object = if self.provider.is_empty() { object } else { object.text("provider", &self.provider) };
+        price_history::with_end(object, self.validity)
             .text("id", &self.id)
             .number("valid_from_ms", self.valid_from.0)
             .number("version", self.version)
             .bounded()
     }
 
+    fn since_level(&self) -> u32 {
+        let is_older = self.provider.is_empty() && self.validity == Validity::default();
+        if is_older { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_TRANSPARENCY }
+    }
+
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
         self.validate()?;
-        let others = of_tenant(&state.discounts, &self.tenant).map(Arc::as_ref);
-        let displaced = displaced_by(state, self, DISCOUNTS_PER_TENANT_MAX).map(|(_, id)| id);
+        let count_max = limits::discounts_per_tenant_max(state.feature_level());
+        let displaced = displaced_by(state, self, count_max).map(|(_, id)| id);
+        let others = of_tenant(&state.discounts, &self.tenant);
         let others = others.filter(|other| other.id != self.id && Some(&other.id) != displaced.as_ref());
-        let all: Vec<&Discount> = others.chain([&**self]).collect();
-        Ok(check_discounts(&all)?)
+        Ok(check_discounts(self, &others.collect::<Vec<_>>(), count_max)?)
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
-        if let Some(key) = displaced_by(change.state, self, DISCOUNTS_PER_TENANT_MAX) {
+        let count_max = limits::discounts_per_tenant_max(change.state.feature_level());
+        if let Some(key) = displaced_by(change.state, self, count_max) {
             sweep_one::<Self>(change, &key);
         }
-        Ok(Arc::new(Discount { version: change.log_index, ..Discount::clone(self) }))
+        let stored = price_history::insert(change, self, |_| true);
+        Ok(Arc::new(Discount { version: change.log_index, ..Discount::clone(&stored) }))
+    }
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        price_history::end(change, self);
+        report
     }
 
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

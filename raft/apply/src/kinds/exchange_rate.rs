@@ -1,6 +1,7 @@
 //! Exchange rates, which apply to all tenants.
 
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::price::{Currency, ExchangeRate};
@@ -10,7 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::authority::Required;
 use crate::change::Change;
 use crate::json::Object;
-use crate::records::{Kind, WriteMode};
+use crate::records::{Kind, WriteMode, displaced_by, sweep_one};
 use crate::validate::Check;
 
 impl Kind for ExchangeRate {
@@ -49,6 +50,9 @@ impl Kind for ExchangeRate {
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        if let Some(key) = displaced_by(change.state, self, limits::rates_max(change.state.feature_level())) {
+            sweep_one::<Self>(change, &key);
+        }
         Ok(Self { version: change.log_index, ..self.clone() })
     }
 
@@ -57,7 +61,13 @@ impl Kind for ExchangeRate {
         if rates_of(state, self.currency).nth(1).is_some() {
             return Ok(());
         }
-        match state.prices.values().find(|price| price.value.currency == self.currency) {
+        let is_past =
+            |price| state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY && state.is_past(price);
+        match state
+            .prices
+            .values()
+            .find(|price| price.value.currency == self.currency && !is_past(&price.value))
+        {
             None => Ok(()),
             Some(price) => Err(Rejection::InUse {
                 kind: "exchange rate".to_owned(),

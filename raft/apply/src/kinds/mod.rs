@@ -43,6 +43,7 @@ mod model_alias;
 mod network_rule;
 mod note;
 pub(crate) mod price;
+mod price_history;
 pub(crate) mod principal;
 mod processing_activity;
 mod project;

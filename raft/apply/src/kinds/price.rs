@@ -8,13 +8,16 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Glob, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, series_name};
+use only1mcp_domain::price::{Dated as _, Validity};
 use only1mcp_domain::records::Record as _;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::audit::Report;
 use crate::change::Change;
 use crate::json::Object;
 use crate::kinds::exchange_rate::rates_of;
+use crate::kinds::price_history;
 use crate::records::{Kind, displaced_by, sweep_one};
 use crate::validate::Check;
 
@@ -30,6 +33,8 @@ pub(crate) fn free_calls(version: u64) -> Option<PriceEntry> {
         subject: PriceSubject::Tool(Glob::new("*").ok()?),
         currency: Currency::USD,
         valid_from: TimestampMs(0),
+        validity: Validity::default(),
+        imported: false,
         version,
         lines: Vec::new(),
         free: vec![Meter::Call],
@@ -63,6 +68,8 @@ impl Kind for Arc<PriceEntry> {
             .texts("lines", self.lines.iter().map(line))
             .texts("free", self.free.iter().map(|meter| meter.code()))
             .some_texts("variants", self.variants.iter().map(ToString::to_string));
+        let object = price_history::with_end(object, self.validity);
+        let object = if self.imported { object.flag("imported", true) } else { object };
         let token_limits =
             [("context_tokens", self.token_limits.context), ("output_tokens_max", self.token_limits.output)];
         let known = token_limits.into_iter().filter(|(_, tokens)| *tokens > 0);
@@ -70,7 +77,11 @@ impl Kind for Arc<PriceEntry> {
     }
 
     fn since_level(&self) -> u32 {
-        if self.needs_models_level() { limits::FEATURE_LEVEL_MODELS } else { Self::SINCE_LEVEL }
+        match () {
+            () if self.imported || self.validity != Validity::default() => limits::FEATURE_LEVEL_TRANSPARENCY,
+            () if self.needs_models_level() => limits::FEATURE_LEVEL_MODELS,
+            () => Self::SINCE_LEVEL,
+        }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
@@ -80,7 +91,10 @@ impl Kind for Arc<PriceEntry> {
         let simultaneous = later
             .take_while(|(from, _)| *from == self.valid_from)
             .filter_map(|(_, id)| state.prices.get(&(self.tenant.clone(), PriceId::new(id).ok()?)));
-        Ok(self.check_overlap(simultaneous.map(|other| &*other.value))?)
+        let has_ranks = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let is_rival =
+            |other: &&Self| !has_ranks || (!other.is_retained() && other.is_imported() == self.is_imported());
+        Ok(self.check_overlap(simultaneous.map(|other| &other.value).filter(is_rival).map(Arc::as_ref))?)
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
@@ -88,7 +102,14 @@ impl Kind for Arc<PriceEntry> {
         if let Some(key) = displaced_by(change.state, self, count_max) {
             sweep_one::<Self>(change, &key);
         }
-        Ok(Arc::new(PriceEntry { version: change.log_index, ..PriceEntry::clone(self) }))
+        let stored = price_history::insert(change, self, |old| old.is_imported() == self.is_imported());
+        Self::check_bound(change.state, change.state.count_of::<Self>(&self.tenant))?;
+        Ok(Arc::new(PriceEntry { version: change.log_index, ..PriceEntry::clone(&stored) }))
+    }
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        price_history::end(change, self);
+        report
     }
 
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

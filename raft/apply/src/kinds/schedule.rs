@@ -55,15 +55,17 @@ fn check_calendar(schedule: &Schedule, state: &State, old: Option<&Schedule>) ->
 }
 
 fn check_report(schedule: &Schedule, state: &State) -> Check {
-    use ReportKind::{CostExport, CostReport, Dashboard, Sql, Statements, Tables};
-    let reports: Vec<&str> = ReportKind::ALL.iter().map(|report| report.name()).collect();
+    use ReportKind::{CostExport, CostReport, Dashboard, PriceImport, Sql, Statements, Tables};
+    let has_imports = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+    let known = ReportKind::ALL.iter().filter(|report| has_imports || **report != PriceImport);
+    let reports: Vec<&str> = known.map(|report| report.name()).collect();
     required_choice("report", &schedule.report, &reports)?;
     let report = schedule.report();
     one_of("format", &schedule.format, report.formats())?;
     let options: [(&str, bool, &[ReportKind]); 5] = [
         ("by", schedule.by.is_empty(), &[CostReport]),
         ("query", schedule.query.is_empty(), &[Sql]),
-        ("params", schedule.params.is_empty(), &[Sql, Dashboard]),
+        ("params", schedule.params.is_empty(), &[Sql, Dashboard, PriceImport]),
         ("dashboard", schedule.dashboard.is_empty(), &[Dashboard]),
         ("tables", schedule.tables.is_empty(), &[Tables]),
     ];
@@ -80,6 +82,9 @@ fn check_report(schedule: &Schedule, state: &State) -> Check {
             schedule.by.iter().try_for_each(|name| filled("by", name, limits::NAME_BYTES_MAX))
         }
         CostExport => Ok(()),
+        PriceImport => {
+            schedule.params.keys().try_for_each(|name| required_choice("params", name, &["url", "only"]))
+        }
         Sql => dashboard::query("query", &schedule.query),
         Dashboard => {
             filled("dashboard", &schedule.dashboard, limits::NAME_BYTES_MAX)?;
@@ -122,8 +127,9 @@ fn check_focus(schedule: &Schedule) -> Check {
 }
 
 fn check_sinks(schedule: &Schedule, state: &State) -> Check {
-    // Closing a month is useful even if nobody is sent the statements.
-    let may_have_none = !schedule.enabled || schedule.report() == ReportKind::Statements;
+    // Closing a month or importing prices is useful even if nobody is sent the result.
+    let may_have_none =
+        !schedule.enabled || matches!(schedule.report(), ReportKind::Statements | ReportKind::PriceImport);
     ensure(
         may_have_none || !schedule.sinks.is_empty(),
         "sinks",

@@ -14,9 +14,12 @@ use crate::records::{Kind, KindVisitor, RecordVisitor, visit_kind, visit_record}
 /// Runs after every accepted entry; there is at least one per second.
 pub(crate) fn sweep_due(change: &mut Change<'_>) {
     for _ in 0..limits::FORGET_PER_ENTRY_MAX {
-        let with_kept = change.state.feature_level() < limits::FEATURE_LEVEL_KEPT_PRICES;
-        let next =
-            change.state.lookup.lifetimes.first(with_kept).filter(|(end, _)| is_due(change.state, *end));
+        let next = change
+            .state
+            .lookup
+            .lifetimes
+            .first(change.state.feature_level())
+            .filter(|(end, _)| is_due(change.state, *end));
         let Some((_, record)) = next.cloned() else { break };
         visit_kind(&record.kind, Sweep(&mut *change, &record));
     }
@@ -33,14 +36,11 @@ pub(crate) fn sweep_one<T: Kind>(change: &mut Change<'_>, key: &T::Key) {
 /// longest after its end. There is none while the tenant has less than half of `count_max`.
 pub(crate) fn displaced_by<T: Kind>(state: &State, written: &T, count_max: usize) -> Option<T::Key> {
     let tenant = written.tenant();
-    if state.feature_level() < limits::FEATURE_LEVEL_KEPT_PRICES
-        || state.count_of::<T>(tenant) < count_max / 2
-    {
+    if state.count_of::<T>(tenant) < count_max / 2 {
         return None;
     }
     let own_name = written.key().name();
-    let due =
-        state.lookup.lifetimes.kept().take_while(|(end, _)| is_due(state, *end)).map(|(_, record)| record);
+    let due = state.lookup.lifetimes.kept(state.feature_level(), |end| is_due(state, end));
     let mut others =
         due.filter(|record| record.kind == T::NAME && record.tenant == *tenant && record.name != own_name);
     others.next().and_then(|record| T::Key::parse(tenant, &record.name))

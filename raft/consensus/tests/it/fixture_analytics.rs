@@ -88,6 +88,7 @@ fn closing(now_ms: u64) -> CloseMonth {
         part_starts: Vec::new(),
         part_sizes: Vec::new(),
         template_events: 0,
+        corrections_through: 0,
     };
     let statement =
         |usd: i128| IssuedStatement { cost: usd * 1_000_000_000_000, content: format!("{{\"usd\":{usd}}}") };

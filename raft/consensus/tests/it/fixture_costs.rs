@@ -59,6 +59,8 @@ pub async fn add(world: &mut World) {
         free: vec![Meter::Call],
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     };
     let (id, earlier) = (BudgetId::new("late").unwrap(), Some(EarlierUsage::requested(ALWAYS)));
     let late = Budget { id: id.clone(), earlier, ..budget(&handle, "money") };

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{DiscountId, RecordId, RuleId, TenantId};
-use only1mcp_domain::limits::EARLIER_LONG_LIST_MAX;
+use only1mcp_domain::limits::{EARLIER_LONG_LIST_MAX, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{AnyRecord, DenyRule, VirtualServer};
 use only1mcp_domain::money::Exact;
-use only1mcp_domain::price::{CommitmentDiscount, Currency, Discount, DiscountKind, ExchangeRate};
+use only1mcp_domain::price::{CommitmentDiscount, Currency, Discount, DiscountKind, ExchangeRate, Validity};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::world::World;
@@ -27,8 +27,16 @@ pub async fn add(world: &mut World) {
     let discount = |ms: u64| {
         let kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
         let id = DiscountId::new(format!("from-{ms}")).unwrap();
-        Arc::new(Discount { id, tenant: TenantId::system(), kind, valid_from: TimestampMs(ms), version: 0 })
-            .into()
+        Arc::new(Discount {
+            id,
+            tenant: TenantId::system(),
+            kind,
+            valid_from: TimestampMs(ms),
+            version: 0,
+            provider: String::new(),
+            validity: Default::default(),
+        })
+        .into()
     };
     let records: [AnyRecord; 8] = [
         rate(1).into(),
@@ -47,6 +55,20 @@ pub async fn add(world: &mut World) {
     let changes = Changes { source: None, take_over: false, list: records.map(put).into() };
     world.command(1, Command::Change(changes), Via::ApiKey).await;
     let after = world.handle(1).state();
-    assert_eq!((after.rates.len(), after.denies.len()), (state.rates.len() + 2, state.denies.len()));
+    let kept_rates = if state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY { 3 } else { 2 };
+    assert_eq!((after.rates.len(), after.denies.len()), (state.rates.len() + kept_rates, state.denies.len()));
     assert_eq!(after.discounts.len(), state.discounts.len() + 3);
+    if state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY {
+        let AnyRecord::Discount(first) = discount(1) else { panic!("it is a discount") };
+        let validity = Validity { until: Some(TimestampMs(9)), is_dated: Some(true) };
+        let later = Discount {
+            valid_from: TimestampMs(5),
+            validity,
+            provider: "maker".into(),
+            ..Discount::clone(&first)
+        };
+        let changes = Changes { source: None, take_over: false, list: vec![put(Arc::new(later).into())] };
+        world.command(1, Command::Change(changes), Via::ApiKey).await;
+        assert_eq!(world.handle(1).state().discounts.len(), after.discounts.len() + 1);
+    }
 }

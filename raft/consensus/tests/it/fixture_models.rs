@@ -83,6 +83,8 @@ fn price() -> PriceEntry {
             ..PriceVariant::default()
         }],
         token_limits: TokenLimits { context: 8_000, output: 1_000 },
+        imported: false,
+        validity: Default::default(),
     }
 }
 
@@ -100,7 +102,7 @@ pub fn call(state: &State) -> Vec<Record> {
         tenant: &TenantId::system(),
         provider: "llm",
         model: "small",
-        used_before: &Amounts::default(),
+        used_before: &Amounts::default().into(),
         at: state.log_time,
     };
     let bounds = ModelBounds {

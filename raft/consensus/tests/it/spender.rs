@@ -40,6 +40,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         price_version: 0,
         exchange_version: 0,
         pico_usd: PicoUsd(call.into()),
+        exchange: None,
     };
     let cost = Cost {
         caller_tenant: tenant_of(call),

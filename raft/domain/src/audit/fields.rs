@@ -40,6 +40,12 @@ pub const CONTEXT_FIELDS: [&str; 3] = ["ip_address", "user_agent", "geo_location
 pub const QUERY_FIELDS: [&str; 7] =
     ["ip_address", "user_agent", "geo_location", "email", "display_name", "diff", "agent"];
 
+/// What only the admission of a call says about it. A filter with one of [`OUTCOME_FIELDS`] tests these for the call's
+/// later events too. Other filters do not, so that a list of what somebody did holds each call once.
+pub const CALLER_FIELDS: [&str; 6] = ["actor", "actor_tenant", "via", "item", "agent", "details.agent"];
+
+pub const OUTCOME_FIELDS: [&str; 3] = ["kind", "outcome", "reason"];
+
 pub fn is_field(name: &str) -> bool {
     FIELDS.contains(&name)
         || name
@@ -48,6 +54,11 @@ pub fn is_field(name: &str) -> bool {
 }
 
 impl<T: Deref<Target = str>> AuditEvent<T> {
+    /// Whether it is a later event of a call.
+    pub fn follows_admission(&self) -> bool {
+        self.call.is_some() && self.kind != EventKind::AccessGranted
+    }
+
     pub fn detail(&self, name: &str) -> Option<&str> {
         self.details.iter().find(|(known, _)| **known == *name).map(|(_, value)| &**value)
     }
@@ -137,6 +148,19 @@ impl FieldFilter {
             let value = field(&condition.field);
             condition.patterns.iter().any(|pattern| pattern.matches(&value)) != condition.is_negated
         })
+    }
+
+    /// Works as [`Self::holds`] for fields with two values: a pattern matches if it matches either.
+    pub fn holds_for_either<'v>(&self, field: impl Fn(&str) -> [Cow<'v, str>; 2]) -> bool {
+        self.0.iter().all(|condition| {
+            let matches =
+                |value: &Cow<'_, str>| condition.patterns.iter().any(|pattern| pattern.matches(value));
+            field(&condition.field).iter().any(matches) != condition.is_negated
+        })
+    }
+
+    pub fn has_negation(&self) -> bool {
+        self.0.iter().any(|condition| condition.is_negated)
     }
 }
 

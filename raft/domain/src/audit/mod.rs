@@ -23,7 +23,10 @@ pub use event::{
     AuditEvent, EventActor, EventKind, EventOutcome, EventResource, IMPORT_ACTION, IMPORT_SOURCE_PREFIX,
     Severity,
 };
-pub use fields::{CONTEXT_FIELDS, FIELDS, FieldFilter, PERSONAL_FIELDS, QUERY_FIELDS, is_field};
+pub use fields::{
+    CALLER_FIELDS, CONTEXT_FIELDS, FIELDS, FieldFilter, OUTCOME_FIELDS, PERSONAL_FIELDS, QUERY_FIELDS,
+    is_field,
+};
 pub use held_calls::{EventSet, HeldCalls};
 pub use retention::{
     DROP_ACTION, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, DropRule, Expired,

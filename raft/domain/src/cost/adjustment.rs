@@ -14,6 +14,8 @@ pub enum AdjustmentKind {
     Restore,
     /// Posts earlier usage on a budget. It corrects no record and changes no cost.
     OpeningBalance,
+    /// Moves a call to another cost center or team. Feature level 36.
+    Reassign,
 }
 
 impl AdjustmentKind {
@@ -23,11 +25,12 @@ impl AdjustmentKind {
             Self::Reprice => "reprice",
             Self::Restore => "restore",
             Self::OpeningBalance => "opening_balance",
+            Self::Reassign => "reassign",
         }
     }
 }
 
-/// The difference that a correction makes. It has one basis and model, so moving a call to another takes two corrections.
+/// The difference that a correction makes. It has one basis, model and owner, so moving a call to another takes two corrections.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Adjustment {
     pub action: AdjustmentKind,
@@ -44,6 +47,11 @@ pub struct Adjustment {
     pub model: Option<(String, String)>,
     /// In an opening balance, the calls that it adds to the budget under `basis`.
     pub earlier_calls: i64,
+    /// The cost center and team that it counts under, if they are not those of the corrected record. Feature level 36, like
+    /// the next field.
+    pub owner: Option<(String, String)>,
+    /// `amount` by meter and currency.
+    pub parts: Vec<PricedLine>,
 }
 
 impl Adjustment {
@@ -60,6 +68,8 @@ impl Adjustment {
             discounts,
             model: None,
             earlier_calls: 0,
+            owner: None,
+            parts: Vec::new(),
         }
     }
 }
@@ -90,6 +100,16 @@ pub struct CorrectCosts {
 }
 
 impl CostRecord {
+    /// Returns the code of what a correction does; empty for another record.
+    pub fn correction(&self) -> &'static str {
+        let plain = self.corrects.map(|_| AdjustmentKind::Refund);
+        self.adjustment
+            .as_ref()
+            .map(|adjustment| adjustment.action)
+            .or(plain)
+            .map_or("", AdjustmentKind::code)
+    }
+
     pub fn is_opening_balance(&self) -> bool {
         self.adjustment.as_ref().is_some_and(|adjustment| adjustment.action == AdjustmentKind::OpeningBalance)
     }

@@ -8,7 +8,9 @@ use crate::ids::{ApiKeyId, DiscountId, MeteringId, PriceId, PrincipalId, Project
 use crate::limits::{COST_TAGS_MAX, LABEL_BYTES_MAX, NAME_BYTES_MAX};
 use crate::model::{Tags, is_tag_key, is_tag_value};
 use crate::money::{Overflow, PicoUsd};
-use crate::price::{Amounts, CostClass, CostError, Meter, Metering, Quote, ServiceMode};
+use crate::price::{
+    Amounts, CostClass, CostError, Exchange, Meter, Metering, Quote, QuoteLine, QuoteRate, ServiceMode,
+};
 use crate::time::TimestampMs;
 
 /// All units of one meter in one call.
@@ -22,6 +24,24 @@ pub struct PricedLine {
     /// 0 for USD.
     pub exchange_version: u64,
     pub pico_usd: PicoUsd,
+    /// `None` for a price in USD, and below feature level 36.
+    pub exchange: Option<Exchange>,
+}
+
+impl PricedLine {
+    /// Returns the line of a quote, for the units and their amount.
+    pub fn of(line: &QuoteLine, units: u64, pico_usd: PicoUsd) -> Self {
+        let rate = line.rate.as_ref();
+        Self {
+            meter: line.meter,
+            units,
+            price: rate.map(|rate| rate.price.clone()),
+            price_version: rate.map_or(0, |rate| rate.price_version),
+            exchange_version: rate.map_or(0, |rate| rate.exchange_version),
+            pico_usd,
+            exchange: rate.and_then(QuoteRate::exchange),
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -96,15 +116,9 @@ impl Cost {
         for line in &quote.lines {
             let priced = costed.lines.iter().find(|costed| costed.meter == line.meter);
             let unpriced = usage.get(line.meter).or(line.bound).unwrap_or(0);
-            let rate = line.rate.as_ref();
-            lines.push(PricedLine {
-                meter: line.meter,
-                units: priced.map_or(unpriced, |priced| priced.units),
-                price: rate.map(|rate| rate.price.clone()),
-                price_version: rate.map_or(0, |rate| rate.price_version),
-                exchange_version: rate.map_or(0, |rate| rate.exchange_version),
-                pico_usd: priced.map_or(PicoUsd::ZERO, |priced| priced.pico_usd),
-            });
+            let (units, pico_usd) =
+                priced.map_or((unpriced, PicoUsd::ZERO), |priced| (priced.units, priced.pico_usd));
+            lines.push(PricedLine::of(line, units, pico_usd));
         }
         let owner = admission.owner.as_deref();
         Ok(Self {
@@ -135,6 +149,21 @@ impl Cost {
             month,
             tags: admission.tags.clone(),
         })
+    }
+
+    /// Returns the provider, or for a tool without a metering its upstream.
+    pub fn billed_by(&self) -> &str {
+        if self.provider.is_empty() { self.upstream.as_str() } else { &self.provider }
+    }
+
+    /// Gives it the provider and model, and the cost center and team, to which corrections have moved it.
+    pub fn count_under(&mut self, model: Option<&(String, String)>, owner: Option<&(String, String)>) {
+        if let Some(model) = model {
+            (self.provider, self.model) = model.clone();
+        }
+        if let Some(owner) = owner {
+            (self.cost_center, self.team) = owner.clone();
+        }
     }
 
     pub fn usage(&self) -> Amounts {

@@ -11,12 +11,15 @@ mod basis;
 mod groups;
 mod month;
 mod owner;
+mod parts;
 mod record;
 
 pub use adjustment::{Adjustment, AdjustmentKind, ChargeChange, CorrectCosts, Correction};
 pub use attributed::{Cost, CostSource, PricedLine};
 pub use basis::CostBasis;
 pub use groups::matches_group;
-pub use month::MonthUsage;
+pub(crate) use month::provider_scope;
+pub use month::{MonthUsage, UsageKey, UsedBefore};
 pub use owner::{CostOwner, Spender};
+pub use parts::{parts_between, scaled_parts};
 pub use record::{CostCharge, CostKind, CostPosition, CostRecord};

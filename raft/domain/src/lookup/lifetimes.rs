@@ -1,6 +1,6 @@
 //! Orders records by the time at which they end, so that `raft/apply/src/records/sweep.rs` finds the next one without a scan.
 
-use imbl::OrdSet;
+use imbl::{OrdMap, OrdSet};
 
 use crate::ids::TenantId;
 use crate::lookup::set_member;
@@ -17,9 +17,9 @@ pub enum Lifetime {
     UntilSuperseded {
         subject: String,
         valid_from: TimestampMs,
-        /// Whether it stays after its end, until its room is needed. A file may describe such a record without its
-        /// start. Applying that file after a sweep would create the record again, as the newest of its series.
-        is_kept: bool,
+        /// From this feature level on it stays after its end, until its room is needed. Repricing needs it, and a file
+        /// that describes it without its start would create it again, as the newest of its series.
+        kept_from_level: u32,
     },
 }
 
@@ -28,40 +28,53 @@ type Series = (String, TenantId, String);
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Lifetimes {
-    /// Records by their end. Of a series, only the oldest record is listed.
-    by_end: OrdSet<(TimestampMs, RecordName)>,
-    /// The same for records that are kept after their end.
-    kept_by_end: OrdSet<(TimestampMs, RecordName)>,
+    /// Records by the level from which they are kept, and by their end. Of a series, only the oldest record is listed.
+    by_end: OrdMap<u32, OrdSet<(TimestampMs, RecordName)>>,
     /// The names of the records of each series, by the time from which they are valid.
     series: OrdSet<(Series, TimestampMs, String)>,
 }
 
 impl Lifetimes {
-    /// Returns the record that ends first, and when. Those that are kept after their end count only `with_kept`.
-    pub fn first(&self, with_kept: bool) -> Option<&(TimestampMs, RecordName)> {
-        self.by_end.get_min().into_iter().chain(self.kept_by_end.get_min().filter(|_| with_kept)).min()
+    /// Returns the record that ends first, and when, among those that are not kept at this feature level.
+    pub fn first(&self, level: u32) -> Option<&(TimestampMs, RecordName)> {
+        self.by_end.iter().filter(|(from, _)| level < **from).filter_map(|(_, ends)| ends.get_min()).min()
     }
 
-    /// Returns the records that are kept after their end, and when they end, ascending.
-    pub fn kept(&self) -> impl Iterator<Item = &(TimestampMs, RecordName)> {
-        self.kept_by_end.iter()
+    /// Returns the records that are kept at this feature level and whose end `is_due`. Those of a kind ascend by their end.
+    pub fn kept(
+        &self,
+        level: u32,
+        is_due: impl Fn(TimestampMs) -> bool + Copy,
+    ) -> impl Iterator<Item = &RecordName> {
+        let kept = self.by_end.iter().filter(move |(from, _)| **from <= level);
+        kept.flat_map(move |(_, ends)| {
+            ends.iter().take_while(move |(end, _)| is_due(*end)).map(|(_, record)| record)
+        })
     }
 
     /// Adds a record if `is_stored`, and otherwise removes it.
     pub(crate) fn update(&mut self, record: RecordName, lifetime: Lifetime, is_stored: bool) {
-        match lifetime {
-            Lifetime::Until(end) => set_member(&mut self.by_end, (end, record), is_stored),
-            Lifetime::UntilSuperseded { subject, valid_from, is_kept } => {
+        let level = match lifetime {
+            Lifetime::Until(end) => {
+                set_member(self.by_end.entry(u32::MAX).or_default(), (end, record), is_stored);
+                u32::MAX
+            }
+            Lifetime::UntilSuperseded { subject, valid_from, kept_from_level } => {
                 let series = (record.kind, record.tenant, subject);
                 let before = self.oldest_superseded(&series);
                 set_member(&mut self.series, (series.clone(), valid_from, record.name), is_stored);
                 let after = self.oldest_superseded(&series);
-                let by_end = if is_kept { &mut self.kept_by_end } else { &mut self.by_end };
+                let by_end = self.by_end.entry(kept_from_level).or_default();
                 if let Some(oldest) = before {
                     by_end.remove(&oldest);
                 }
                 by_end.extend(after);
+                kept_from_level
             }
+        };
+        // Equal records must make equal lookups.
+        if self.by_end.get(&level).is_some_and(OrdSet::is_empty) {
+            self.by_end.remove(&level);
         }
     }
 

@@ -54,6 +54,8 @@ pub struct ClosedMonth {
     pub part_sizes: Vec<u32>,
     /// The number of events with the template. They precede the first statement.
     pub template_events: u32,
+    /// Later corrections of its calls are on its statements, up to this audit index. 0 below feature level 36.
+    pub corrections_through: u64,
 }
 
 /// Issues the next statements of a month. A month with more than fit into one entry needs several.

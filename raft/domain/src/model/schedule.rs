@@ -28,6 +28,7 @@ named! {
         Dashboard = "dashboard",
         Statements = "statements",
         Tables = "tables",
+        PriceImport = "price_import",
     }
 }
 
@@ -35,7 +36,7 @@ impl ReportKind {
     /// Returns the file formats. The first is the default.
     pub fn formats(self) -> &'static [&'static str] {
         match self {
-            Self::CostReport => &["csv"],
+            Self::CostReport | Self::PriceImport => &["csv"],
             Self::CostExport => &["csv", "jsonl", Schedule::FOCUS],
             Self::Sql => &["csv", "jsonl"],
             Self::Dashboard => &["html"],

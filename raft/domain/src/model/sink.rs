@@ -30,7 +30,7 @@ pub struct Sink {
     /// Patterns for fields of events.
     pub filter: BTreeMap<String, String>,
     pub severity_min: String,
-    /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet`, `costs` or `reports`. Empty: the first.
+    /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet`, `costs` or `reports`; for PostgreSQL also `costs`. Empty: the first.
     pub form: String,
     pub ocsf_version: String,
     /// How personal data is handled: `omit`, `pseudonym` or `clear`. Empty: `omit`.

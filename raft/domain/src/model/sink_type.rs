@@ -48,9 +48,16 @@ impl SinkType {
 }
 
 impl Sink {
+    pub const COSTS: &'static str = "costs";
+
     /// The type. No stored sink has an unknown one.
     pub fn kind(&self) -> SinkType {
         SinkType::parse(&self.r#type).unwrap_or(Webhook)
+    }
+
+    /// Whether it receives each cost record in place of events. Feature level 36.
+    pub fn takes_cost_records(&self) -> bool {
+        self.kind() == Postgres && self.form == Self::COSTS
     }
 
     pub fn form(&self) -> &str {

@@ -3,14 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::ids::TenantId;
+use crate::cost::{UsedBefore, provider_scope};
+use crate::decide::split_item;
+use crate::ids::{DiscountId, PriceId, TenantId};
 use crate::model::Glob;
+use crate::money::Exact;
 use crate::price::by_upstream::ByUpstream;
+use crate::price::model_rate::Rate;
 use crate::price::names::by_any_name;
 use crate::price::quote::ApplicableRecords;
 use crate::price::{
-    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Metering, PriceEntry,
-    PriceSubject, Quote, QuoteError,
+    Amounts, Currency, Dated as _, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Metering,
+    PriceEntry, PriceSubject, Quote, QuoteError, QuoteRate, version_at,
 };
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -22,7 +26,7 @@ pub struct QuoteRequest<'a> {
     /// By exposed name.
     pub tool: &'a str,
     /// What the tenant used this month before the call. An absent meter means none.
-    pub used_before: &'a Amounts,
+    pub used_before: &'a UsedBefore,
     /// The usage seen in this tenant's calls above the bounds that the tool's metering declares. Where tokens are
     /// estimated, `UncachedInput` has those of the call's arguments.
     pub raised: &'a Amounts,
@@ -38,7 +42,11 @@ pub struct QuoteRequest<'a> {
 #[derive(Clone, Default, Debug)]
 pub struct PriceBook {
     tenants: BTreeMap<TenantId, TenantRecords>,
+    /// The imported prices, which apply only where nobody has set one.
+    imported: BTreeMap<TenantId, TenantRecords>,
     rates: BTreeMap<Currency, Vec<ExchangeRate>>,
+    /// Whether all nodes know [`super::QuoteRate::currency`].
+    states_currency: bool,
 }
 
 /// The records of one tenant.
@@ -54,7 +62,7 @@ pub(super) struct TenantRecords {
 impl PriceBook {
     /// Returns the book of all records in the state.
     pub fn of(state: &State) -> Self {
-        let mut book = Self::default();
+        let mut book = Self { states_currency: states_currency(state), ..Self::default() };
         state.prices.values().for_each(|record| book.add_price(record.value.clone()));
         state.meterings.values().for_each(|record| book.add_metering(record.value.clone()));
         state.discounts.values().for_each(|record| book.add_discount(record.value.clone()));
@@ -69,10 +77,12 @@ impl PriceBook {
             && one.meterings.ptr_eq(&other.meterings)
             && one.discounts.ptr_eq(&other.discounts)
             && one.rates.ptr_eq(&other.rates)
+            && states_currency(one) == states_currency(other)
     }
 
     pub fn add_price(&mut self, entry: Arc<PriceEntry>) {
-        let own = self.tenants.entry(entry.tenant.clone()).or_default();
+        let rank = if entry.is_imported() { &mut self.imported } else { &mut self.tenants };
+        let own = rank.entry(entry.tenant.clone()).or_default();
         match &entry.subject {
             PriceSubject::Tool(glob) => own.tools.add(glob, (glob.clone(), entry.clone())),
             PriceSubject::Model { provider, model } => {
@@ -153,7 +163,7 @@ impl PriceBook {
     fn quote_with(
         &self,
         request: &QuoteRequest<'_>,
-        price: Option<&PriceEntry>,
+        price: Option<&Arc<PriceEntry>>,
         model: Option<(&str, &str)>,
     ) -> Result<Quote, QuoteError> {
         let QuoteRequest { tenant, tool, at, .. } = *request;
@@ -166,56 +176,121 @@ impl PriceBook {
             return Err(QuoteError::AmbiguousMetering);
         }
         let model = model.or_else(|| metering?.models().next());
+        let provider = model.or_else(|| split_item(tool)).map_or("", |(provider, _)| provider);
         let model =
             model.and_then(|(provider, model)| self.own_first(tenant, |own| own.model(provider, model, at)));
-        let unpriced = |price: &PriceEntry| request.budget && model.is_none() && price.is_presumed();
+        let unpriced = |price: &Arc<PriceEntry>| request.budget && model.is_none() && price.is_presumed();
         let found = ApplicableRecords {
             metering,
             tool: price.filter(|price| !unpriced(price)),
             model,
-            discounts: self.discounts(tenant, at),
-            used_before: *request.used_before,
+            discounts: self.discounts(tenant, provider, request.used_before, at),
+            used_before: request.used_before,
             raised: *request.raised,
         };
-        Quote::resolve(found, |currency| self.rate(currency, at), request.hard)
+        Quote::resolve(found, |entry, rate| self.in_usd(entry, rate, at), request.hard)
     }
 
-    pub(super) fn rate(&self, currency: Currency, at: TimestampMs) -> Option<&ExchangeRate> {
-        latest(self.rates.get(&currency)?.iter(), at, |rate| (rate.valid_from, rate.version))
+    /// Adds the exchange rate and the versions to a rate of `entry`.
+    pub(super) fn in_usd(
+        &self,
+        entry: &Arc<PriceEntry>,
+        Rate { unit, steps }: Rate,
+        at: TimestampMs,
+    ) -> Result<QuoteRate, QuoteError> {
+        let currency = Some(entry.currency).filter(|currency| *currency != Currency::USD);
+        let exchange = currency.map(|currency| {
+            let begun = self.rates.get(&currency).into_iter().flatten().filter(|rate| rate.valid_from <= at);
+            begun.max_by_key(|rate| (rate.valid_from, rate.version)).ok_or(QuoteError::NoRate { currency })
+        });
+        let exchange = exchange.transpose()?;
+        Ok(QuoteRate {
+            price: PriceId::new(entry.shared_id()).unwrap_or_else(|_| entry.id.clone()),
+            price_version: entry.version,
+            unit,
+            steps,
+            usd_per_unit: exchange.map_or(Exact::ONE, |rate| rate.usd_per_unit),
+            exchange_version: exchange.map_or(0, |rate| rate.version),
+            currency: currency.filter(|_| self.states_currency),
+        })
     }
 
-    pub(super) fn discounts(&self, tenant: &TenantId, at: TimestampMs) -> Discounts {
-        let discounts = |own: &TenantRecords, is: fn(&DiscountKind) -> bool| {
-            let of_kind = own.discounts.iter().filter(|discount| is(&discount.kind)).cloned();
-            latest(of_kind, at, |discount| (discount.valid_from, discount.version))
-        };
-        let find = |is: fn(&DiscountKind) -> bool| self.own_first(tenant, |own| discounts(own, is));
-        let mut all = Discounts::default();
-        let kinds = [
-            find(|kind| matches!(kind, DiscountKind::Cache(_))),
-            find(|kind| matches!(kind, DiscountKind::Volume(_))),
-            find(|kind| matches!(kind, DiscountKind::Commitment(_))),
+    /// Returns the price of a tool by its own name; that of its model may add to it.
+    pub fn tool_price(&self, tenant: &TenantId, tool: &str, at: TimestampMs) -> Option<&Arc<PriceEntry>> {
+        self.own_first(tenant, |own| own.tool(tool, at, Glob::prices))
+    }
+
+    /// Returns the discounts of a provider's calls, at most one of each kind. One for that provider wins over a general one.
+    pub fn discounts_in_force(
+        &self,
+        tenant: &TenantId,
+        provider: &str,
+        at: TimestampMs,
+    ) -> impl Iterator<Item = &Arc<Discount>> {
+        let kinds: [fn(&DiscountKind) -> bool; 3] = [
+            |kind| matches!(kind, DiscountKind::Cache(_)),
+            |kind| matches!(kind, DiscountKind::Volume(_)),
+            |kind| matches!(kind, DiscountKind::Commitment(_)),
         ];
-        for discount in kinds.into_iter().flatten() {
-            let (id, version) = (discount.id.clone(), discount.version);
+        let find = |is_kind: fn(&DiscountKind) -> bool| {
+            self.own_first(tenant, |own| {
+                [provider, ""].into_iter().find_map(|provider| {
+                    version_at(
+                        own.discounts.iter().filter(|one| is_kind(&one.kind) && one.provider == provider),
+                        at,
+                    )
+                })
+            })
+        };
+        kinds.map(find).into_iter().flatten()
+    }
+
+    pub(super) fn discounts(
+        &self,
+        tenant: &TenantId,
+        provider: &str,
+        used: &UsedBefore,
+        at: TimestampMs,
+    ) -> Discounts {
+        let mut all = Discounts::default();
+        for discount in self.discounts_in_force(tenant, provider, at) {
+            let id = DiscountId::new(discount.shared_id()).unwrap_or_else(|_| discount.id.clone());
+            let version = discount.version;
             match discount.kind.clone() {
                 DiscountKind::Cache(terms) => all.cache = Some(HeldDiscount { id, version, terms }),
-                DiscountKind::Volume(terms) => all.volume = Some(HeldDiscount { id, version, terms }),
+                DiscountKind::Volume(mut terms) => {
+                    if !discount.provider.is_empty() {
+                        // A quote counts all of the tenant's tokens, so the tiers move by those of other providers.
+                        let [all, own] = [used.all, used.within(provider_scope(provider))]
+                            .map(|used| used.tokens().unwrap_or(0));
+                        terms
+                            .tiers
+                            .iter_mut()
+                            .for_each(|tier| tier.from = tier.from.saturating_add(all.saturating_sub(own)));
+                    }
+                    all.volume = Some(HeldDiscount { id, version, terms });
+                }
                 DiscountKind::Commitment(terms) => all.commitment = Some(HeldDiscount { id, version, terms }),
             }
         }
         all
     }
 
-    /// Returns what `find` returns for the tenant's own records, or else for those of `system`.
+    /// Returns what `find` returns for the tenant's own records, or else for those of `system`, or else for the prices that
+    /// either has imported.
     pub(super) fn own_first<'a, T>(
         &'a self,
         tenant: &TenantId,
         find: impl Fn(&'a TenantRecords) -> Option<T>,
     ) -> Option<T> {
-        let own = self.tenants.get(tenant).and_then(&find);
-        own.or_else(|| self.tenants.get(crate::ids::SYSTEM_TENANT).and_then(find))
+        [&self.tenants, &self.imported].into_iter().find_map(|rank| {
+            rank.get(tenant).and_then(&find).or_else(|| rank.get(crate::ids::SYSTEM_TENANT).and_then(&find))
+        })
     }
+}
+
+fn states_currency(state: &State) -> bool {
+    state.feature_level() >= crate::limits::FEATURE_LEVEL_TRANSPARENCY
 }
 
 impl TenantRecords {
@@ -225,19 +300,18 @@ impl TenantRecords {
         tool: &str,
         at: TimestampMs,
         matches: fn(&Glob, &str) -> bool,
-    ) -> Option<&PriceEntry> {
+    ) -> Option<&Arc<PriceEntry>> {
         let valid =
-            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && matches(glob, tool));
+            self.tools.candidates(tool).filter(|(glob, entry)| entry.is_valid_at(at) && matches(glob, tool));
         let best = valid
             .max_by_key(|(glob, entry)| (exactness(glob, tool), entry.valid_from, entry.version, &entry.id));
-        best.map(|(_, entry)| entry.as_ref())
+        best.map(|(_, entry)| entry)
     }
 
     /// Returns the price of a model. A price for exactly this name wins over one for another name of the same model.
-    pub(super) fn model(&self, provider: &str, model: &str, at: TimestampMs) -> Option<&PriceEntry> {
+    pub(super) fn model(&self, provider: &str, model: &str, at: TimestampMs) -> Option<&Arc<PriceEntry>> {
         by_any_name((provider, model), self.models.keys(), |provider, model| {
-            let entries = self.models.get(provider)?.get(model)?;
-            latest(entries.iter(), at, |entry| (entry.valid_from, entry.version)).map(Arc::as_ref)
+            version_at(self.models.get(provider)?.get(model)?.iter(), at)
         })
     }
 }
@@ -246,15 +320,6 @@ impl TenantRecords {
 /// fewer, then by the pattern itself.
 fn exactness<'g>(glob: &'g Glob, tool: &str) -> (bool, usize, bool, &'g Glob) {
     (glob.is_exact(), glob.as_str().bytes().filter(|byte| *byte != b'*').count(), glob.matches(tool), glob)
-}
-
-/// Returns the newest record that is already valid.
-fn latest<T>(
-    all: impl Iterator<Item = T>,
-    at: TimestampMs,
-    age: impl Fn(&T) -> (TimestampMs, u64),
-) -> Option<T> {
-    all.filter(|one| age(one).0 <= at).max_by_key(|one| age(one))
 }
 
 #[cfg(test)]
@@ -287,7 +352,7 @@ mod tests {
         book.quote(&QuoteRequest {
             tenant: &acme(),
             tool: "demo__echo",
-            used_before,
+            used_before: &(*used_before).into(),
             raised: used_before,
             at,
             hard,
@@ -343,7 +408,7 @@ mod tests {
             let request = QuoteRequest {
                 tenant,
                 tool,
-                used_before: none,
+                used_before: &UsedBefore::default(),
                 raised: none,
                 at: NOW,
                 hard: true,
@@ -374,7 +439,7 @@ mod tests {
             let request = QuoteRequest {
                 tenant,
                 tool,
-                used_before: none,
+                used_before: &UsedBefore::default(),
                 raised: none,
                 at: NOW,
                 hard: false,
@@ -498,7 +563,15 @@ mod tests {
         let mut add = |id: &str, tenant: TenantId, valid_from, kind| {
             let id = DiscountId::new(id).unwrap();
             let valid_from = TimestampMs(valid_from);
-            book.add_discount(Arc::new(Discount { id, tenant, kind, valid_from, version: 3 }));
+            book.add_discount(Arc::new(Discount {
+                id,
+                tenant,
+                kind,
+                valid_from,
+                version: 3,
+                provider: String::new(),
+                validity: Default::default(),
+            }));
         };
         add("old", acme(), 0, commitment("0.9"));
         add("new", acme(), 50, commitment("0.5"));
@@ -520,7 +593,7 @@ mod tests {
         let request = QuoteRequest {
             tenant: &acme(),
             tool: "t",
-            used_before,
+            used_before: &(*used_before).into(),
             raised: &Amounts::default(),
             at: NOW,
             hard: true,

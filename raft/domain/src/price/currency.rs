@@ -40,6 +40,13 @@ impl std::fmt::Debug for Currency {
     }
 }
 
+/// The currency of a price other than USD, and the rate at which a cost was converted from it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Exchange {
+    pub currency: Currency,
+    pub usd_per_unit: Exact,
+}
+
 /// The value in USD of one unit of a currency from a certain time on, for all tenants.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ExchangeRate {
@@ -96,7 +103,7 @@ impl Record for ExchangeRate {
         Some(Lifetime::UntilSuperseded {
             subject: self.currency.to_string(),
             valid_from: self.valid_from,
-            is_kept: false,
+            kept_from_level: limits::FEATURE_LEVEL_TRANSPARENCY,
         })
     }
 }

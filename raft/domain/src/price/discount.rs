@@ -5,13 +5,13 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 
 use crate::ids::{DiscountId, TenantId};
-use crate::limits::{DECIMAL_SCALE_MAX, DISCOUNTS_PER_TENANT_MAX, TIERS_MAX, UNITS_MAX};
+use crate::limits::{self, DECIMAL_SCALE_MAX, TIERS_MAX, UNITS_MAX};
 use crate::lookup::Lifetime;
 use crate::model::{KindGroup, KindInfo, ReplayImpact};
 use crate::money::{Exact, Overflow, Wide};
 use crate::price::tier::{pieces, reachable};
-use crate::price::validation::ensure;
-use crate::price::{Amounts, Meter, Problem, ValidationError};
+use crate::price::validation::{check_end, check_text, ensure};
+use crate::price::{Amounts, Dated as _, Meter, Problem, ValidationError, Validity};
 use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -50,20 +50,40 @@ pub enum DiscountKind {
     Commitment(CommitmentDiscount),
 }
 
-/// A discount. From `valid_from` on it replaces the tenant's older discounts of the same kind. A factor of 1 ends them.
+/// A discount. From `valid_from` on it replaces the tenant's older discounts of the same kind and provider.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Discount {
     pub id: DiscountId,
     /// The tenant whose calls get it. Discounts of `system` are for tenants without a discount of that kind.
     pub tenant: TenantId,
     pub kind: DiscountKind,
+    /// The provider, or the upstream of tools without a metering, whose calls get it. Empty: all. Feature level 36.
+    pub provider: String,
     pub valid_from: TimestampMs,
+    pub validity: Validity,
     /// Set by `apply`.
     pub version: u64,
 }
 
 impl Discount {
+    pub(super) fn terms(&self) -> impl PartialEq {
+        (&self.kind, &self.provider)
+    }
+
+    pub(super) fn series_name(&self) -> String {
+        let kind = match self.kind {
+            DiscountKind::Cache(_) => "cache",
+            DiscountKind::Volume(_) => "volume",
+            DiscountKind::Commitment(_) => "commitment",
+        };
+        format!("{kind} {}", self.provider).trim_end().to_owned()
+    }
+
     pub fn validate(&self) -> Result<(), ValidationError> {
+        check_end(self.valid_from, self.validity)?;
+        if !self.provider.is_empty() {
+            check_text("provider", &self.provider, limits::NAME_BYTES_MAX)?;
+        }
         match &self.kind {
             DiscountKind::Cache(CacheDiscount { share_above, factor }) => {
                 check_factor(|| "cache.share_above".to_owned(), *share_above)?;
@@ -125,17 +145,19 @@ fn check_factor(field: impl Fn() -> String, factor: Exact) -> Result<(), Validat
     ensure(factor <= Exact::ONE, field, Problem::NotAFactor)
 }
 
-/// Checks the discounts of one tenant together.
-/// Errors: too many discounts, or two of one kind that are valid from the same time.
-pub fn check_discounts(of_one_tenant: &[&Discount]) -> Result<(), ValidationError> {
-    let (count, max) = (of_one_tenant.len(), DISCOUNTS_PER_TENANT_MAX);
+/// Checks a discount together with the others of its tenant.
+/// Errors: more than `max`, or another of its kind and provider that is valid from the same time.
+pub fn check_discounts(
+    new: &Arc<Discount>,
+    others: &[&Arc<Discount>],
+    max: usize,
+) -> Result<(), ValidationError> {
+    let count = others.len() + 1;
     ensure(count <= max, || "discounts".to_owned(), Problem::TooMany { count, max })?;
-    let key = |discount: &&Discount| (std::mem::discriminant(&discount.kind), discount.valid_from);
-    for (position, discount) in of_one_tenant.iter().enumerate() {
-        let again = of_one_tenant.iter().take(position).any(|other| key(other) == key(discount));
-        ensure(!again, || "valid_from".to_owned(), Problem::DiscountOverlap)?;
-    }
-    Ok(())
+    let overlaps = |other: &&Arc<Discount>| {
+        other.valid_from == new.valid_from && !other.is_retained() && other.series() == new.series()
+    };
+    ensure(!others.iter().any(overlaps), || "valid_from".to_owned(), Problem::DiscountOverlap)
 }
 
 /// A discount as it is stored in a hold.
@@ -221,7 +243,7 @@ impl Record for Arc<Discount> {
     const INFO: KindInfo = KindInfo::new("discount", "discount")
         .summary("Reduces token costs by volume, caching or commitment.")
         .listed(KindGroup::Costs, 40)
-        .columns("kind valid_from")
+        .columns("kind provider valid_from valid_until")
         .presets("kind=commitment")
         .impact(ReplayImpact::None);
     /// The discounts of a tenant are checked together.
@@ -232,19 +254,18 @@ impl Record for Arc<Discount> {
             DiscountKind::Cache(_) | DiscountKind::Commitment(_) => 1,
             DiscountKind::Volume(terms) => terms.tiers.len(),
         };
-        sum([texts([self.tenant.as_str(), self.id.as_str()]), terms.saturating_mul(LINE_BYTES)])
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str()]),
+            self.provider.len(),
+            terms.saturating_mul(LINE_BYTES),
+        ])
     }
 
     fn lifetime(&self) -> Option<Lifetime> {
-        let subject = match self.kind {
-            DiscountKind::Cache(_) => "cache",
-            DiscountKind::Volume(_) => "volume",
-            DiscountKind::Commitment(_) => "commitment",
-        };
         Some(Lifetime::UntilSuperseded {
-            subject: subject.to_owned(),
+            subject: self.series_name(),
             valid_from: self.valid_from,
-            is_kept: true,
+            kept_from_level: limits::FEATURE_LEVEL_KEPT_PRICES,
         })
     }
 }
@@ -256,7 +277,15 @@ mod tests {
 
     fn discount(id: &str, kind: DiscountKind) -> Discount {
         let id = DiscountId::new(id).unwrap();
-        Discount { id, tenant: acme(), kind, valid_from: TimestampMs(0), version: 1 }
+        Discount {
+            id,
+            tenant: acme(),
+            kind,
+            valid_from: TimestampMs(0),
+            version: 1,
+            provider: String::new(),
+            validity: Default::default(),
+        }
     }
 
     fn fault(kind: DiscountKind) -> Option<(String, Problem)> {
@@ -315,7 +344,7 @@ mod tests {
 
     #[test]
     fn discounts_per_tenant_max() {
-        let max = DISCOUNTS_PER_TENANT_MAX;
+        let max = limits::DISCOUNTS_PER_TENANT_MAX;
         let all = |count: usize| -> Vec<Discount> {
             let one = |n| Discount {
                 valid_from: TimestampMs(n),
@@ -323,7 +352,10 @@ mod tests {
             };
             (0..count as u64).map(one).collect()
         };
-        let problem = |all: Vec<Discount>| check_discounts(&all.iter().collect::<Vec<_>>()).err();
+        let problem = |all: Vec<Discount>| {
+            let all: Vec<_> = all.into_iter().map(Arc::new).collect();
+            check_discounts(&all[0], &all.iter().skip(1).collect::<Vec<_>>(), max).err()
+        };
         assert_eq!(problem(all(max)), None);
         let many = ValidationError::new("discounts", Problem::TooMany { count: max + 1, max });
         assert_eq!(problem(all(max + 1)), Some(many));

@@ -9,8 +9,8 @@ use crate::limits::{NAME_BYTES_MAX, PRICE_LINES_MAX, PRICE_MAX, PRICE_UNIT_MAX, 
 use crate::lookup::Lifetime;
 use crate::model::{Glob, KindGroup, KindInfo, ReplayImpact};
 use crate::money::Exact;
-use crate::price::validation::{check_text, ensure};
-use crate::price::{Currency, Meter, PriceVariant, Problem, TokenLimits, ValidationError};
+use crate::price::validation::{check_end, check_text, ensure};
+use crate::price::{Currency, Meter, PriceVariant, Problem, TokenLimits, ValidationError, Validity};
 use crate::records::{CountBound, LINE_BYTES, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -27,8 +27,8 @@ pub enum PriceSubject {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PriceLine {
     pub meter: Meter,
-    /// The number of units of this meter after which the line applies to the tenant's further units this month. The
-    /// first line has 0.
+    /// The number of this meter's units that the tenant has used this month under the price, after which the line
+    /// applies. The first line has 0.
     pub tier_from: u64,
     /// How many units the price is for: 1,000,000 tokens, 1,000 milliseconds.
     pub unit: u64,
@@ -45,6 +45,9 @@ pub struct PriceEntry {
     pub subject: PriceSubject,
     pub currency: Currency,
     pub valid_from: TimestampMs,
+    pub validity: Validity,
+    /// It comes from a price map. Feature level 36: see [`Self::is_imported`].
+    pub imported: bool,
     /// Set by `apply`.
     pub version: u64,
     /// The lines of one meter are in ascending order of tiers, and all have the same unit.
@@ -65,9 +68,39 @@ impl PriceEntry {
     /// `valid_from`, was set by an administrator: a price that is set without a time is valid from that moment on.
     pub(crate) fn is_presumed(&self) -> bool {
         self.tenant.is_system()
-            && self.id.as_str() == FREE_CALLS
+            && self.id.as_str().split('@').next() == Some(FREE_CALLS)
             && self.valid_from == TimestampMs(0)
             && self.lines.is_empty()
+    }
+
+    /// Whether it yields to prices that somebody set. Below feature level 36 an import left no mark, but gave each price
+    /// the name of its model and a unit of 1.
+    pub fn is_imported(&self) -> bool {
+        let PriceSubject::Model { provider, model } = &self.subject else { return false };
+        let has_name = || {
+            let rest = self.id.as_str().strip_prefix(provider.as_str()).and_then(|id| id.strip_prefix('/'));
+            rest.and_then(|rest| rest.strip_prefix(model.as_str()))
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('@'))
+        };
+        let is_plain = || self.lines.iter().all(|line| line.unit == 1 && line.tier_from == 0);
+        self.imported
+            || (self.validity.is_dated.is_none()
+                && self.currency == Currency::USD
+                && self.free.is_empty()
+                && has_name()
+                && is_plain())
+    }
+
+    pub(super) fn terms(&self) -> impl PartialEq {
+        (&self.subject, self.currency, &self.lines, &self.free, &self.variants, self.token_limits)
+    }
+
+    pub(super) fn series_name(&self) -> String {
+        series_name(&self.subject)
+    }
+
+    pub fn has_tiers(&self) -> bool {
+        self.lines.iter().any(|line| line.tier_from > 0)
     }
 
     /// Checks the entry. `has_rate` returns whether a currency other than USD has an exchange rate.
@@ -77,6 +110,7 @@ impl PriceEntry {
             check_text("subject.provider", provider, NAME_BYTES_MAX)?;
             check_text("subject.model", model, NAME_BYTES_MAX)?;
         }
+        check_end(self.valid_from, self.validity)?;
         let currency = self.currency;
         let known = currency == Currency::USD || has_rate(currency);
         ensure(known, || "currency".to_owned(), Problem::UnknownCurrency { currency })?;
@@ -180,7 +214,7 @@ impl Record for Arc<PriceEntry> {
         Some(Lifetime::UntilSuperseded {
             subject: series_name(&self.subject),
             valid_from: self.valid_from,
-            is_kept: true,
+            kept_from_level: limits::FEATURE_LEVEL_KEPT_PRICES,
         })
     }
 }

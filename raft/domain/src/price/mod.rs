@@ -7,8 +7,9 @@
 //! reduces the cost by a factor. Records are checked once, when they are written; `validation.rs` lists what can be wrong
 //! with them.
 //!
-//! **Pricing one call.** The price book (`book.rs`) finds what applies to the call at that moment: the tenant's own
-//! records before those of `system`, the most exact pattern, the newest valid record. From these it makes a quote
+//! **Pricing one call.** The price book (`book.rs`) finds what applies to the call at that moment: prices that somebody
+//! set before imported ones, the tenant's own records before those of `system`, the most exact pattern, the newest valid
+//! record (`history.rs`). From these it makes a quote
 //! (`quote.rs`): prices with their versions, the exchange rate, the discounts, the month's usage so far, the bounds.
 //! The quote is complete and travels with the hold, so a later change of a price does not affect a call in progress.
 //! `Quote::hold` is the cost of the bounds, `usage.rs` reads the usage from the response, and `Quote::cost` is its cost
@@ -17,9 +18,9 @@
 //! **Model API requests** have no metering. They bring their own bounds (`model_call.rs`), and their size and service
 //! select among the variants of the model's price (`variant.rs`, `model_rate.rs`).
 //!
-//! **Tiers are marginal.** A tier counts the units of its own meter that the tenant used this month before the call;
-//! the units of a call that crosses a tier are split there. A volume discount counts all tokens of the month the same
-//! way, and its factor for the call is the mean over the call's tokens.
+//! **Tiers are marginal.** A tier counts the units of its own meter that the tenant used this month under
+//! that price; the units of a call that crosses a tier are split there. A volume discount counts the month's tokens the
+//! same way, and its factor for the call is the mean over the call's tokens.
 //!
 //! **Rounding.** A cost line covers all units of one meter in one call. Units by tier x price x exchange rate x
 //! discounts is an exact fraction, which is rounded up to a pico-USD once. Sums are exact. Rounding half to even and
@@ -35,6 +36,7 @@ mod cost;
 mod currency;
 mod discount;
 mod entry;
+mod history;
 mod meter;
 mod metering;
 mod model_call;
@@ -56,12 +58,13 @@ mod variant;
 
 pub use book::{PriceBook, QuoteRequest};
 pub use cost::{CostError, CostLine, Costed};
-pub use currency::{Currency, CurrencyError, ExchangeRate};
+pub use currency::{Currency, CurrencyError, Exchange, ExchangeRate};
 pub use discount::{
     CacheDiscount, CommitmentDiscount, Discount, DiscountKind, Discounts, HeldDiscount, VolumeDiscount,
     VolumeTier, check_discounts,
 };
 pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject, series_name};
+pub use history::{Dated, Validity, version_at};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
 pub use model_call::{ModelBounds, ModelPricing, ModelSettlement};

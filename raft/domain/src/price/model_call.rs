@@ -1,11 +1,12 @@
 //! Quotes a model API request: for its bounds before it is sent, and for its reported usage afterwards.
 //! Only the model's price applies, never that of a tool pattern.
 
-use crate::cost::Cost;
+use std::sync::Arc;
+
+use crate::cost::{Cost, UsedBefore};
 use crate::ids::TenantId;
 use crate::price::model_rate::Rate;
 use crate::price::names::split_release;
-use crate::price::quote::in_usd;
 use crate::price::variant::Selector;
 use crate::price::{
     Amounts, Meter, PriceBook, PriceEntry, Quote, QuoteError, QuoteLine, QuoteRate, ServiceMode,
@@ -60,7 +61,7 @@ pub struct ModelPricing<'a> {
     pub provider: &'a str,
     pub model: &'a str,
     /// What the tenant used this month before the request.
-    pub used_before: &'a Amounts,
+    pub used_before: &'a UsedBefore,
     /// The time of admission.
     pub at: TimestampMs,
 }
@@ -82,7 +83,7 @@ impl PriceBook {
         provider: &str,
         model: &str,
         at: TimestampMs,
-    ) -> Option<&PriceEntry> {
+    ) -> Option<&Arc<PriceEntry>> {
         self.own_first(tenant, |own| {
             own.model(provider, model, at).or_else(|| own.model(provider, split_release(model).0, at))
         })
@@ -159,7 +160,7 @@ impl PriceBook {
 struct Prices<'a> {
     book: &'a PriceBook,
     of: ModelPricing<'a>,
-    entry: Option<&'a PriceEntry>,
+    entry: Option<&'a Arc<PriceEntry>>,
 }
 
 impl<'a> Prices<'a> {
@@ -169,7 +170,7 @@ impl<'a> Prices<'a> {
 
     /// Input always has a line, so that every record names its price. What the gateway counts needs no price.
     fn has_line(&self, meter: Meter, units: Option<u64>) -> bool {
-        let is_charged = |entry: &PriceEntry| {
+        let is_charged = |entry: &Arc<PriceEntry>| {
             let of_variants = entry.variants.iter().flat_map(|variant| &variant.lines);
             entry.lines.iter().chain(of_variants).any(|line| line.meter == meter)
         };
@@ -178,7 +179,8 @@ impl<'a> Prices<'a> {
     }
 
     fn rate(&self, meter: Meter, request: Selector<'_>) -> Option<Rate> {
-        self.entry?.rate_for(meter, request, self.of.used_before.get(meter).unwrap_or(0))
+        let entry = self.entry?;
+        self.of.used_before.rate(entry, meter, |used| entry.rate_for(meter, request, used))
     }
 
     /// Returns the first of the dearest meters; `None` if any rate is unknown.
@@ -206,15 +208,15 @@ impl<'a> Prices<'a> {
 
     fn in_usd(&self, meter: Meter, rate: Option<Rate>) -> Result<QuoteRate, QuoteError> {
         let (entry, rate) = self.entry.zip(rate).ok_or(QuoteError::NoPrice { meter })?;
-        in_usd(entry, rate, |currency| self.book.rate(currency, self.of.at))
+        self.book.in_usd(entry, rate, self.of.at)
     }
 
     fn quote(&self, mut lines: Vec<QuoteLine>) -> Quote {
         lines.sort_by_key(|line| line.meter);
         Quote {
             lines,
-            discounts: self.book.discounts(self.of.tenant, self.of.at),
-            used_before: *self.of.used_before,
+            discounts: self.book.discounts(self.of.tenant, self.of.provider, self.of.used_before, self.of.at),
+            used_before: self.of.used_before.all,
         }
     }
 }

@@ -26,13 +26,13 @@ impl PriceBook {
         let service = settled.service.names();
         for line in settled.quote.lines.iter_mut().filter(|line| line.meter.is_token()) {
             let (meter, mut left) = (line.meter, line.bound.unwrap_or(0));
-            let before = of.used_before.get(meter).unwrap_or(0);
+            let before = of.used_before.all.get(meter).unwrap_or(0);
             let parts = iterations.iter().enumerate().map(|(position, used)| {
                 let is_last = position + 1 == iterations.len();
                 let units = if is_last { left } else { used.get(meter).unwrap_or(0).min(left) };
                 left -= units;
                 let request = Selector { input_tokens: used.input_tokens().ok()?, service };
-                Some((units, entry.rate_for(meter, request, before)?))
+                Some((units, of.used_before.rate(entry, meter, |used| entry.rate_for(meter, request, used))?))
             });
             let joined = parts.collect::<Option<Vec<_>>>().and_then(|parts| join(before, parts));
             if let Some((rate, joined)) = line.rate.as_mut().zip(joined) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::num::NonZeroU64;
 
+use crate::cost::UsedBefore;
 use crate::limits::DECIMAL_SCALE_MAX;
 use crate::money::{Exact, Wide};
 use crate::price::tier::reachable;
@@ -54,6 +55,24 @@ impl Rate {
     pub(super) fn rank(&self) -> Option<Wide> {
         let price = self.highest_price()?.scaled_to(2 * DECIMAL_SCALE_MAX).ok()?;
         price.div_ceil(NonZeroU64::new(self.unit)?).ok()
+    }
+}
+
+impl UsedBefore {
+    /// Returns the rate that `find` returns for the units that were used under the price. A quote counts all of the
+    /// tenant's units, so the tiers move by those that were used under other prices.
+    pub(super) fn rate(
+        &self,
+        entry: &PriceEntry,
+        meter: Meter,
+        find: impl FnOnce(u64) -> Option<Rate>,
+    ) -> Option<Rate> {
+        let all = self.all.get(meter).unwrap_or(0);
+        let own =
+            if entry.has_tiers() { self.within(entry.series_name()).get(meter).unwrap_or(0) } else { all };
+        let mut rate = find(own)?;
+        rate.steps.iter_mut().for_each(|step| step.from = step.from.saturating_add(all.saturating_sub(own)));
+        Some(rate)
     }
 }
 

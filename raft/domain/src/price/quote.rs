@@ -1,9 +1,12 @@
 //! The price of one call, which is fixed before it is sent and stored in its hold.
 
+use std::sync::Arc;
+
+use crate::cost::UsedBefore;
 use crate::ids::PriceId;
 use crate::money::Exact;
 use crate::price::model_rate::Rate;
-use crate::price::{Amounts, Currency, Discounts, ExchangeRate, Meter, Metering, PriceEntry, UsageSource};
+use crate::price::{Amounts, Currency, Discounts, Exchange, Meter, Metering, PriceEntry, UsageSource};
 
 /// The price of one call. It is complete: with the usage it gives the cost.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -35,6 +38,14 @@ pub struct QuoteRate {
     pub usd_per_unit: Exact,
     /// 0 for USD.
     pub exchange_version: u64,
+    /// `None` for USD, and below feature level 36.
+    pub currency: Option<Currency>,
+}
+
+impl QuoteRate {
+    pub fn exchange(&self) -> Option<Exchange> {
+        Some(Exchange { currency: self.currency?, usd_per_unit: self.usd_per_unit })
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,10 +86,10 @@ impl QuoteError {
 /// The records that the price book found for one call.
 pub(super) struct ApplicableRecords<'a> {
     pub metering: Option<&'a Metering>,
-    pub tool: Option<&'a PriceEntry>,
-    pub model: Option<&'a PriceEntry>,
+    pub tool: Option<&'a Arc<PriceEntry>>,
+    pub model: Option<&'a Arc<PriceEntry>>,
     pub discounts: Discounts,
-    pub used_before: Amounts,
+    pub used_before: &'a UsedBefore,
     pub raised: Amounts,
 }
 
@@ -89,9 +100,9 @@ impl Quote {
     /// The meters of a call are those that its metering reads, those that the tool's own price names, and those that
     /// the gateway counts and the model's price names. If `hard` is true, each must have a price and a bound, and there
     /// must be at least one. Otherwise a meter without a price costs nothing, and one without a bound holds nothing.
-    pub(super) fn resolve<'r>(
+    pub(super) fn resolve(
         found: ApplicableRecords<'_>,
-        rate_of: impl Fn(Currency) -> Option<&'r ExchangeRate>,
+        in_usd: impl Fn(&Arc<PriceEntry>, Rate) -> Result<QuoteRate, QuoteError>,
         hard: bool,
     ) -> Result<Self, QuoteError> {
         let mut lines = Vec::new();
@@ -99,8 +110,9 @@ impl Quote {
             let rate = match found.price(meter) {
                 None => Err(QuoteError::NoPrice { meter }),
                 Some(entry) => {
-                    let rate = Rate::of(&entry.lines, meter, found.used_before.get(meter).unwrap_or(0));
-                    in_usd(entry, rate.unwrap_or(Rate::FREE), &rate_of)
+                    let rate =
+                        found.used_before.rate(entry, meter, |used| Rate::of(&entry.lines, meter, used));
+                    in_usd(entry, rate.unwrap_or(Rate::FREE))
                 }
             };
             let bound = found.bound(meter);
@@ -114,7 +126,7 @@ impl Quote {
         if hard && lines.is_empty() {
             return Err(QuoteError::NoPrice { meter: Meter::Call });
         }
-        Ok(Self { lines, discounts: found.discounts, used_before: found.used_before })
+        Ok(Self { lines, discounts: found.discounts, used_before: found.used_before.all })
     }
 
     /// Returns the bounds of the call's usage, where there are any.
@@ -125,8 +137,8 @@ impl Quote {
 }
 
 impl ApplicableRecords<'_> {
-    fn price(&self, meter: Meter) -> Option<&PriceEntry> {
-        let of = |entry: &Option<&PriceEntry>| entry.is_some_and(|entry| entry.prices(meter));
+    fn price(&self, meter: Meter) -> Option<&Arc<PriceEntry>> {
+        let of = |entry: &Option<&Arc<PriceEntry>>| entry.is_some_and(|entry| entry.prices(meter));
         let tool = self.tool.filter(|_| of(&self.tool));
         let model = self.model.filter(|_| of(&self.model));
         // The presumed price of free calls yields to any price that an administrator set.
@@ -154,27 +166,4 @@ impl ApplicableRecords<'_> {
             declared.or(self.raised.get(meter).filter(|_| meter == Meter::UncachedInput && counted));
         declared.map(|bound| bound.max(self.raised.get(meter).unwrap_or(0)))
     }
-}
-
-/// Adds the exchange rate and the versions to a rate of `entry`.
-pub(super) fn in_usd<'r>(
-    entry: &PriceEntry,
-    Rate { unit, steps }: Rate,
-    rate_of: impl Fn(Currency) -> Option<&'r ExchangeRate>,
-) -> Result<QuoteRate, QuoteError> {
-    let currency = entry.currency;
-    let (usd_per_unit, exchange_version) = if currency == Currency::USD {
-        (Exact::ONE, 0)
-    } else {
-        let rate = rate_of(currency).ok_or(QuoteError::NoRate { currency })?;
-        (rate.usd_per_unit, rate.version)
-    };
-    Ok(QuoteRate {
-        price: entry.id.clone(),
-        price_version: entry.version,
-        unit,
-        steps,
-        usd_per_unit,
-        exchange_version,
-    })
 }

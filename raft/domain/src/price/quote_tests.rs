@@ -30,7 +30,7 @@ fn bounds() -> Amounts {
 }
 
 fn resolve(book: &PriceBook, tool: &str, hard: bool) -> Result<Quote, QuoteError> {
-    let (tenant, used_before) = (&acme(), &Amounts::default());
+    let (tenant, used_before) = (&acme(), &Amounts::default().into());
     book.quote(&QuoteRequest {
         tenant,
         tool,
@@ -174,6 +174,7 @@ fn plain_rate(unit: u64, steps: Vec<(u64, Exact)>) -> QuoteRate {
         steps: steps.into_iter().map(|(from, price)| Step { from, price }).collect(),
         usd_per_unit: Exact::ONE,
         exchange_version: 0,
+        currency: None,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Quotes a call again from its cost record. Its metering may have changed since, so the record says what was used.
 
 use crate::activity::ItemKind;
-use crate::cost::Cost;
+use crate::cost::{Cost, UsedBefore};
 use crate::ids::{MeteringId, TenantId};
 use crate::model::{Glob, Tags};
 use crate::price::quote::ApplicableRecords;
@@ -15,7 +15,7 @@ impl PriceBook {
         &self,
         tenant: &TenantId,
         cost: &Cost,
-        used_before: &Amounts,
+        used_before: &UsedBefore,
         at: TimestampMs,
     ) -> Option<(Quote, Option<(String, String)>)> {
         if cost.kind == ItemKind::Model {
@@ -41,7 +41,8 @@ impl PriceBook {
         let price_of =
             |provider: &str, model: &str| self.own_first(tenant, |own| own.model(provider, model, at));
         let serving = |metering: &Metering| {
-            let held = Quote { lines: Vec::new(), discounts: Default::default(), used_before: *used_before };
+            let held =
+                Quote { lines: Vec::new(), discounts: Default::default(), used_before: used_before.all };
             let found = self.serving_quote(&request, metering, &held, &cost.model_answered).ok()?;
             let price = price_of(&found.provider, &found.model)?;
             Some((price, (found.provider, found.model)))
@@ -51,15 +52,16 @@ impl PriceBook {
         } else {
             serving(&recorded).or_else(|| serving(self.metering(tenant, &cost.item)?.as_ref())).unzip()
         };
+        let provider = name.as_ref().map_or(cost.billed_by(), |name: &(String, String)| &name.0);
         let found = ApplicableRecords {
             metering: Some(&recorded),
-            tool: self.own_first(tenant, |own| own.tool(&cost.item, at, Glob::prices)),
+            tool: self.tool_price(tenant, &cost.item, at),
             model,
-            discounts: self.discounts(tenant, at),
-            used_before: *used_before,
+            discounts: self.discounts(tenant, provider, used_before, at),
+            used_before,
             raised: *raised,
         };
-        let quote = Quote::resolve(found, |currency| self.rate(currency, at), false).ok()?;
+        let quote = Quote::resolve(found, |entry, rate| self.in_usd(entry, rate, at), false).ok()?;
         Some((quote, name.filter(|name: &(String, String)| name.0 != cost.provider || name.1 != cost.model)))
     }
 }

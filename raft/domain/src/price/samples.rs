@@ -42,6 +42,8 @@ pub(super) fn entry(id: &str, subject: PriceSubject, lines: &[PriceLine]) -> Pri
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     }
 }
 

@@ -4,7 +4,6 @@ use crate::model::{Glob, PROVIDER_TOOL_PREFIX};
 use crate::money::{Exact, PICO_PLACES};
 use crate::price::discount::Multiplier;
 use crate::price::model_rate::Rate;
-use crate::price::quote::in_usd;
 use crate::price::{Meter, ModelPricing, PriceBook, Quote, QuoteLine, QuoteRate, Step};
 
 /// Tools that cost only the tokens and searches that an answer reports.
@@ -30,8 +29,9 @@ impl PriceBook {
                 continue;
             }
             let rate = entry.filter(|entry| entry.prices(Meter::Call)).and_then(|entry| {
-                let rate = Rate::of(&entry.lines, Meter::Call, calls_before(of)).unwrap_or(Rate::FREE);
-                in_usd(entry, rate, |currency| self.rate(currency, of.at)).ok()
+                let rate =
+                    of.used_before.rate(entry, Meter::Call, |used| Rate::of(&entry.lines, Meter::Call, used));
+                self.in_usd(entry, rate.unwrap_or(Rate::FREE), of.at).ok()
             });
             match rate {
                 Some(rate) if rate.steps.is_empty() => {}
@@ -68,12 +68,18 @@ impl ToolFees {
             pico_usd = pico_usd.checked_add(rate.cost(before, 1, Multiplier::ONE).ok()?.0.unsigned_abs())?;
         }
         let steps = vec![Step { from: 0, price: Exact::from_parts(pico_usd, PICO_PLACES).ok()? }];
-        Some(QuoteRate { unit: 1, steps, usd_per_unit: Exact::ONE, ..self.rates.first()?.clone() })
+        Some(QuoteRate {
+            unit: 1,
+            steps,
+            usd_per_unit: Exact::ONE,
+            currency: None,
+            ..self.rates.first()?.clone()
+        })
     }
 }
 
 fn calls_before(of: &ModelPricing<'_>) -> u64 {
-    of.used_before.get(Meter::Call).unwrap_or(0)
+    of.used_before.all.get(Meter::Call).unwrap_or(0)
 }
 
 /// A pattern such as `*` is meant for MCP tools.

@@ -2,7 +2,8 @@
 
 use crate::ids::PriceId;
 use crate::money::ExactError;
-use crate::price::{Currency, Meter};
+use crate::price::{Currency, Meter, Validity};
+use crate::time::TimestampMs;
 
 /// A field and its problem, which become a `Rejection::Invalid`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -53,6 +54,8 @@ pub enum Problem {
     Overlap { other: PriceId },
     #[error("is that of another discount of the same kind too")]
     DiscountOverlap,
+    #[error("is not after the start")]
+    EndsBeforeStart,
     #[error("is not a factor from 0 to 1")]
     NotAFactor,
     #[error("is no JSON pointer: it starts with / and writes ~ as ~0")]
@@ -90,6 +93,14 @@ pub(super) fn check_text(field: &str, text: &str, max: usize) -> Result<(), Vali
         _ => return Ok(()),
     };
     Err(ValidationError::new(field, problem))
+}
+
+pub(super) fn check_end(from: TimestampMs, validity: Validity) -> Result<(), ValidationError> {
+    ensure(
+        validity.until.is_none_or(|until| from < until),
+        || "valid_until".to_owned(),
+        Problem::EndsBeforeStart,
+    )
 }
 
 pub(super) fn ensure(

@@ -69,9 +69,10 @@ impl State {
             .chain(records(Table::Meterings))
             .chain(records(Table::Discounts))
             .chain(records(Table::Rates))
-            .chain(self.month_usage.iter().map(|((tenant, month), used)| RowValue::MonthUsage {
+            .chain(self.month_usage.0.iter().map(|((tenant, month, scope), used)| RowValue::MonthUsage {
                 tenant: tenant.clone(),
                 month: *month,
+                scope: scope.clone(),
                 used: *used,
             }))
             .chain(self.corrected.iter().map(|((tenant, record, part), posted_at)| RowValue::Corrected {
@@ -178,8 +179,8 @@ impl State {
                 RowValue::Settled { node, at } => {
                     state.ledger.settled_through.insert(node, at);
                 }
-                RowValue::MonthUsage { tenant, month, used } => {
-                    state.month_usage.0.insert((tenant, month), used);
+                RowValue::MonthUsage { tenant, month, scope, used } => {
+                    state.month_usage.0.insert((tenant, month, scope), used);
                 }
                 RowValue::Raised { tenant, metering, bounds } => {
                     state.raised.insert((tenant, metering), bounds);

@@ -239,7 +239,15 @@ fn cost_command(dice: &mut Dice<'_>, tenant_name: &str, if_revision: Option<u64>
                 }),
             };
             let id = DiscountId::new(id).unwrap();
-            let discount = Discount { id, tenant, kind, valid_from, version: 0 };
+            let discount = Discount {
+                id,
+                tenant,
+                kind,
+                valid_from,
+                version: 0,
+                provider: String::new(),
+                validity: Default::default(),
+            };
             Command::Record(RecordCommand::PutDiscount { discount: Box::new(discount), if_revision })
         }
         7 => {

@@ -70,7 +70,7 @@ fn with_book<T>(entry: &PriceEntry, run: impl FnOnce(&PriceBook, &ModelPricing<'
         free: vec![UncachedInput, Output],
         ..price("acme", "all", "*", Call, "9")
     }));
-    let (tenant, used_before) = (&tenant_id("acme"), &Amounts::default());
+    let (tenant, used_before) = (&tenant_id("acme"), &Amounts::default().into());
     run(
         &book,
         &ModelPricing {

@@ -37,6 +37,8 @@ pub fn price(tenant: &str, id: &str, tools: &str, meter: Meter, text: &str) -> P
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     }
 }
 
@@ -67,7 +69,15 @@ fn put_metering(metering: Metering) -> Command {
 fn discount(id: &str, factor: &str, valid_from: u64) -> Command {
     let kind = DiscountKind::Commitment(CommitmentDiscount { factor: exact(factor) });
     let (id, tenant) = (DiscountId::new(id).unwrap(), tenant_id("acme"));
-    let discount = Discount { id, tenant, kind, valid_from: TimestampMs(valid_from), version: 0 };
+    let discount = Discount {
+        id,
+        tenant,
+        kind,
+        valid_from: TimestampMs(valid_from),
+        version: 0,
+        provider: String::new(),
+        validity: Default::default(),
+    };
     Command::Record(RecordCommand::PutDiscount { discount: Box::new(discount), if_revision: None })
 }
 
@@ -92,7 +102,7 @@ fn calls_are_free_until_priced() {
         book.quote(&QuoteRequest {
             tenant: &acme,
             tool: "files__read",
-            used_before: &nothing,
+            used_before: &nothing.into(),
             raised: &nothing,
             at: world.state.log_time,
             hard: true,
@@ -130,7 +140,7 @@ fn model_price_per_call_overrides_only_the_presumed_price() {
         let request = QuoteRequest {
             tenant: &acme,
             tool,
-            used_before: &nothing,
+            used_before: &nothing.into(),
             raised: &nothing,
             at: world.state.log_time,
             hard: false,
@@ -284,6 +294,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
             price_version: 3,
             exchange_version: 0,
             pico_usd: PicoUsd(pico_usd),
+            exchange: None,
         }],
         discounts: Vec::new(),
         tags: Default::default(),
@@ -387,7 +398,7 @@ fn settled_call_leaves_one_cost_record() {
     let event = world.events.last().unwrap();
     assert_eq!((record.audit_index, record.log_time), (world.state.chain.index, event.log_time));
     assert_eq!(record.cost.unwrap().total().unwrap(), PicoUsd(70));
-    assert_eq!(world.state.month_usage.of(&tenant_id("acme"), MONTH).get(Meter::Output), Some(7));
+    assert_eq!(world.state.month_usage.of(&tenant_id("acme"), MONTH).all.get(Meter::Output), Some(7));
     // A call without a cost leaves no record.
     journal.post(&mut world, vec![completion(2, vec![], None)]);
     assert_eq!(world.costs.len(), 1);
@@ -430,7 +441,7 @@ fn usage_above_the_bound_raises_the_next_hold() {
         let request = QuoteRequest {
             tenant: &tenant_id("acme"),
             tool: "files__read",
-            used_before: &Amounts::default(),
+            used_before: &Amounts::default().into(),
             raised: &raised.copied().unwrap_or_default(),
             at: world.state.log_time,
             hard: true,

@@ -153,7 +153,16 @@ fn price_from(id: &str, valid_from: TimestampMs) -> AnyRecord {
 fn discount_from(id: &str, valid_from: TimestampMs) -> AnyRecord {
     let kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
     let id = DiscountId::new(id).unwrap();
-    Arc::new(Discount { id, tenant: tenant_id("acme"), kind, valid_from, version: 0 }).into()
+    Arc::new(Discount {
+        id,
+        tenant: tenant_id("acme"),
+        kind,
+        valid_from,
+        version: 0,
+        provider: String::new(),
+        validity: Default::default(),
+    })
+    .into()
 }
 
 type Series = fn(&str, TimestampMs) -> AnyRecord;
@@ -173,13 +182,24 @@ fn superseded_prices_and_discounts_are_kept_but_exchange_rates_are_not() {
 }
 
 #[test]
+fn discounts_with_a_history_have_a_higher_bound() {
+    let mut world = at_level(only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY);
+    let discount = |number: usize| put(discount_from(&format!("d{number}"), TimestampMs(number as u64)));
+    for number in 0..only1mcp_domain::limits::DISCOUNTS_PER_TENANT_MAX {
+        world.must(discount(number));
+    }
+    world.refused(discount(usize::MAX >> 32));
+}
+
+#[test]
 fn superseded_discounts_make_room_from_half_of_the_limit_on() {
+    let bound = discounts_per_tenant_max(FEATURE_LEVEL_KEPT_PRICES);
     let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
     let add = |world: &mut World, number: usize| {
         pass_ms(world, 1);
         put(discount_from(&format!("d{number}"), TimestampMs(world.now_ms)))
     };
-    for number in 0..DISCOUNTS_PER_TENANT_MAX {
+    for number in 0..bound {
         let command = add(&mut world, number);
         world.must(command);
         assert_eq!(world.state.discounts.len(), number + 1, "none has been superseded for 30 days");
@@ -188,15 +208,15 @@ fn superseded_discounts_make_room_from_half_of_the_limit_on() {
     world.refused(command.clone());
     pass_ms(&mut world, ENDED_RECORD_AGE_MS);
     world.must(command);
-    assert_eq!(world.state.discounts.len(), DISCOUNTS_PER_TENANT_MAX);
+    assert_eq!(world.state.discounts.len(), bound);
     assert!(!has(&world, &discount_from("d0", END)) && has(&world, &discount_from("d1", END)));
 
     let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
-    for number in 0..2 * DISCOUNTS_PER_TENANT_MAX {
+    for number in 0..2 * bound {
         let command = add(&mut world, number);
         world.must(command);
         pass_ms(&mut world, ENDED_RECORD_AGE_MS);
-        assert_eq!(world.state.discounts.len(), (number + 1).min(DISCOUNTS_PER_TENANT_MAX / 2));
+        assert_eq!(world.state.discounts.len(), (number + 1).min(bound / 2));
     }
     world.assert_mirrored();
 }

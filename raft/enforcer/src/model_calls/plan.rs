@@ -276,6 +276,7 @@ fn price(
         provider: provider.to_owned(),
         model: model.to_owned(),
         at,
+        used_before: used_before.clone(),
         service: request.bounds.usage.service,
         held: request.quote.hold_for_any_split()?,
         tokens_expected: request.bounds.input_expected.map(|input| input.saturating_add(answers)),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_cluster::{HeldLimits, Remainder, ReportedUsage};
 use only1mcp_domain::activity::ModelReport;
 use only1mcp_domain::cost::Cost;
+use only1mcp_domain::cost::UsedBefore;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::Charge;
@@ -20,6 +21,7 @@ pub(crate) struct ModelPrice {
     pub(super) provider: String,
     pub(super) model: String,
     pub(super) at: TimestampMs,
+    pub(super) used_before: UsedBefore,
     /// As requested, and after settlement as served.
     pub(super) service: ServiceMode,
     pub(super) held: PicoUsd,
@@ -58,8 +60,8 @@ impl ModelPrice {
         if let Some(held) = self.estimated_input_max.filter(|_| used.estimated) {
             cap_input(&mut used.amounts, held);
         }
-        let (provider, model, used_before) = (self.provider.as_str(), self.model.as_str(), quote.used_before);
-        let pricing = ModelPricing { tenant, provider, model, used_before: &used_before, at: self.at };
+        let (provider, model, used_before) = (self.provider.as_str(), self.model.as_str(), &self.used_before);
+        let pricing = ModelPricing { tenant, provider, model, used_before, at: self.at };
         let served = used.service.take().unwrap_or_default();
         let mut settled = self.book.model_settlement(&pricing, quote, &used.amounts, &self.service, &served);
         self.is_composite |= self.book.price_iterations(&pricing, &mut settled, &used.iterations);

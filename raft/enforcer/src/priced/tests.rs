@@ -34,6 +34,8 @@ fn price(lines: &[(Meter, &str)], free: Vec<Meter>) -> Arc<PriceEntry> {
         free,
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     })
 }
 

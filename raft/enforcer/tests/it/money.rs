@@ -39,6 +39,8 @@ pub fn price(state: &mut State, usd: &str) {
             free: Vec::new(),
             variants: Vec::new(),
             token_limits: Default::default(),
+            imported: false,
+            validity: Default::default(),
         },
     );
 }
@@ -266,6 +268,8 @@ fn free_calls(state: &mut State) {
             free: vec![Meter::Call],
             variants: Vec::new(),
             token_limits: Default::default(),
+            imported: false,
+            validity: Default::default(),
         },
     );
 }

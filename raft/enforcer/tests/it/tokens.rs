@@ -47,6 +47,8 @@ fn price(state: &mut State, meters: &[Meter]) {
         free: Vec::new(),
         variants: Vec::new(),
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     };
     put_price(state, price);
 }

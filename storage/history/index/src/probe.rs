@@ -106,6 +106,12 @@ impl Selector {
         self
     }
 
+    /// Works as [`Self::fields`], but also covers the later events of a call whose admission meets the conditions.
+    pub fn fields_or_admission(mut self, conditions: &BTreeMap<String, String>) -> Self {
+        self.admission_terms.extend(Self::all_tenants().fields(conditions).terms);
+        self
+    }
+
     pub fn fields(self, conditions: &BTreeMap<String, String>) -> Self {
         conditions.iter().fold(self, |selector, (field, patterns)| selector.field(field, patterns))
     }

@@ -74,7 +74,8 @@ pub enum Billed<'a> {
 }
 
 pub(crate) fn is_plain_call(record: &CostRecord) -> bool {
-    record.kind == CostKind::Call && record.corrects.is_none() && record.adjustment.is_none()
+    let is_in_usd = record.cost.iter().flat_map(|cost| &cost.lines).all(|line| line.exchange.is_none());
+    record.kind == CostKind::Call && record.corrects.is_none() && record.adjustment.is_none() && is_in_usd
 }
 
 impl<S: Source> CostHistory<'_, S> {

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::money::PicoUsd;
 
 use crate::accounts;
@@ -39,7 +40,7 @@ impl<'a> Contribution<'a> {
                 limits: vec![limit],
                 tags: cost.into_iter().flat_map(|cost| cost.tags.keys().cloned()).collect(),
                 has_own_basis: record.adjustment.is_some(),
-                corrected_ms: record.corrects.map(|position| round_down(position.at, QUARTER_HOUR_MS).0),
+                corrected_ms: corrected_ms(record),
             };
             amounts.push((class, Sums::of(posting, amount)?));
         }
@@ -78,7 +79,12 @@ impl<'a> Contribution<'a> {
             }
         }
         for (key, sums) in accounts::charges(record) {
-            let class = rows.plain_class();
+            let class = match corrected_ms(record) {
+                None => rows.plain_class(),
+                corrected_ms => {
+                    rows.class(&Class { limits: vec![String::new()], corrected_ms, ..Class::default() })
+                }
+            };
             rows.add_keyed(ACCOUNT_TABLE, class, &key, &sums)?;
         }
         Ok(())
@@ -112,4 +118,8 @@ impl<'a> Contribution<'a> {
         let values = [cost_center, project, upstream, model, self.posting.basis().code(), traits.as_str()];
         rows.add_joint(class, values.into_iter(), sums)
     }
+}
+
+fn corrected_ms(record: &CostRecord) -> Option<u64> {
+    record.corrects.map(|position| round_down(position.at, QUARTER_HOUR_MS).0)
 }

@@ -85,6 +85,8 @@ pub struct CostHistory<'a, S> {
     pub(crate) formed_at: TimestampMs,
     pub(crate) bounds: Bounds,
     pub(crate) cache: Option<&'a ReportCache>,
+    /// Set if corrections count at the time of their calls: the UTC days on which later ones were posted.
+    pub(crate) correction_days: Option<Vec<TimestampMs>>,
     newest: AuditIndex,
 }
 
@@ -104,6 +106,7 @@ impl<'a, S: Source> CostHistory<'a, S> {
                 .map_or(state.log_time, |system| system.value.created_at),
             bounds: Bounds::default(),
             cache: None,
+            correction_days: None,
             newest: state.chain.index,
         }
     }
@@ -120,6 +123,12 @@ impl<'a, S: Source> CostHistory<'a, S> {
     /// Lets reports continue those in `cache`, and adds them to it.
     pub fn with_cache(self, cache: &'a ReportCache) -> Self {
         Self { cache: Some(cache), ..self }
+    }
+
+    /// Returns a history whose reports count a correction at the time of its call. `days` must have the
+    /// [days of the corrections](Self::correction_days) that follow the period of a report.
+    pub fn by_call_date(&self, days: Vec<TimestampMs>) -> Self {
+        Self { correction_days: Some(days), secret: self.secret.clone(), ..*self }
     }
 
     pub fn source(&self) -> &S {
@@ -176,13 +185,12 @@ impl<'a, S: Source> CostHistory<'a, S> {
         Ok(found.filter(|record| CostPosition::of(record) == position))
     }
 
-    /// Finds the record that `record` corrects, and gives it the model that the correction counts under.
+    /// Finds the record that `record` corrects, and gives it the model and the owner that the correction counts under.
     pub async fn original(&self, record: &CostRecord) -> Result<Option<CostRecord>, S::Error> {
         let Some(position) = record.corrects else { return Ok(None) };
         let Some(mut original) = self.find(position).await? else { return Ok(None) };
-        let name = record.adjustment.as_ref().and_then(|adjustment| adjustment.model.clone());
-        if let (Some(cost), Some(name)) = (&mut original.cost, name) {
-            (cost.provider, cost.model) = name;
+        if let (Some(cost), Some(adjustment)) = (&mut original.cost, &record.adjustment) {
+            cost.count_under(adjustment.model.as_ref(), adjustment.owner.as_ref());
         }
         Ok(Some(original))
     }

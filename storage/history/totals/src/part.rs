@@ -21,7 +21,7 @@ use crate::span::round_down;
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-pub(crate) const VERSION: u8 = 5;
+pub(crate) const VERSION: u8 = 6;
 
 /// The sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -305,8 +305,9 @@ impl Part {
     /// Returns the keys and sums of [`ACCOUNT_TABLE`]; `None` if a row is malformed.
     pub(crate) fn accounts(&self) -> Option<Vec<Selected>> {
         let mut selected = Vec::new();
-        self.visit_rows(ACCOUNT_TABLE, "", |_, row| {
-            row.sums().map(|sums| selected.push(Selected { key: row.key.clone(), sums, corrected_ms: None }))
+        self.visit_rows(ACCOUNT_TABLE, "", |class, row| {
+            let (key, corrected_ms) = (row.key.clone(), class.corrected_ms);
+            row.sums().map(|sums| selected.push(Selected { key, sums, corrected_ms }))
         })?;
         Some(selected)
     }

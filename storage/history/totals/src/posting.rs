@@ -1,6 +1,12 @@
 //! How one record counts in a total. For a correction that depends on the record that it corrects.
 
+use std::borrow::Cow;
+
 use only1mcp_domain::cost::{Cost, CostBasis, CostKind, CostRecord};
+use only1mcp_domain::cost::{PricedLine, parts_between, scaled_parts};
+use only1mcp_domain::money::{Overflow, PicoUsd};
+use only1mcp_domain::price::Meter;
+use only1mcp_domain::time::TimestampMs;
 
 #[derive(Clone, Copy)]
 pub struct Posting<'a> {
@@ -13,6 +19,40 @@ impl<'a> Posting<'a> {
     /// Returns the cost of the call that the record is about.
     pub fn call(self) -> Option<&'a Cost> {
         self.original.unwrap_or(self.record).cost.as_deref()
+    }
+
+    /// Returns when the call that the record is about was posted.
+    pub fn call_time(self) -> TimestampMs {
+        // A call is never later than its correction, unless log time was set back.
+        self.record.corrects.map_or(self.record.log_time, |call| call.at.min(self.record.log_time))
+    }
+
+    /// Returns the record's amount by meter and currency. A correction that does not state that is divided like its call.
+    pub fn parts(self) -> Cow<'a, [PricedLine]> {
+        let lines = self.call().map_or(&[][..], |cost| &cost.lines);
+        let (adjustment, amount) =
+            (self.record.adjustment.as_deref(), self.record.amount().unwrap_or_default());
+        let repriced = adjustment.map_or(&[][..], |of| &of.lines);
+        match adjustment {
+            _ if self.record.kind != CostKind::Correction => lines.into(),
+            Some(adjustment) if !adjustment.parts.is_empty() => adjustment.parts.as_slice().into(),
+            _ if repriced.is_empty() => scaled_parts(lines, amount).into(),
+            _ => {
+                let difference = parts_between(lines, repriced);
+                let is_first = difference.iter().map(|part| part.pico_usd.0).sum::<i128>() == amount.0;
+                if is_first { difference } else { scaled_parts(repriced, amount) }.into()
+            }
+        }
+    }
+
+    /// Returns the part of the amount that is for the meters that `counts` accepts.
+    pub fn part(self, counts: impl Fn(Meter) -> bool) -> Result<PicoUsd, Overflow> {
+        let parts = self.parts();
+        parts
+            .iter()
+            .filter(|part| counts(part.meter))
+            .map(|part| part.pico_usd)
+            .try_fold(PicoUsd::ZERO, PicoUsd::checked_add)
     }
 
     /// A refund without an adjustment has the basis of the record that it corrects.

@@ -1,10 +1,12 @@
 //! Adds up the costs of a period: from totals where there are any, and the rest from the records.
 
+use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::{DAY_MS, TimestampMs};
 
 use crate::accounts;
 use crate::breakdown::{Condition, holds, write_key};
+use crate::correction_days::rest_of_days;
 use crate::dimension::{Calendar, Dimension};
 use crate::groups::Groups;
 use crate::history::{CostHistory, Source};
@@ -46,6 +48,10 @@ struct Tally<'a> {
     limit: Option<&'a LimitId>,
     /// The start of the period.
     start: TimestampMs,
+    /// The end of the period, if corrections count at the time of their calls.
+    end_by_call: Option<TimestampMs>,
+    /// Whether the records that are visited now were posted after the period.
+    is_past_end: bool,
     expired_before: TimestampMs,
     report: Report,
     /// One for each dimension.
@@ -69,7 +75,15 @@ impl<S: Source> CostHistory<'_, S> {
         let (start, ended) = (from.max(self.expired_before).max(self.since), to.min(self.now));
         let cache = self.cache.map(|cache| {
             let limit = limit.map(ToString::to_string);
-            (cache, self.report_key(&format!("{} {limit:?} {}", start.0, grouping.describe())))
+            (
+                cache,
+                self.report_key(&format!(
+                    "{} {limit:?} {} {}",
+                    start.0,
+                    grouping.describe(),
+                    self.correction_days.is_some()
+                )),
+            )
         });
         // To continue within a day without hourly totals, the rest of its records would have to be read.
         let earlier = cache.and_then(|(cache, key)| cache.find(key, ended)).filter(|earlier| {
@@ -83,6 +97,8 @@ impl<S: Source> CostHistory<'_, S> {
             grouping,
             limit,
             start,
+            end_by_call: self.correction_days.as_ref().map(|_| to),
+            is_past_end: false,
             expired_before: self.expired_before,
             report: match earlier {
                 Some(earlier) => Report::clone(&earlier.report),
@@ -96,7 +112,13 @@ impl<S: Source> CostHistory<'_, S> {
         }
         // More records may still be posted at the current log time, so these are not cached.
         self.visit_records(&mut tally, first_position(at), first_position(to)).await?;
-        Ok(tally.report)
+        let records = tally.report.records;
+        tally.is_past_end = true;
+        for (from, to) in rest_of_days(self.correction_days.as_deref().unwrap_or_default(), to) {
+            let at = self.visit_ended(&mut tally, from, to.min(self.now), false).await?;
+            self.visit_records(&mut tally, first_position(at), first_position(to)).await?;
+        }
+        Ok(Report { records, ..tally.report })
     }
 }
 
@@ -125,16 +147,23 @@ impl<E: From<TotalsError>> Visitor<E> for Tally<'_> {
             }
             Grouping::Accounts => part.accounts(),
         };
-        let Some(rows) = rows else { return Ok(Visited::Malformed) };
+        let Some(mut rows) = rows else { return Ok(Visited::Malformed) };
         if self.needs_records(&rows) {
             return Ok(Visited::NeedsRecords);
         }
+        rows.retain(|row| self.counts(row.corrected_ms.map(TimestampMs)));
         self.add_rows(rows, part.records, at)?;
         Ok(Visited::Added)
     }
 
     fn record(&mut self, posting: Posting<'_>) -> Result<(), E> {
-        Ok(self.add_record(posting)?)
+        let corrected = posting.record.corrects.map(|_| posting.call_time());
+        if !self.counts(corrected) {
+            return Ok(());
+        }
+        let redated = corrected.filter(|_| self.end_by_call.is_some());
+        let redated = redated.map(|log_time| CostRecord { log_time, ..posting.record.clone() });
+        Ok(self.add_record(Posting { record: redated.as_ref().unwrap_or(posting.record), ..posting })?)
     }
 }
 
@@ -182,10 +211,25 @@ impl<'a> Grouping<'a> {
 }
 
 impl Tally<'_> {
-    /// Whether a row cannot tell if the calls that it corrects are before or after the start of the period.
+    /// Whether a record counts, given the time of the call that it corrects.
+    fn counts(&self, corrected: Option<TimestampMs>) -> bool {
+        self.end_by_call.zip(corrected).map_or(!self.is_past_end, |(end, at)| (self.start..end).contains(&at))
+    }
+
+    /// Whether a row cannot tell if the calls that it corrects are within the period, or in which group.
     fn needs_records(&self, rows: &[Selected]) -> bool {
-        let quarter_hour = round_down(self.start, QUARTER_HOUR_MS);
-        quarter_hour < self.start && rows.iter().any(|row| row.corrected_ms == Some(quarter_hour.0))
+        let is_divided = |at: TimestampMs| {
+            let quarter_hour = round_down(at, QUARTER_HOUR_MS);
+            quarter_hour < at && rows.iter().any(|row| row.corrected_ms == Some(quarter_hour.0))
+        };
+        let is_by_period = matches!(self.grouping, Grouping::Joint { by, .. } if by.iter().any(|by| matches!(by, Dimension::Period { .. })));
+        let is_regrouped = || {
+            is_by_period
+                && rows
+                    .iter()
+                    .any(|row| row.corrected_ms.is_some_and(|ms| self.counts(Some(TimestampMs(ms)))))
+        };
+        is_divided(self.start) || self.end_by_call.is_some_and(|end| is_divided(end) || is_regrouped())
     }
 
     /// `at` is the start of the rows' span.
@@ -200,7 +244,8 @@ impl Tally<'_> {
             if let Grouping::Single(Dimension::Period { zones, zone, kind }) = self.grouping
                 && let Some(calendar) = self.calendars.first_mut()
             {
-                at = TimestampMs(key.parse().map_err(|_| TotalsError::OutsideCalendar)?);
+                let posted_ms = key.parse().map_err(|_| TotalsError::OutsideCalendar)?;
+                at = TimestampMs(corrected_ms.filter(|_| self.end_by_call.is_some()).unwrap_or(posted_ms));
                 key = calendar.key(zones, zone, kind, at)?;
             }
             self.add(&key, sums, at, corrected_ms.map(TimestampMs))?;

@@ -2,7 +2,6 @@
 
 mod connect;
 mod names;
-mod prices;
 mod provider;
 mod setup;
 mod sync;

@@ -15,6 +15,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::model::{ModelPrices, Skip, model_prices, provider, text};
+use super::schedule::timeline;
 
 /// The error of a file that is not a price map.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +35,7 @@ pub struct PriceMap {
 impl PriceMap {
     /// Leaves out what a cluster without model APIs cannot store.
     pub fn keep_base_prices(&mut self) {
-        for Imported { name, entry } in &mut self.entries {
+        for Imported { name, entry, .. } in &mut self.entries {
             entry.token_limits = Default::default();
             if entry.needs_models_level() {
                 self.skipped.push(Skipped {
@@ -55,6 +56,8 @@ impl PriceMap {
 pub struct Imported {
     pub name: FileName,
     pub entry: PriceEntry,
+    /// The prices that follow it, ascending.
+    pub scheduled: Vec<PriceEntry>,
 }
 
 /// A model's name and provider as the file gives them.
@@ -124,6 +127,8 @@ pub enum SkipReason {
     PartlyUnknown,
     #[error("has prices for model APIs, which need feature level 32: import again after the upgrade")]
     FeatureLevel,
+    #[error("is not a list of prices, each with its effective_at")]
+    Schedule,
     #[error("depends on the time of day, which is not supported: skipped")]
     OffPeak,
     #[error("multiplies the price of some calls by a factor: skipped")]
@@ -149,18 +154,28 @@ pub fn parse(text: &str, tenant: &TenantId, valid_from: TimestampMs) -> Result<P
     for (model, raw) in &models.0 {
         let mut name = FileName { provider: None, model: model.clone() };
         let mut fields = Vec::new();
-        let read = read_model(&mut name, raw, &by_name, &mut fields)
-            .and_then(|prices| entry(tenant, valid_from, &name, prices));
+        let read = model_fields(raw, &by_name).and_then(|model| {
+            name.provider = provider(&model);
+            let timeline = timeline(model, valid_from)?.into_iter();
+            let entries =
+                timeline.map(|(from, model)| entry(tenant, from, &name, model_prices(&model, &mut fields)?));
+            let mut scheduled = entries.collect::<Result<Vec<_>, _>>()?;
+            Ok((scheduled.remove(0), scheduled))
+        });
+        let mut seen = BTreeSet::new();
+        fields.retain(|(field, _)| seen.insert(field.clone()));
         let skipped = |(field, reason)| Skipped { name: name.clone(), field, reason };
         map.skipped.extend(fields.into_iter().map(skipped));
         match read {
-            Ok(entry) => match places.get(&entry.id).and_then(|place| map.entries.get_mut(*place)) {
-                None => {
-                    places.insert(entry.id.clone(), map.entries.len());
-                    map.entries.push(Imported { name, entry });
+            Ok((entry, scheduled)) => {
+                match places.get(&entry.id).and_then(|place| map.entries.get_mut(*place)) {
+                    None => {
+                        places.insert(entry.id.clone(), map.entries.len());
+                        map.entries.push(Imported { name, entry, scheduled });
+                    }
+                    Some(known) => map.skipped.extend(one_of_two(known, Imported { name, entry, scheduled })),
                 }
-                Some(known) => map.skipped.extend(one_of_two(known, Imported { name, entry })),
-            },
+            }
             Err(skip) => map.skipped.push(skipped(skip)),
         }
     }
@@ -182,23 +197,12 @@ fn one_of_two(known: &mut Imported, other: Imported) -> Option<Skipped> {
     (!same).then_some(Skipped { name: less.name, field: None, reason })
 }
 
-/// Reads the lines of one model, or of the model that it is an alias of, and sets the provider in `name`.
-fn read_model(
-    name: &mut FileName,
-    raw: &RawValue,
-    by_name: &BTreeMap<&str, &RawValue>,
-    skipped: &mut Vec<Skip>,
-) -> Result<ModelPrices, Skip> {
+/// Returns the fields of one model, or of the model that it is an alias of.
+fn model_fields<'t>(raw: &'t RawValue, by_name: &BTreeMap<&str, &'t RawValue>) -> Result<Members<'t>, Skip> {
     let fields: Members<'_> = serde_json::from_str(raw.get()).map_err(|_| (None, SkipReason::NotAnObject))?;
-    let fields = match text(&fields, "alias_of") {
-        None => fields,
-        Some(target) => {
-            let found = by_name.get(target.as_str()).and_then(|raw| serde_json::from_str(raw.get()).ok());
-            found.ok_or((None, SkipReason::NoTarget { target }))?
-        }
-    };
-    name.provider = provider(&fields);
-    model_prices(&fields, skipped)
+    let Some(target) = text(&fields, "alias_of") else { return Ok(fields) };
+    let found = by_name.get(target.as_str()).and_then(|raw| serde_json::from_str(raw.get()).ok());
+    found.ok_or((None, SkipReason::NoTarget { target }))
 }
 
 fn entry(
@@ -216,6 +220,8 @@ fn entry(
         subject: PriceSubject::Model { provider: provider.to_owned(), model: model.to_owned() },
         currency: Currency::USD,
         valid_from,
+        validity: Default::default(),
+        imported: true,
         version: 0,
         lines,
         free: Vec::new(),

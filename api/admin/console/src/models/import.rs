@@ -2,15 +2,15 @@
 
 use maud::{Markup, html};
 use only1mcp_client::models::Provider;
-use only1mcp_client::price_map::to_message;
+use only1mcp_client::price_map::{PUBLIC_MAP_URL, skipped_text};
 use only1mcp_design::{Card, Field, Tone, callout, format};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
-use sha2::{Digest as _, Sha256};
+use pb::import_prices_request::Source;
+use tonic::{Code, Status};
 
 use super::provider::{load, page, path, unpriced};
 use crate::context::Context;
-use crate::error::ConsoleError;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::widgets::{PAGE_ROWS, ctl_command};
@@ -18,16 +18,20 @@ use crate::widgets::{PAGE_ROWS, ctl_command};
 /// Empty if every model has a price.
 pub(super) fn card(ctx: &Context, provider: &Provider, rejection: &Rejection) -> Markup {
     let count = unpriced(provider);
-    let file = Field::input("file", "file", "Price map").error(rejection.error("file")).rich_hint(html! {
-        "A JSON file in LiteLLM's format, such as its " code { "model_prices_and_context_window.json" }
-        ". Only the missing prices are imported."
+    let url = Field::text("url", "Price map")
+        .value(PUBLIC_MAP_URL)
+        .error(rejection.error("url"))
+        .hint("The gateway downloads it. Only the missing prices are imported.");
+    let file = Field::input("file", "file", "Or a file").error(rejection.error("map")).rich_hint(html! {
+        "For a gateway without access to the internet: LiteLLM's " code { "model_prices_and_context_window.json" } "."
     });
     let fields = html! {
+        (url)
         div data-file-into="map" { (file) }
         noscript { (Field::text_area("map", "Without JavaScript, paste the file here", 4).code()) }
         input type="hidden" name="map";
         div.actions { button.button.primary { "Import prices" } }
-        (ctl_command(&["price", "import", "FILE", "--tenant", &ctx.tenant]))
+        (ctl_command(&["price", "import", "--tenant", &ctx.tenant, "--refresh", "daily"]))
     };
     let form = ctx.post_form(&format!("{}/prices", path(&provider.upstream.id)), fields);
     let title = format!("{} no price", format::quantity(count, "model has", "models have"));
@@ -39,38 +43,35 @@ pub(super) fn card(ctx: &Context, provider: &Provider, rejection: &Rejection) ->
 pub(super) async fn submit(ctx: &Context) -> Outcome {
     let provider = load(ctx).await?;
     let url = ctx.url(&path(&provider.upstream.id));
-    let Some(first) = provider.rows().into_iter().find(|row| row.price.is_none()) else {
+    let models: Vec<String> =
+        provider.rows().into_iter().filter(|row| row.price.is_none()).map(|row| row.priced_as).collect();
+    let Some(first) = models.first().cloned() else {
         return Reply::redirect(url, "Every model has a price.");
     };
-    let reject = |problem: &str| page(ctx, &provider, Markup::default(), &Rejection::at("file", problem));
-    // A published map has thousands of models.
-    let (subject, text) = (provider.clone(), ctx.form.get("map").to_owned());
-    let Ok(Ok(map)) = tokio::task::spawn_blocking(move || subject.missing_prices(&text)).await else {
-        return reject("Choose a file that holds a JSON object of models.");
+    let (field, source) = match ctx.form.get("map") {
+        "" => ("url", Source::Url(ctx.form.get("url").trim().to_owned())),
+        text => ("map", Source::Map(text.to_owned())),
     };
-    if map.entries.is_empty() {
-        let name = visible(&first.priced_as);
+    let reject = |problem: &str| page(ctx, &provider, Markup::default(), &Rejection::at(field, problem));
+    let request = pb::ImportPricesRequest {
+        tenant: ctx.tenant.clone(),
+        source: Some(source),
+        models,
+        ..Default::default()
+    };
+    let result = match Box::pin(send(ctx, request)).await {
+        Err(status) if status.code() == Code::InvalidArgument => return reject(status.message()),
+        result => result?,
+    };
+    if result.added + result.changed + result.unchanged + result.kept == 0 {
         return reject(&format!(
-            "This file has none of the missing prices, such as {name}. Use Set price below."
+            "This map has none of the missing prices, such as {}. Use Set price below.",
+            visible(&first)
         ));
     }
-    let (form_id, mut imported, mut problems) = (ctx.write_options().command_id, 0, Vec::new());
-    for one in &map.entries {
-        // A repeated form has fewer prices left, so their position cannot identify the writes. INVARIANT: P8
-        let digest = Sha256::new().chain_update(&form_id).chain_update(one.entry.id.as_str()).finalize();
-        let command_id = digest.into_iter().take(form_id.len()).collect();
-        let request = pb::PutPriceRequest {
-            options: Some(pb::WriteOptions { command_id, if_revision: Some(0), wait: false }),
-            price: Some(to_message(&one.entry, &ctx.tenant, None)),
-            imported: true,
-        };
-        match ctx.admin.call(request).await.map_err(ConsoleError::from) {
-            Ok(_) => imported += 1,
-            Err(error) if error.status().is_server_error() => return Err(error),
-            Err(error) => problems.push(format!("{}: {error}", one.entry.id)),
-        }
-    }
-    problems.extend(map.skipped.iter().map(ToString::to_string));
+    let refused = result.refused.iter().map(|one| format!("{}: {}", one.price, one.message));
+    let problems: Vec<String> = refused.chain(result.skipped.iter().map(skipped_text)).collect();
+    let imported = result.written.saturating_sub(result.refused.len() as u64);
     let done = format!("Imported {}.", format::quantity(imported, "price", "prices"));
     if problems.is_empty() {
         return Reply::redirect(url, done);
@@ -84,4 +85,15 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         }
     };
     page(ctx, &*load(ctx).await?, callout(Tone::Warning, notice), &Rejection::default())
+}
+
+/// Returns the last message. Repeating an import is safe, so it needs no command id.
+async fn send(ctx: &Context, request: pb::ImportPricesRequest) -> Result<pb::ImportPricesResponse, Status> {
+    let mut parts = ctx.admin.call(request).await?;
+    while let Some(part) = parts.message().await? {
+        if part.done {
+            return Ok(part);
+        }
+    }
+    Err(Status::unavailable("the import was interrupted, and repeating it is safe"))
 }

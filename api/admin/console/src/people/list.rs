@@ -38,6 +38,7 @@ pub(super) fn frame(ctx: &Context) -> Page {
     Page::new("People")
         .menu("people")
         .description("People and service accounts, and the groups that give them roles.")
+        .action(ctx.link_button(super::import::PATH, "", "Import"))
         .action(ctx.link_button("people/-/new", "", "Add service account"))
         .action(ctx.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
         .add(tabs("People", [("Accounts", "people"), ("Groups", "groups")].into_iter().filter_map(tab)))

@@ -6,6 +6,7 @@ mod add;
 mod conditions;
 mod grants;
 mod groups;
+mod import;
 mod invite;
 mod keys;
 mod list;
@@ -34,6 +35,9 @@ pub(crate) fn routes() -> Vec<Route> {
         // No id begins with `-`.
         Route::get("people/-/new", |ctx| Box::pin(add::show(ctx))).needs(&rpc::CREATE_PRINCIPAL),
         Route::post("people/-/new", |ctx| Box::pin(add::submit(ctx))).needs(&rpc::CREATE_PRINCIPAL),
+        Route::get(import::PATH, |ctx| Box::pin(import::show(ctx))).guard(|ctx, _| import::is_allowed(ctx)),
+        Route::post(import::PATH, |ctx| Box::pin(import::submit(ctx)))
+            .guard(|ctx, _| import::is_allowed(ctx)),
         Route::get("people/{id}", |ctx| Box::pin(person::show(ctx))).needs(&rpc::GET_PRINCIPAL),
         Route::get("people/{id}/new-key", |ctx| Box::pin(new_key::show(ctx))).needs(&rpc::CREATE_KEY),
         Route::post("people/{id}/new-key", |ctx| Box::pin(new_key::submit(ctx))).needs(&rpc::CREATE_KEY),

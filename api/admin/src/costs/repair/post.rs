@@ -3,23 +3,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::command::Command;
 use only1mcp_domain::cost::{CorrectCosts, CostPosition};
-use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits};
 use only1mcp_repair::{Pace, Planned, RecordKey, Repair, Skip, Summary, key_of};
 use only1mcp_totals::CostHistory;
-use tokio::time::sleep;
 
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::costs::source::PortSource;
-use crate::error::{self, AdminError};
+use crate::error::AdminError;
 use crate::ports::View;
-use crate::statements::{newest, step_deadline};
+use crate::statements::newest;
+use crate::steps::repeating;
 
 const BATCH_BYTES_MAX: usize = limits::ENTRY_BYTES_MAX / 4;
 
@@ -123,39 +121,10 @@ impl<'a> Poster<'a> {
             corrections: batch.iter().flat_map(|planned| planned.corrections.clone()).collect(),
             reason: self.reason.to_owned(),
         }));
-        core.authorize_command(self.call, view, &command)?;
-        let id = core.random_id();
-        let entry = &Entry {
-            actor: core.actor_of_entry(self.call, view),
-            command_id: Some(id),
-            request_digest: Sha3::digest(id.0),
-            ..Entry::of_node(core.ports.cluster.node(), TimestampMs(core.ports.host.now_ms()), command)
-        };
-        let attempt = || async move {
-            core.ports
-                .cluster
-                .propose(entry.clone(), step_deadline())
-                .await
-                .map_err(|failure| error::proposal(failure, id))
-        };
-        match repeating(attempt).await?.outcome {
+        match core.propose_step(self.call, view, command).await? {
             Ok(_) => Ok(true),
             Err(Rejection::RevisionMismatch { .. }) => Ok(false),
             Err(rejection) => Err(AdminError::refused(rejection, tenant)),
         }
-    }
-}
-
-/// Repeats a step for as long as a change of leader may take.
-async fn repeating<T, F: Future<Output = Result<T, AdminError>>>(
-    attempt: impl Fn() -> F,
-) -> Result<T, AdminError> {
-    let deadline = step_deadline();
-    loop {
-        let error = match attempt().await {
-            Ok(value) => return Ok(value),
-            Err(error) => error,
-        };
-        sleep(error.retry_after().filter(|_| tokio::time::Instant::now() < deadline).ok_or(error)?).await;
     }
 }

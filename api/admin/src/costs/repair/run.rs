@@ -8,6 +8,7 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -54,7 +55,12 @@ pub(crate) async fn repair(
         pb::CostRepair::Refund => AdjustmentKind::Refund,
         pb::CostRepair::Reprice => AdjustmentKind::Reprice,
         pb::CostRepair::Restore => AdjustmentKind::Restore,
+        pb::CostRepair::Reassign => {
+            crate::wire::check_level("reassigning costs", FEATURE_LEVEL_TRANSPARENCY, &view)?;
+            AdjustmentKind::Reassign
+        }
     };
+    super::owner::check(&message)?;
     if message.post && message.reason.trim().is_empty() {
         return Err(AdminError::invalid("reason", "is empty"));
     }
@@ -83,8 +89,19 @@ pub(crate) async fn repair(
             _ => Corrections::read(history, period).await?,
         };
         let (zones, filter) = (&*core.ports.zones, &scope.conditions()?);
-        let repair =
-            Repair { zones, state, tenant, history, earlier: &earlier, action, period, filter, through };
+        let owner_of = &super::owner::finder(core, state, tenant, &message);
+        let repair = Repair {
+            zones,
+            state,
+            tenant,
+            history,
+            earlier: &earlier,
+            action,
+            period,
+            filter,
+            through,
+            owner_of,
+        };
         let mut response = Box::pin(preview(&repair, &outlet)).await?;
         if !message.preview_token.is_empty() && message.preview_token != response.preview_token {
             return Err(AdminError::PreviewOutdated);

@@ -31,7 +31,7 @@ pub(super) async fn read(
             && matches!(event.resource.kind.as_str(), "tool" | "model");
         // Alerting on alert notifications would loop forever.
         (is_use || source == AlertSource::Events)
-            && selection.holds(|name| shown.field(name))
+            && selection.may_hold(&shown)
             && Notice::of_alert(event).is_none()
     };
     let mut selector = selection.selector();
@@ -39,5 +39,7 @@ pub(super) async fn read(
         selector =
             selector.field("kind", EventKind::AccessGranted.name()).field("resource_kind", "tool|model");
     }
-    Batch::read(port, range, EVENTS_MAX, &selector.into(), wants).await
+    let mut batch = Batch::read(port, range, EVENTS_MAX, &selector.into(), wants).await?;
+    selection.narrow(shared, &mut batch, |_| false).await?;
+    Ok(batch)
 }

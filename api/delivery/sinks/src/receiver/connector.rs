@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::audit::{AuditEvent, Severity};
+use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{AlertStep, Sink, SinkType};
 use only1mcp_domain::time::DAY_MS;
 use only1mcp_index::{Probe, Selector};
@@ -49,6 +51,8 @@ pub(super) struct ReceiverCache {
     /// The credentials of assumed IAM roles, and until when they are used.
     pub(super) roles: BTreeMap<String, (u64, crate::ports::Credentials)>,
     pub(super) database: Option<super::postgres::Database>,
+    /// For the range of events after an index, where each tenant's undelivered cost records begin.
+    pub(super) next_costs: (u64, BTreeMap<TenantId, CostPosition>),
 }
 
 impl Connector {
@@ -89,6 +93,7 @@ impl Connector {
         let mut batch =
             Batch::read(&*self.shared.port, range, items_max, &self.probe(), |event| self.wants(event))
                 .await?;
+        self.selection.narrow(&self.shared, &mut batch, |event| self.is_named(event)).await?;
         self.withhold_patients(&mut batch);
         self.show_reasons(&mut batch);
         Ok(batch)
@@ -109,12 +114,14 @@ impl Connector {
         }
     }
 
+    /// Whether the event is a notice that names this sink.
+    fn is_named(&self, event: &AuditEvent) -> bool {
+        event.tenant == self.sink.tenant
+            && Notice::of(event)
+                .is_some_and(|notice| notice.sinks.iter().any(|id| id == self.sink.id.as_str()))
+    }
+
     fn wants(&self, event: &AuditEvent) -> bool {
-        let is_named = || {
-            event.tenant == self.sink.tenant
-                && Notice::of(event)
-                    .is_some_and(|notice| notice.sinks.iter().any(|id| id == self.sink.id.as_str()))
-        };
         let is_selected = || {
             let event = if self.sink.filter.is_empty() {
                 std::borrow::Cow::Borrowed(event)
@@ -122,15 +129,15 @@ impl Connector {
                 self.shared.decrypted(event)
             };
             Some(event.severity) >= Severity::parse(&self.sink.severity_min)
-                && self.selection.holds(|name| event.field(name))
+                && self.selection.may_hold(&event)
         };
         match self.sink.form() {
             // Here events only signal that a new day has started.
             "costs" => true,
             "export" => is_selected(),
-            "text" => is_named(),
+            "text" => self.is_named(event),
             Sink::REPORTS => false,
-            _ => is_selected() || is_named(),
+            _ => is_selected() || self.is_named(event),
         }
     }
 
@@ -163,10 +170,13 @@ impl Connector {
 
     /// Whether each batch must begin where the last one ended.
     pub(crate) fn is_gapless(&self) -> bool {
-        self.sink.form() == "export"
+        self.sink.form() == "export" || self.sink.takes_cost_records()
     }
 
     pub(crate) async fn read(&self, (after, head): (u64, u64), items_max: usize) -> Result<Batch, String> {
+        if self.sink.takes_cost_records() {
+            return Ok(Batch { after, to: head.min(after + crate::batch::SPAN_MAX), items: Vec::new() });
+        }
         let (port, is_daily) = (&*self.shared.port, self.sink.form() == "costs");
         let mut batch = self.read_wanted((after, head), if is_daily { 1 } else { items_max }).await?;
         let day_end_ms =
@@ -180,7 +190,7 @@ impl Connector {
     /// The log time at which an event has waited long enough for batching.
     pub(crate) fn gathered_ms(&self, at_ms: u64) -> u64 {
         match self.sink.form() {
-            "costs" => (at_ms / DAY_MS + 1) * DAY_MS,
+            "costs" if self.kind == SinkType::S3 => (at_ms / DAY_MS + 1) * DAY_MS,
             "export" | "parquet" => at_ms + or(self.sink.gather_ms, 15 * 60_000),
             _ => at_ms,
         }

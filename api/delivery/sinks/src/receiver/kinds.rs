@@ -61,6 +61,7 @@ impl Connector {
             Elastic => elastic::send(self, items).boxed(),
             Beats => beats::send(self, items).boxed(),
             Otlp => otlp::send(self, items).boxed(),
+            Postgres if self.sink.takes_cost_records() => super::postgres_costs::send(self, batch).boxed(),
             Postgres => postgres::send(self, batch).boxed(),
             // Objects are named by their range, so a late write cannot break the order. Each request has its own
             // timeout.

@@ -18,6 +18,7 @@ mod otlp;
 mod pagerduty;
 mod patients;
 mod postgres;
+mod postgres_costs;
 mod reasons;
 mod recipients;
 mod report;

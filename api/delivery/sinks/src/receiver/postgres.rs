@@ -39,15 +39,15 @@ const ANSWERS_BYTES_MAX: u64 = 32 << 20;
 
 /// A connection, closed on drop.
 pub(super) struct Database {
-    client: Client,
+    pub(super) client: Client,
     _task: JoinSet<()>,
 }
 
-fn table(link: &Connector) -> &str {
-    or(&link.sink.table, "audit_log")
+pub(super) fn table(link: &Connector) -> &str {
+    or(&link.sink.table, if link.sink.takes_cost_records() { "cost_records" } else { "audit_log" })
 }
 
-fn failed(error: tokio_postgres::Error) -> Failure {
+pub(super) fn failed(error: tokio_postgres::Error) -> Failure {
     let Some(code) = error.code().map(|code| code.code()) else {
         let cause = OutboundError::of(&error);
         return if cause.is_tls() {
@@ -92,10 +92,14 @@ async fn connect(link: &Connector) -> AttemptResult<Database> {
     let mut task = JoinSet::new();
     task.spawn(tokio::time::timeout(CONNECTION_AGE_MAX, connection).map(drop));
     let (table, owner) = (table(link), link.sink.job());
+    let definition = match link.sink.takes_cost_records() {
+        true => super::postgres_costs::definition(table),
+        false => format!("({COLUMNS}) PARTITION BY RANGE (timestamp)"),
+    };
     let prepare = format!(
         "SET statement_timeout = '15s'; SET timezone = 'UTC'; SET synchronous_commit = on;
          DO $$ BEGIN IF to_regclass('\"{table}\"') IS NULL THEN
-             CREATE TABLE \"{table}\" ({COLUMNS}) PARTITION BY RANGE (timestamp);
+             CREATE TABLE \"{table}\" {definition};
              COMMENT ON TABLE \"{table}\" IS '{owner}';
          END IF; END $$"
     );
@@ -104,13 +108,24 @@ async fn connect(link: &Connector) -> AttemptResult<Database> {
     Ok(Database { client, _task: task })
 }
 
-pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
-    // A connection is kept only after a success.
+/// Returns the connection of the last attempt, which is kept only after a success, or else a new one.
+pub(super) async fn database(link: &Connector) -> AttemptResult<Database> {
     let kept = link.memory().database.take().filter(|kept| !kept.client.is_closed());
-    let mut database = match kept {
-        Some(kept) => kept,
-        None => connect(link).await?,
-    };
+    match kept {
+        Some(kept) => Ok(kept),
+        None => connect(link).await,
+    }
+}
+
+/// Returns the statement that adds the rows of a JSON array, except for those that the table has.
+pub(super) fn insert(table: &str) -> String {
+    format!(
+        "INSERT INTO \"{table}\" SELECT * FROM jsonb_populate_recordset(NULL::\"{table}\", $1::text::jsonb) ON CONFLICT DO NOTHING"
+    )
+}
+
+pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
+    let mut database = database(link).await?;
     let client = &mut database.client;
     let (table, mut rows, mut before) = (table(link), Vec::new(), ChainHead::default());
     for item in &batch.items {
@@ -135,19 +150,20 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
         rows.push(row(link, item, before.hash));
         before = ChainHead { index: item.sealed.index, hash: item.sealed.hash };
     }
-    let insert = format!(
-        "INSERT INTO \"{table}\" SELECT * FROM jsonb_populate_recordset(NULL::\"{table}\", $1::text::jsonb)"
-    );
     let transaction = client.transaction().await.map_err(failed)?;
-    transaction
-        .execute(&format!("{insert} ON CONFLICT DO NOTHING"), &[&Value::Array(rows).to_string()])
-        .await
-        .map_err(failed)?;
+    transaction.execute(&insert(table), &[&Value::Array(rows).to_string()]).await.map_err(failed)?;
     // A test leaves no row.
     if batch.to == 0 {
         return Ok(());
     }
     transaction.commit().await.map_err(failed)?;
+    keep(link, database).await;
+    Ok(())
+}
+
+/// Deletes what is past its retention, once a day, and keeps the connection.
+pub(super) async fn keep(link: &Connector, database: Database) {
+    let client = &database.client;
     if link.sink.retention_days > 0 && link.memory().maintained_ms + DAY_MS < link.now_ms() {
         link.memory().maintained_ms = link.now_ms();
         if let Err(error) = drop_old_months(link, client).await {
@@ -155,7 +171,6 @@ pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
         }
     }
     link.memory().database = Some(database);
-    Ok(())
 }
 
 async fn drop_old_months(link: &Connector, client: &Client) -> Result<(), tokio_postgres::Error> {
@@ -172,6 +187,12 @@ async fn drop_old_months(link: &Connector, client: &Client) -> Result<(), tokio_
             link.sink.job()
         ));
         return Ok(());
+    }
+    if link.sink.takes_cost_records() {
+        let start = month.replace('_', "-");
+        return client
+            .batch_execute(&format!("DELETE FROM \"{table}\" WHERE timestamp < '{start}-01'"))
+            .await;
     }
     let old = format!(
         "SELECT oid::regclass::text FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = '\"{table}\"'::regclass

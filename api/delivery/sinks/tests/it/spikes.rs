@@ -25,6 +25,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         price_version: 0,
         exchange_version: 0,
         pico_usd: PicoUsd::parse(usd).unwrap(),
+        exchange: None,
     };
     let cost = Cost {
         caller_tenant: tenant(),

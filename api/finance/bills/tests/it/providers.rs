@@ -1,7 +1,7 @@
 //! Sample bills with the providers' headings and naming, and made-up amounts. None needs an option.
 
-use only1mcp_bills::{Bill, compare};
-use only1mcp_domain::money::Exact;
+use only1mcp_bills::{Bill, Recorded, compare};
+use only1mcp_domain::money::{Exact, PicoUsd};
 
 use crate::compare::recorded;
 use crate::read::november;
@@ -101,4 +101,49 @@ fn openai_and_anthropic_costs() {
         reconciled(anthropic, &["claude-3-5-haiku-20241022", "claude-sonnet-4-5-20250929"]),
         "Anthropic cost_usd; web_search not_recorded"
     );
+}
+
+#[test]
+fn aws_discount_columns_count_once() {
+    let head = "line_item_line_item_type,line_item_usage_start_date,line_item_product_code,line_item_usage_type,line_item_currency_code,line_item_unblended_cost";
+    let row = "2026-11-02T07:00:00Z,AmazonBedrock,USE1-Large-input-tokens,USD";
+    for (columns, rows) in [
+        (",line_item_net_unblended_cost,discount_total_discount", format!("Usage,{row},12.5,10,-2.5")),
+        (",discount_total_discount", format!("Usage,{row},12.5,-2.5")),
+        (",discount_total_discount", format!("Usage,{row},12.5,-2.5\nEdpDiscount,{row},-2.5,")),
+        (",discount_total_discount", format!("Usage,{row},12.5,0\nEdpDiscount,{row},-2.5,0")),
+        (",line_item_net_unblended_cost", format!("Usage,{row},10,")),
+    ] {
+        let outcome = reconciled(&format!("{head}{columns}\n{rows}"), &["large"]);
+        assert!(!outcome.contains(';'), "{rows}: {outcome}");
+    }
+}
+
+#[test]
+fn azure_meter_is_never_added_to_its_family() {
+    let bill = |meter: &str| {
+        let row = |meter| format!("2026-11-02,Foundry Models,Azure OpenAI GPT5,{meter},10,USD");
+        let head = "date,meterCategory,meterSubCategory,meterName,costInBillingCurrency,billingCurrency";
+        format!("{head}\n{}\n{}", row("GPT 5 Inpt Glbl 1M Tokens"), row(meter))
+    };
+    assert!(!reconciled(&bill("GPT 5.5 ShortCo inp Gl 1M Tokens"), &["gpt-5", "gpt-5.5"]).contains(';'));
+    for meter in
+        ["5.5 ShortCo inp Gl 1M Tokens", "5 nano inp Gl 1M Tokens", "GPT 5 codex Inpt Glbl 1M Tokens"]
+    {
+        let outcome = reconciled(&bill(meter), &["gpt-5"]);
+        assert!(outcome.ends_with("not_recorded") && !outcome.contains("; gpt-5 "), "{outcome}");
+    }
+}
+
+#[test]
+fn anthropic_search_rows_meet_the_searches_of_all_models() {
+    let file =
+        "usage_date_utc,model,workspace,api_key,usage_type,context_window,token_type,cost_usd,cost_type
+2026-11-02,Large 4.5,Default,main,message,200k,output,9.00,token
+2026-11-02,--,Default,main,--,--,--,1.00,web_search";
+    let bill = Bill::read(file.as_bytes(), &november()).unwrap();
+    let model = Recorded { search_cost: PicoUsd::parse("1").unwrap(), ..recorded("large-4-5", Some("10")) };
+    let rows = compare(&bill, &[model], "anthropic", &[], Exact::parse("0").unwrap()).unwrap().rows;
+    let rows: Vec<_> = rows.iter().map(|row| (&*row.model, row.status.name())).collect();
+    assert_eq!(rows, [("large-4-5", "matches"), ("web_search", "matches")]);
 }

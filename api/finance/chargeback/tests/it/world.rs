@@ -105,7 +105,15 @@ pub fn month(text: &str) -> Month {
 
 pub fn line(meter: Meter, units: u64, price: Option<&str>, pico: i128) -> PricedLine {
     let price = price.map(|id| PriceId::new(id).unwrap());
-    PricedLine { meter, units, price, price_version: 1, exchange_version: 0, pico_usd: PicoUsd(pico) }
+    PricedLine {
+        meter,
+        units,
+        price,
+        price_version: 1,
+        exchange_version: 0,
+        pico_usd: PicoUsd(pico),
+        exchange: None,
+    }
 }
 
 impl World {

@@ -78,6 +78,7 @@ impl World {
             price_version: 0,
             exchange_version: 0,
             pico_usd: PicoUsd(usd * USD),
+            exchange: None,
         };
         let cost = Cost {
             caller_tenant: self.tenant.clone(),

@@ -216,7 +216,7 @@ impl Lint<'_> {
         names.extend(
             of_tenant(&self.state.meterings, owner).flat_map(|one| one.models()).map(|(_, model)| model),
         );
-        names.extend(of_tenant(&self.state.prices, owner).filter_map(|price| match &price.subject {
+        names.extend(self.state.current_prices(owner).filter_map(|price| match &price.subject {
             PriceSubject::Model { model, .. } => Some(model.as_str()),
             PriceSubject::Tool(_) => None,
         }));

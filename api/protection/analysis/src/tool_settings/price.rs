@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::View;
-use only1mcp_domain::ids::{PriceId, TenantId};
+use only1mcp_domain::ids::PriceId;
 use only1mcp_domain::limits::PRICE_MAX;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::money::{Exact, PicoUsd};
@@ -30,19 +30,15 @@ pub fn price_in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Opt
     let request = QuoteRequest {
         tenant,
         tool,
-        used_before: none,
+        used_before: &Default::default(),
         raised: none,
         at: view.now,
         hard: false,
         budget: true,
     };
     let quote = book.quote(&request).ok()?;
-    let records = quote.lines.iter().filter_map(|line| line.rate.as_ref()).filter_map(|rate| {
-        let owners = [tenant.clone(), TenantId::system()].into_iter();
-        owners
-            .filter_map(|owner| view.state.prices.get(&(owner, rate.price.clone())))
-            .find(|record| record.value.version == rate.price_version)
-    });
+    let rates = quote.lines.iter().filter_map(|line| line.rate.as_ref());
+    let records = rates.filter_map(|rate| view.state.price_version(tenant, &rate.price, rate.price_version));
     let record = records.min_by_key(|record| {
         (record.value.id.as_str() == FREE_CALLS, !matches!(record.value.subject, PriceSubject::Tool(_)))
     })?;
@@ -123,6 +119,8 @@ fn successor(
         subject: PriceSubject::Tool(pattern(tool)?),
         currency: Currency::USD,
         valid_from: draft.scope.view.now,
+        validity: Default::default(),
+        imported: false,
         version: 0,
         lines,
         free,

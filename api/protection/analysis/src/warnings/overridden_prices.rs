@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{AnyRecord, Glob};
 use only1mcp_domain::price::{FREE_CALLS, PriceEntry, PriceSubject};
 use only1mcp_domain::state::State;
@@ -23,7 +22,7 @@ fn tools_of(price: &PriceEntry) -> Option<&Glob> {
 
 /// Returns the patterns of the owner's prices, without the initial price of free calls.
 pub(super) fn priced_tools<'s>(state: &'s State, owner: &'s TenantId) -> Vec<&'s Glob> {
-    of_tenant(&state.prices, owner).filter_map(|price| tools_of(price)).collect()
+    state.current_prices(owner).filter_map(|price| tools_of(price)).collect()
 }
 
 impl Review {

@@ -226,7 +226,7 @@ impl Review {
             // Under a hard budget, the calls are reported as refused instead.
             Measure::Cost
                 if !budget.hard
-                    && owners.iter().all(|owner| of_tenant(&state.prices, owner).next().is_none()) =>
+                    && owners.iter().all(|owner| state.current_prices(owner).next().is_none()) =>
             {
                 "nothing has a price, so no call counts yet"
             }

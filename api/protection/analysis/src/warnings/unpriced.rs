@@ -22,7 +22,8 @@ pub(super) fn unpriced_tools(review: &Review, tenant: &TenantId, items: &BTreeSe
         priced.extend(of_tenant(&state.meterings, owner).map(|metering| &metering.tools));
         priced.extend(priced_tools(state, owner));
     }
-    let own_names: BTreeSet<&Glob> = of_tenant(&state.prices, tenant)
+    let own_names: BTreeSet<&Glob> = state
+        .current_prices(tenant)
         .filter_map(|price| match &price.subject {
             PriceSubject::Tool(tools) if tools.is_exact() && price.valid_from <= review.before.now => {
                 Some(tools)

@@ -38,7 +38,16 @@ pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
     if sink.kind() == S3 && level >= limits::FEATURE_LEVEL_ANALYTICS {
         forms.push(Sink::REPORTS);
     }
+    if sink.kind() == Postgres && level >= limits::FEATURE_LEVEL_TRANSPARENCY {
+        forms.push(Sink::COSTS);
+    }
     one_of("form", &sink.form, &forms)?;
+    let selects = !sink.filter.is_empty() || !sink.severity_min.is_empty();
+    ensure(
+        !(sink.takes_cost_records() && selects),
+        "form",
+        "costs delivers every record: remove filter and severity_min",
+    )?;
     one_of("ocsf_version", &sink.ocsf_version, &["1.1.0", "1.3.0", "1.8.0"])?;
     one_of("personal", &sink.personal, &["omit", "pseudonym", "clear"])?;
     within("retention_days", sink.retention_days.into(), 1..=limits::RETENTION_DAYS_MAX.into())?;

@@ -86,6 +86,8 @@ fn price() -> PriceEntry {
             PriceVariant { service: tier("priority"), ..double },
         ],
         token_limits: Default::default(),
+        imported: false,
+        validity: Default::default(),
     }
 }
 

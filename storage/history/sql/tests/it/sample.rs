@@ -48,6 +48,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         price_version: 1,
         exchange_version: 0,
         pico_usd: PicoUsd(i128::from(units) * price),
+        exchange: None,
     };
     let cost = Cost {
         caller_tenant: tenant(),

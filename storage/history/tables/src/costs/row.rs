@@ -48,6 +48,7 @@ pub(super) struct CostRow {
     original: Option<Box<Cost>>,
     basis: CostBasis,
     net_calls: i128,
+    call_time: TimestampMs,
     total: PicoUsd,
     token: PicoUsd,
     compute: PicoUsd,
@@ -57,19 +58,20 @@ pub(super) struct CostRow {
 
 impl CostRow {
     pub(super) fn new(record: CostRecord, original: Option<CostRecord>) -> Result<Self, Overflow> {
-        let part = |class| record.cost.as_ref().map_or(Ok(PicoUsd::ZERO), |cost| cost.part(class));
         let posting = Posting { record: &record, original: original.as_ref() };
+        let part = |class| posting.part(|meter| meter.class() == class);
         let corrects_other_month =
             record.corrects.is_some_and(|of| month_start_day(of.at) != month_start_day(record.log_time));
         Ok(Self {
             basis: posting.basis(),
             net_calls: if corrects_other_month { 0 } else { posting.calls().into() },
-            original: original.and_then(|original| original.cost),
+            call_time: posting.call_time(),
             total: record.amount()?,
             token: part(CostClass::Token)?,
             compute: part(CostClass::Compute)?,
             storage: part(CostClass::Storage)?,
             network: part(CostClass::Network)?,
+            original: original.and_then(|original| original.cost),
             record,
         })
     }
@@ -88,6 +90,17 @@ impl CostRow {
         let mut lines = self.record.cost.iter().flat_map(|cost| &cost.lines);
         lines.any(|line| line.price.is_none() && line.units > 0)
     }
+}
+
+/// Returns the values of a record's row, in the order of the columns. `original` is the record that it corrects.
+pub fn cost_row(record: CostRecord, original: Option<CostRecord>) -> Result<Vec<Value<'static>>, Overflow> {
+    let row = CostRow::new(record, original)?;
+    let owned = |value| match value {
+        Value::Null => Value::Null,
+        Value::Text(text) => String::from(text).into(),
+        Value::Number(number) => Value::Number(number),
+    };
+    Ok(CostRow::GETTERS.iter().map(|get| owned(get(&row))).collect())
 }
 
 fn tags(cost: &Cost) -> Value<'_> {
@@ -118,7 +131,7 @@ columns! { row: CostRow;
     compute_cost: Numeric, "USD for calls and their duration." => row.compute;
     storage_cost: Numeric, "USD for stored bytes." => row.storage;
     network_cost: Numeric, "USD for transferred bytes." => row.network;
-    total_cost: Numeric, "USD. For a call, the sum of the four columns before." => row.total;
+    total_cost: Numeric, "USD. For a call and its corrections, the sum of the four columns before." => row.total;
     model_provider: Text, "The provider that the metering names." => row.call().map(|cost| cost.provider.as_str());
     model_name: Text, "The model that the metering names." => row.call().map(|cost| cost.model.as_str());
     model_version: Text, "The model that the response names." => row.call().map(|cost| cost.model_answered.as_str());
@@ -138,6 +151,9 @@ columns! { row: CostRow;
         => row.call().map(|cost| cost.service.tier.as_str());
     speed: Text, "The speed at which it served the call." => row.call().map(|cost| cost.service.speed.as_str());
     geography: Text, "Where it served the call." => row.call().map(|cost| cost.service.geography.as_str());
+    call_time: Timestamp, "When the call was posted. For a correction, the timestamp of the record that it corrects."
+        => row.call_time;
+    correction: Text, "For a correction: refund, reprice, reassign, restore or opening_balance." => row.record.correction();
 }
 
 #[cfg(test)]

@@ -185,6 +185,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         price_version: 0,
         exchange_version: 0,
         pico_usd: PicoUsd(pico),
+        exchange: None,
     };
     let tags = [("team", pick(4)), ("ticket", pick(16))].into_iter().filter(|(_, value)| *value > 0);
     let cost = Cost {

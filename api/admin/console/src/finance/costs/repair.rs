@@ -1,4 +1,4 @@
-//! Refunds, reprices or restores the records of a scope: a preview, and the form that posts exactly that.
+//! Refunds, reprices, reassigns or restores the records of a scope: a preview, and the form that posts exactly that.
 
 use maud::{Markup, html};
 use only1mcp_dashboards::MoneyColumn;
@@ -18,13 +18,21 @@ use crate::reply::{Outcome, Reply};
 use crate::widgets::{deferred, panel};
 
 /// Each with its name in URLs and its label.
-const ACTIONS: [(&str, &str, CostRepair); 3] = [
+const ACTIONS: [(&str, &str, CostRepair); 4] = [
     ("reprice", "Reprice at the prices of their time", CostRepair::Reprice),
+    ("reassign", "Move to another cost center", CostRepair::Reassign),
     ("refund", "Refund in full", CostRepair::Refund),
     ("restore", "Restore the first charge", CostRepair::Restore),
 ];
 /// In the form, it precedes the name of each filtered dimension.
 const FILTER_PREFIX: &str = "where.";
+
+/// The cost center of a reassignment.
+const TARGET: &str = "to_cost_center";
+
+fn target(action: &str, text: &str) -> Option<String> {
+    (action == "reassign" && !text.trim().is_empty()).then(|| text.trim().to_owned())
+}
 
 fn action_named(name: &str) -> CostRepair {
     ACTIONS.iter().find(|(known, ..)| *known == name).map_or(CostRepair::Unspecified, |(.., action)| *action)
@@ -43,7 +51,10 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     }
     let choice =
         Field::select("repair", "Correction", ACTIONS.map(|(name, label, _)| (name, label))).value(name);
-    let controls = controls(ctx, &scope, html! { (choice) }).await;
+    let target = Field::text(TARGET, "To cost center")
+        .value(ctx.query.get(TARGET))
+        .hint("Empty: the one that each caller has now.");
+    let controls = controls(ctx, &scope, html! { (choice) @if name == "reassign" { (target) } }).await;
     let preview = deferred("the preview", &ctx.here_with(&[(FRAGMENT_PARAM, "preview")]));
     page(ctx, Some(&scope)).add(controls).add(preview).reply()
 }
@@ -73,13 +84,18 @@ async fn preview(ctx: &Context, scope: &Scope, name: &str) -> Result<Markup, Con
     }
     let (from_ms, to_ms) = (scope.period.range.from_ms, scope.period.range.to_ms);
     let (action, filter) = (action_named(name).into(), scope.conditions());
-    let response =
-        send(ctx, pb::RepairCostsRequest { action, from_ms, to_ms, filter, ..Default::default() }).await?;
+    let cost_center = target(name, ctx.query.get(TARGET));
+    let response = send(
+        ctx,
+        pb::RepairCostsRequest { action, from_ms, to_ms, filter, cost_center, ..Default::default() },
+    )
+    .await?;
     let summary = response.preview.unwrap_or_default();
     let records = format::quantity(summary.records, "record", "records");
     let fields = html! {
-        p { "This changes costs by " (exact(&summary.difference)) ". Closed statements stay as they are; the corrections appear on this month’s." }
+        p { "This changes costs by " (exact(&summary.difference)) ". Each correction goes on the statement of its call, or on this month’s if that one is closed." }
         input type="hidden" name="repair" value=(name);
+        input type="hidden" name=(TARGET) value=(ctx.query.get(TARGET));
         input type="hidden" name="from_ms" value=(from_ms);
         input type="hidden" name="to_ms" value=(to_ms);
         input type="hidden" name="preview" value=(response.preview_token);
@@ -100,6 +116,17 @@ async fn preview(ctx: &Context, scope: &Scope, name: &str) -> Result<Markup, Con
             html! { (format::count(one.records)) },
         ]);
     }
+    let mut moves = Table::new("Moves").column("From").column("To").number("Records").number("Cost");
+    let owner = |cost_center: &str, team: &str| {
+        html! {
+            @if cost_center.is_empty() { "Unallocated" } @else { (cost_center) }
+            @if !team.is_empty() { span.subtext { "Team " (team) } }
+        }
+    };
+    for one in &summary.moves {
+        let (from, to) = (owner(&one.from_cost_center, &one.from_team), owner(&one.cost_center, &one.team));
+        moves.push([from, to, html! { (format::count(one.records)) }, html! { (exact(&one.cost)) }]);
+    }
     let hint = "To narrow the selection, select a figure in the overview and return to this tab.";
     Ok(html! {
         div.stack {
@@ -107,6 +134,7 @@ async fn preview(ctx: &Context, scope: &Scope, name: &str) -> Result<Markup, Con
                 (panel(Empty::new(icons::LuCircleCheck, &format!("Nothing to {name}"), "No record in this selection would change.")))
             } @else {
                 (figures)
+                @if !summary.moves.is_empty() { (Card::new("Moves").flush(moves)) }
                 p.muted { "Preview for " (scope.period.label()) ". " (hint) }
                 div.actions { (ctx.confirm(REPAIR, "danger", "Post corrections", &format!("Correct {records}?"), fields)) }
             }
@@ -140,6 +168,7 @@ pub(super) async fn post(ctx: &Context) -> Outcome {
         to_ms,
         filter,
         post: true,
+        cost_center: target(form.get("repair"), form.get(TARGET)),
         preview_token: form.get("preview").to_owned(),
         reason: form.get("reason").to_owned(),
         ..Default::default()

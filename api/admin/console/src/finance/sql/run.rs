@@ -3,9 +3,10 @@
 use futures_util::{StreamExt as _, stream};
 use http::StatusCode;
 use maud::{Markup, html};
-use only1mcp_client::{QueryRows, csv_header, csv_row};
+use only1mcp_client::QueryRows;
 use only1mcp_design::{Card, Empty, Table, format, icon, icons};
 use only1mcp_domain::limits::SQL_TIME_MS_MAX;
+use only1mcp_files::sql_rows::{csv_header, csv_row};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use tonic::Status;

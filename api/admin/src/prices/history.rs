@@ -1,0 +1,98 @@
+//! The dates of prices and discounts: in writes, and as the status that lists show.
+
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::model::AnyRecord;
+use only1mcp_domain::price::{Dated, Validity};
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_text::time::time_text;
+
+use crate::ports::View;
+
+fn has_history(state: &State) -> bool {
+    state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY
+}
+
+/// Returns the record with the requested start, or else from now on.
+pub(crate) fn starting<T: Dated>(record: T, requested_ms: Option<u64>, view: &View) -> T {
+    let is_dated = has_history(&view.state).then_some(requested_ms.is_some());
+    let validity = Validity { is_dated, ..record.validity() };
+    record.with(record.id(), requested_ms.map_or(view.now, TimestampMs), validity).unwrap_or(record)
+}
+
+/// Like [`starting`], for a record of a file. It keeps the stored start unless its terms have changed.
+pub(crate) fn starting_in_file<T: Dated>(record: T, requested_ms: Option<u64>, view: &View) -> T {
+    let stored = T::records(&view.state).get(&record.key()).map(|stored| &stored.value);
+    let kept = stored
+        .filter(|old| requested_ms.is_none() && (!has_history(&view.state) || old.has_terms_of(&record)));
+    let kept = kept.and_then(|old| {
+        let is_dated = has_history(&view.state).then_some(old.validity().is_dated == Some(true));
+        record.with(record.id(), old.valid_from(), Validity { is_dated, ..record.validity() })
+    });
+    kept.unwrap_or_else(|| starting(record, requested_ms, view))
+}
+
+/// Says which versions of an id will take over from one that begins at `from_ms`.
+pub(super) fn later_versions<T: Dated>(
+    view: &View,
+    tenant: &TenantId,
+    id: &str,
+    from_ms: Option<u64>,
+) -> Vec<String> {
+    let from = from_ms.map_or(view.now, TimestampMs);
+    let versions = view.state.versions_of::<T>(tenant, id).map(|one| &one.value);
+    let later = versions.filter(|one| one.valid_from() > from && one.validity().is_dated == Some(true));
+    let later = later.filter(|one| !one.has_ended(view.now) && !view.state.is_past(*one));
+    later
+        .map(|one| {
+            format!(
+                "the version of {id} from {} stays, and applies from then on",
+                time_text(one.valid_from().0)
+            )
+        })
+        .collect()
+}
+
+/// Says which version of an id will be left after its deletion.
+pub(super) fn left_version<T: Dated>(view: &View, tenant: &TenantId, id: &str) -> Option<String> {
+    let mut versions = view.state.versions_of::<T>(tenant, id).map(|one| &one.value);
+    let is_scheduled = versions.next()?.valid_from() > view.now;
+    let left =
+        versions.filter(|one| !view.state.is_past(*one) && (is_scheduled || one.valid_from() > view.now));
+    let from = time_text(left.map(Dated::valid_from).max()?.0);
+    Some(format!("the version of {id} from {from} stays: delete {id} again to end that one too"))
+}
+
+/// Returns the status of a record, and the reason for it. `winner` is the one that applies in its place now.
+pub(super) fn status<T: Dated>(
+    record: &T,
+    winner: Option<&T>,
+    now: TimestampMs,
+    rank: impl Fn(&T) -> String,
+) -> (String, String) {
+    let until = record.validity().until;
+    let (status, reason) = match winner {
+        _ if record.has_ended(now) => ("ended", format!("on {}", time_text(until.unwrap_or_default().0))),
+        _ if record.valid_from() > now => ("scheduled", format!("from {}", time_text(record.valid_from().0))),
+        Some(winner) if winner.key() != record.key() => {
+            ("overridden", format!("by {}: {}", winner.id(), rank(winner)))
+        }
+        _ => (
+            "applies",
+            until
+                .into_iter()
+                .fold(rank(record), |rank, until| format!("{rank}, until {}", time_text(until.0))),
+        ),
+    };
+    (status.to_owned(), reason)
+}
+
+/// Whether it is a version that only `history` lists.
+pub(crate) fn is_past(state: &State, record: &AnyRecord) -> bool {
+    match record {
+        AnyRecord::Price(price) => state.is_past(price),
+        AnyRecord::Discount(discount) => state.is_past(discount),
+        _ => false,
+    }
+}

@@ -1,0 +1,120 @@
+//! What people see of histories, imports and corrections.
+
+use jiff::ToSpan as _;
+use serde_json::{Value, json};
+
+use super::site::{MODEL, Site};
+use crate::cluster::eventually;
+use crate::steps::{Steps, step};
+
+fn fields(rows: &Value, names: &[&str]) -> Vec<String> {
+    let row = |row: &Value| {
+        names.iter().map(|name| row[name].as_str().unwrap_or("-")).collect::<Vec<_>>().join(" ")
+    };
+    rows.as_array().unwrap().iter().map(row).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn prices_keep_their_history_and_corrections_their_call() {
+    let mut site = Site::start(38).await;
+    let mut steps = Steps::default();
+    step!(steps, scheduling_and_canceling_leave_the_present_price(&mut site));
+    step!(steps, set_price_outranks_the_imported_one(&mut site));
+    step!(steps, schedule_refreshes_imported_prices(&mut site));
+    step!(steps, own_currency_is_billed_as_it_is(&mut site));
+    step!(steps, corrections_count_with_their_call(&mut site));
+}
+
+async fn scheduling_and_canceling_leave_the_present_price(site: &mut Site) {
+    site.ctl("price set echo --tools demo__echo --line call=1").await;
+    site.ctl("price set echo --line call=2 --valid-from 30d --wait").await;
+    assert_eq!(site.call("ann", "demo__echo").await, "1");
+    let listed = site.ctl("price list --tool demo__echo").await;
+    assert_eq!(fields(&listed, &["status"]), ["scheduled", "applies", "overridden"], "{listed}");
+    site.ctl("price delete echo --wait").await;
+    assert_eq!(site.call("ann", "demo__echo").await, "1");
+
+    site.ctl("price set big --tools demo__big --line call=3 --line call=0.5@1 --wait").await;
+    assert_eq!([site.call("ann", "demo__big").await, site.call("ann", "demo__big").await], ["3", "0.5"]);
+}
+
+async fn set_price_outranks_the_imported_one(site: &mut Site) {
+    let import = format!("price import {}", site.map_url);
+    let counts = |result: &Value| json!(["new", "changed", "unchanged", "kept"].map(|name| &result[name]));
+    site.publish("0.002", &[]);
+    let refused =
+        site.cluster.try_ctl(1, &site.cluster.key("admin"), &["price", "import", &site.map_url]).await;
+    assert!(refused.as_ref().unwrap_err().contains("https"), "{refused:?}");
+    assert_eq!(counts(&site.ctl(&format!("{import} --dry-run")).await), json!([1, 0, 0, 0]));
+    assert_eq!(counts(&site.ctl(&import).await), json!([1, 0, 0, 0]));
+    assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
+    assert_eq!(site.call("bob", MODEL).await, "2");
+
+    site.ctl("price set contract --model openai/big --line output=0.50/1k --free uncached_input --wait")
+        .await;
+    site.publish("0.003", &[]);
+    let result = site.ctl(&import).await;
+    assert_eq!((counts(&result), &result["changes"][0]["kept"]), (json!([0, 0, 0, 1]), &json!("contract")));
+    assert_eq!(site.call("bob", MODEL).await, "0.5");
+    let listed = site.ctl("price list --model openai/big").await;
+    assert_eq!(fields(&listed, &["id", "status"]), ["contract applies", "openai/big overridden"], "{listed}");
+    site.ctl("price delete contract --wait").await;
+    assert_eq!(site.call("bob", MODEL).await, "3");
+}
+
+async fn schedule_refreshes_imported_prices(site: &mut Site) {
+    site.ctl(&format!("price import {} --refresh daily", site.map_url)).await;
+    site.publish("0.004", &[]);
+    site.go_to(2).await;
+    eventually("the schedule has run", async || {
+        site.ctl(&format!("price import {} --dry-run", site.map_url)).await["unchanged"] == 1
+    })
+    .await;
+    assert_eq!(site.call("bob", MODEL).await, "4");
+}
+
+async fn own_currency_is_billed_as_it_is(site: &mut Site) {
+    site.cluster.ctl_text("price rate set EUR 1.05").await;
+    site.ctl("statement configure --currency EUR").await;
+    site.ctl("cost attribution set principal/ann --cost-center euros").await;
+    site.ctl("price set echo --tools demo__echo --line call=100 --currency EUR --wait").await;
+    assert_eq!(site.call("ann", "demo__echo").await, "105");
+    site.cluster.ctl_text("price rate set EUR 1.15 --wait").await;
+    let statements =
+        fields(&site.ctl("statement preview this-month").await["statements"], &["cost_center", "total"]);
+    assert!(statements.contains(&"euros 100.00".to_owned()), "{statements:?}");
+}
+
+async fn corrections_count_with_their_call(site: &mut Site) {
+    let (today, mut days) = (site.today().await, 2);
+    // Four days of the next month have one call each, and then the first turns out to have cost 300 more.
+    days += i64::from((today.last_of_month() - today).get_days());
+    site.ctl("price set slow --tools demo__big --line call=1 --valid-from 1h").await;
+    for day in 1..=4 {
+        site.go_to(days + day).await;
+        assert_eq!(site.call("bob", "demo__big").await, "1");
+    }
+    let first = site.today().await.first_of_month();
+    site.ctl(&format!(
+        "price set slow --line call=301 --valid-from {first} --valid-until {}",
+        first + 1.day()
+    ))
+    .await;
+    site.ctl(&format!("cost reprice --period {first} --reason fee --yes")).await;
+    site.go_to(days + 5).await;
+    let forecast = site.ctl("cost forecast").await["forecast_usd"].as_str().unwrap().parse::<f64>().unwrap();
+    assert!((304.0..700.0).contains(&forecast), "{forecast}");
+    let columns = "SELECT call_time::date AS day, sum(compute_cost) AS requests, sum(total_cost) AS cost FROM cost_records";
+    let corrected = site.sql(&format!("{columns} WHERE kind = 'correction' GROUP BY 1")).await;
+    assert_eq!(corrected, json!([{"day": first.to_string(), "requests": "300", "cost": "300"}]));
+
+    let per_person = async || {
+        let dashboard = site.cluster.ctl_text("dashboard show usage --tenant acme").await;
+        let line =
+            dashboard.lines().find(|line| line.contains("Cost per active person") && line.contains('$'));
+        line.unwrap_or_else(|| panic!("{dashboard}")).to_owned()
+    };
+    let before = per_person().await;
+    site.ctl("principal delete bob").await;
+    assert_eq!(per_person().await, before);
+}

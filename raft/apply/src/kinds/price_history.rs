@@ -1,0 +1,95 @@
+//! Keeps the other versions of a price or discount when one is written or deleted. Feature level 36.
+
+use only1mcp_domain::command::Command;
+use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::price::{Dated, Validity, version_at};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::change::Change;
+use crate::json::Object;
+use crate::records::Kind;
+
+fn has_history(change: &Change<'_>, record: &impl Dated) -> bool {
+    change.state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY && !record.is_retained()
+}
+
+fn versions<T: Dated>(change: &Change<'_>, record: &T) -> Vec<T> {
+    change.state.versions_of::<T>(record.tenant(), record.id()).map(|one| one.value.clone()).collect()
+}
+
+/// Stores a version under its retained id. It ends at `end` at the latest.
+fn retain<T: Kind + Dated>(change: &mut Change<'_>, version: &T, end: Option<TimestampMs>) {
+    let until = version.validity().until.into_iter().chain(end).min();
+    if let Some(retained) =
+        version.retained(Validity { until, ..version.validity() }).filter(|new| new != version)
+    {
+        change.put(retained);
+    }
+}
+
+/// Makes room for `new` in the history of its id, and returns it as it is stored. `continues` tells whether it only repeats a
+/// version.
+pub(super) fn insert<T: Kind + Dated>(change: &mut Change<'_>, new: &T, continues: impl Fn(&T) -> bool) -> T {
+    if !has_history(change, new) {
+        return new.clone();
+    }
+    let (from, Validity { until, is_dated }) = (new.valid_from(), new.validity());
+    let (is_dated, versions) = (is_dated == Some(true), versions(change, new));
+    // A script that sets the same terms every day must not make a version each time.
+    let is_newest = |old: &T| version_at(change.state.series_of(old), from) == Some(old);
+    let repeated = versions.first().filter(|old| {
+        !is_dated && !old.is_retained() && old.has_terms_of(new) && continues(old) && is_newest(old)
+    });
+    let repeated = repeated.and_then(|old| {
+        let is_dated = Some(old.validity().is_dated == Some(true));
+        new.with(new.id(), old.valid_from(), Validity { until, is_dated })
+    });
+    let stored = repeated.unwrap_or_else(|| new.clone());
+    for old in &versions {
+        // Nobody chose the start of such a version, so an earlier one corrects it.
+        let is_corrected = old.valid_from() == stored.valid_from()
+            || (old.valid_from() > from && old.validity().is_dated != Some(true) && until.is_none());
+        if is_corrected {
+            if old.is_retained() {
+                change.remove::<T>(&old.key());
+            }
+        } else {
+            // Below a dated version the earlier one stays valid, so it applies again if that ends or is canceled.
+            let ends = old.valid_from() < from && (!is_dated || old.series() != new.series());
+            retain(change, old, ends.then_some(from));
+        }
+    }
+    stored
+}
+
+/// Ends a deleted record now, or cancels it if it has not begun. Another version that still applies, or will, takes its id.
+/// A record that has left its file ends with all of them.
+pub(super) fn end<T: Kind + Dated>(change: &mut Change<'_>, deleted: &T) {
+    if !has_history(change, deleted) {
+        return;
+    }
+    let now = change.now();
+    let is_pruned = matches!(&change.entry.command, Command::Change(changes) if changes.source.is_some());
+    if deleted.valid_from() < now {
+        retain(change, deleted, Some(now));
+    }
+    for other in versions(change, deleted) {
+        if other.valid_from() < now && (is_pruned || deleted.valid_from() <= now) {
+            retain(change, &other, Some(now));
+        } else if is_pruned || (other.valid_from() == now && deleted.valid_from() <= now) {
+            change.remove::<T>(&other.key());
+        }
+    }
+    let left = versions(change, deleted).into_iter().filter(|other| !change.state.is_past(other));
+    if let Some(next) = left.max_by_key(Dated::valid_from)
+        && let Some(renamed) = next.with(deleted.id(), next.valid_from(), next.validity())
+    {
+        change.remove::<T>(&next.key());
+        change.put(renamed);
+    }
+}
+
+/// Adds the end, if there is one, to the description of a record.
+pub(super) fn with_end(object: Object, validity: Validity) -> Object {
+    validity.until.into_iter().fold(object, |object, until| object.number("valid_until_ms", until.0))
+}
