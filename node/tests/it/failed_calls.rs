@@ -14,7 +14,8 @@ async fn sinks_alerts_and_queries_find_a_callers_failures() {
         json!({"id": id, "type": "file", "url": url, "filter": {"actor": actor, "outcome": "failure"}})
     };
     let alert = json!({"id": "failing", "filter": {"actor": "developer", "outcome": "failure"}, "group_by": ["call"]});
-    let file = json!({"sinks": [sink("own", "developer"), sink("others", "!developer")], "alerts": [alert]});
+    let by_caller = json!({"id": "who", "filter": {"outcome": "failure", "kind": "DataAccess"}, "group_by": ["actor"], "title": "{actor} {item}"});
+    let file = json!({"sinks": [sink("own", "developer"), sink("others", "!developer")], "alerts": [alert, by_caller]});
     std::fs::write(&records, file.to_string()).unwrap();
     cluster.ctl_text(&format!("apply -f {} --tenant acme", records.display())).await;
     for (role, tool) in [
@@ -57,8 +58,14 @@ async fn sinks_alerts_and_queries_find_a_callers_failures() {
         })
         .await;
     }
-    eventually("the alert fires for both", async || {
-        ctl("get alert-instance").await.as_array().unwrap().len() == 2
+    eventually("the alerts fire for each call and each caller", async || {
+        let instances = ctl("get alert-instance").await;
+        let text = instances.to_string();
+        instances.as_array().unwrap().len() == 4
+            && ["developer demo__fail", "admin demo__fail"].iter().all(|title| text.contains(title))
     })
     .await;
+    ctl("principal update developer --email Dev@example.com").await;
+    let by_address = ctl("audit query --where email=dev@example.com --outcome failure").await;
+    assert_eq!(by_address.as_array().unwrap().len(), 2);
 }

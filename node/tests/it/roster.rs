@@ -49,6 +49,8 @@ async fn sheets_are_previewed_and_merged_with_what_is_stored() {
         ("email,team\nann@example.com,a,b\n", "line 2 has more cells"),
         ("email,team\nann@example.com,\"a\nbob@example.com,b\n", "not closed"),
         ("email,name\nann@example.com,Ann\n", "no column cost center or team"),
+        ("email,team\nann@example.com,#N/A\n", "line 2 has #N/A"),
+        ("email,cost center\nann@example.com,4.71123E+11\n", "format its column as text"),
         ("PK\x03\x04", "workbook"),
         ("", "none of the columns"),
     ] {
@@ -56,6 +58,9 @@ async fn sheets_are_previewed_and_merged_with_what_is_stored() {
         assert!(error.contains(problem), "{content}: {error}");
     }
     assert_eq!(attributions(&cluster).await, [" ads", "4800 search", "4900 "]);
+
+    assert_eq!(changes("cost attribution import", b"group,cost center\nops,0800").await, 1);
+    assert_eq!(changes("cost attribution import", b"group,cost center\nops,800").await, 0);
 
     let many: String = (0..2_500).map(|number| format!("p{number}@example.com,c{}\n", number % 7)).collect();
     cluster.ctl_text("tenant update acme --quota max_users=unlimited").await;

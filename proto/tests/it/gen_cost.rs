@@ -9,11 +9,10 @@ use only1mcp_domain::ids::{AuditIndex, CallId, DiscountId, MeteringId, PriceId};
 use only1mcp_domain::model::{Measure, Tags};
 use only1mcp_domain::money::{Exact, PicoUsd};
 use only1mcp_domain::price::{
-    Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
-    HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step,
-    UsageSource, VolumeDiscount, VolumeTier,
+    Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, Exchange,
+    ExchangeRate, HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine,
+    QuoteRate, Step, UsageSource, Validity, VolumeDiscount, VolumeTier,
 };
-use only1mcp_domain::price::{Exchange, Validity};
 use only1mcp_domain::row::RowValue;
 
 use crate::random::Gen;

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use only1mcp_domain::audit::{AuditEvent, ChainHead, ChainedEvent, encode_any};
 use only1mcp_domain::command::{Actor, Entry, Via};
-use only1mcp_domain::cost::UsageKey;
-use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord, UsageKey};
 use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, CommandId, McpSessionId, MeteringId, NodeId, PrincipalId, Revision, SourceId,
     TenantId,

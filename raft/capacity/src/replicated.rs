@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::State;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::ledger::{LimitId, limit_of_account};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{NodeRole, Quota, Tenant, TenantStatus};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
 
 use crate::usage::Usage;
 

@@ -12,10 +12,9 @@ use crate::ids::{
 };
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
-    AnyRecord, AppliedDrop, ClusterSettings, Erasure, JobId, JoinToken, NodeRecord, PolicyHistoryRow,
-    RecordName, Retention, SingletonJob, Subject, Version,
+    AnyRecord, AppliedDrop, ClusterSettings, Erasure, GrantActivityRow, HomeId, HomeLocation, JobId,
+    JoinToken, NodeRecord, PolicyHistoryRow, RecordName, Retention, SingletonJob, Subject, Version,
 };
-use crate::model::{GrantActivityRow, HomeId, HomeLocation};
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
 use crate::time::TimestampMs;

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::activity::{Admission, Hold};
-use only1mcp_domain::cost::Cost;
-use only1mcp_domain::cost::UsedBefore;
+use only1mcp_domain::cost::{Cost, UsedBefore};
 use only1mcp_domain::ledger::{CallUse, TouchedLimit, uses};
 use only1mcp_domain::limits::CALL_ACCOUNTS_MAX;
 use only1mcp_domain::money::PicoUsd;

@@ -59,7 +59,18 @@ impl Row<'_> {
     }
 
     fn set(&self, column: &str, field: &mut String) {
-        self.get(column).into_iter().for_each(|cell| cell.clone_into(field));
+        // A spreadsheet drops the leading zeros of a number.
+        let is_same = |cell: &&str| !cell.is_empty() && field.trim_start_matches('0') == *cell;
+        if let Some(cell) = self.get(column).filter(|cell| !is_same(cell)) {
+            cell.clone_into(field);
+        }
+    }
+
+    /// Returns a cell that a spreadsheet made of a failed formula, such as `#N/A`, or of a long number.
+    fn damaged(&self) -> Option<&str> {
+        let is_error = |cell: &str| cell.starts_with('#') && (cell.ends_with(['!', '?']) || cell == "#N/A");
+        let is_rounded = |cell: &str| cell.contains("E+") && cell.replace(',', ".").parse::<f64>().is_ok();
+        self.0.values().copied().find(|cell| is_error(cell) || is_rounded(cell))
     }
 }
 
@@ -177,6 +188,9 @@ impl Stored {
 
     /// Returns what the row is about, and its records.
     fn records(&self, roster: Roster, row: &Row<'_>) -> Result<(String, Vec<pb::record::Kind>), String> {
+        if let Some(cell) = row.damaged() {
+            return Err(format!("has {cell}: repair that formula, or format its column as text"));
+        }
         let (subject, person) = match roster {
             Roster::People => {
                 self.person(row).map(|person| (format!("principal/{}", person.id), Some(person)))?

@@ -34,8 +34,8 @@ use crate::{assets, carried, expiry, layout, route, zone};
 
 /// The path of the console. Below it, `-/` is for assets and logins, and any other segment is a tenant.
 pub const ROOT: &str = "/console";
-/// The largest form. An OpenAPI document in an upstream's YAML is the largest field.
-const FORM_BYTES_MAX: usize = 8 << 20;
+/// The largest form. LiteLLM's price map takes 8 MB in one.
+const FORM_BYTES_MAX: usize = 16 << 20;
 /// A parsed field takes about 40 times the memory of the shortest one that is sent.
 const FORM_FIELDS_MAX: usize = 50_000;
 /// How long a form may take to arrive.

@@ -9,7 +9,7 @@ use only1mcp_domain::audit::{
     OUTCOME_FIELDS, PERSONAL_FIELDS, QUERY_FIELDS,
 };
 use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
-use only1mcp_domain::{State, erasable, limits};
+use only1mcp_domain::{erasable, limits};
 use only1mcp_index::Probe;
 use only1mcp_proto::admin as pb;
 
@@ -26,6 +26,8 @@ use crate::subjects::{Context, open_event, open_principal};
 
 /// The fields in which words are searched, beside the details.
 const SEARCHED_FIELDS: [&str; 5] = ["action", "item", "reason", "before_state", "after_state"];
+/// These name an event's actor too.
+const NAME_FIELDS: [&str; 2] = ["email", "display_name"];
 /// These and the event's hash match as a whole, or by a part of at least [`ID_PART_BYTES`].
 const ID_FIELDS: [&str; 5] = ["request_id", "session_id", "actor", "impersonator", "via"];
 /// These match in the same way. They are stored in binary, and formatted only for a word that could occur in them.
@@ -58,6 +60,8 @@ pub(super) struct Filter {
     origin_fields: FieldFilter,
     /// Those of `fields` that are not on personal data, each with its field's name.
     plain_fields: Vec<(String, FieldFilter)>,
+    /// The same for `origin_fields`.
+    plain_origin_fields: Vec<(String, FieldFilter)>,
     /// In lower case.
     words: Vec<String>,
     join_calls: bool,
@@ -96,9 +100,10 @@ impl Filter {
         let asks_for_outcomes = kind.is_some()
             || outcome.is_some()
             || OUTCOME_FIELDS.iter().any(|field| fields.contains_key(*field));
-        let (origin_fields, fields): (BTreeMap<_, _>, BTreeMap<_, _>) = fields
-            .into_iter()
-            .partition(|(field, _)| asks_for_outcomes && CALLER_FIELDS.contains(&field.as_str()));
+        let (origin_fields, fields): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            fields.into_iter().partition(|(field, _)| {
+                asks_for_outcomes && CALLER_FIELDS.iter().chain(&NAME_FIELDS).any(|known| known == field)
+            });
         let trail = Trail::parse(call, &filter.tenant)?;
         let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
         let by_admission = filter.join_calls || asks_for_outcomes;
@@ -119,13 +124,16 @@ impl Filter {
         for (field, patterns) in &origin_fields {
             rows = rows.field_or_admission(field, patterns);
         }
-        let plain_fields = fields
-            .iter()
-            .filter(|(field, _)| !PERSONAL_FIELDS.contains(&field.as_str()))
-            .filter_map(|(field, patterns)| Some((field.clone(), parse_condition(field, patterns)?)));
+        let plain = |fields: &BTreeMap<String, String>| {
+            let plain = fields.iter().filter(|(field, _)| !PERSONAL_FIELDS.contains(&field.as_str()));
+            plain
+                .filter_map(|(field, patterns)| Some((field.clone(), parse_condition(field, patterns)?)))
+                .collect()
+        };
         Ok(Self {
             rows: fields.iter().fold(rows, |rows, (field, patterns)| rows.field(field, patterns)),
-            plain_fields: plain_fields.collect(),
+            plain_fields: plain(&fields),
+            plain_origin_fields: plain(&origin_fields),
             probe: Probe::from(selector).during(filter.from_ms, to_ms),
             fields: parse_conditions(&fields)?,
             origin_fields: parse_conditions(&origin_fields)?,
@@ -170,9 +178,7 @@ impl Filter {
         };
         self.matches_other_fields(event)
             && self.plain_fields.iter().all(may_hold)
-            && (event.follows_admission()
-                || erasable::is_in(event.resource.id)
-                || self.origin_fields.holds(|name| event.field(name)))
+            && (event.follows_admission() || self.plain_origin_fields.iter().all(may_hold))
             && (self.words.is_empty() || may_have_words())
     }
 
@@ -196,7 +202,7 @@ impl Filter {
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
         let has_actor_and_item =
             actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
-        let is_match = has_actor_and_item && self.origin_fields.holds(|name| event.field(name));
+        let is_match = has_actor_and_item && self.origin_fields.holds(|name| self.field(core, event, name));
         let is_joined = self.join_calls && CallId::parse_hex(&event.resource.id) == event.call;
         let depends_on_call = self.asks_for_outcomes && (!is_match || self.origin_fields.has_negation());
         let call = event.call.filter(|_| (is_joined || depends_on_call) && event.follows_admission());
@@ -210,8 +216,14 @@ impl Filter {
                 core.ports.personal.reveal(&core.ports.cluster.view().state, &event.tenant, &origin.item);
         }
         let matches_origin = |origin: &CallOrigin| {
+            let of_call = |name: &str| match NAME_FIELDS.contains(&name) {
+                true => self.field_of_actor(core, (&origin.caller_tenant, &origin.caller), name),
+                false => origin.field(name).to_owned(),
+            };
             (has_actor_and_item || self.matches_actor_and_item(&origin.caller, &origin.item))
-                && self.origin_fields.holds_for_either(|name| [event.field(name), origin.field(name).into()])
+                && self
+                    .origin_fields
+                    .holds_for_either(|name| [self.field(core, event, name), of_call(name).into()])
         };
         Ok(match found {
             SearchResult::Found(origin) if matches_origin(&origin) => {
@@ -242,23 +254,29 @@ impl Filter {
     }
 
     fn matches_content(&self, core: &Core, chained: &ChainedEvent, event: &AuditEvent) -> bool {
-        let field = |name: &str| {
-            if !PERSONAL_FIELDS.contains(&name) {
-                return event.field(name);
-            }
-            let state = core.ports.cluster.view().state;
-            let parts = (!event.personal.is_empty())
-                .then(|| open_event(core, &state, event, Context::Shown).personal);
-            let mut inside = parts.into_iter().flatten().rev().flat_map(|part| part.inside);
-            let own = inside
-                .find(|field| field.name == name)
-                .map_or_else(|| event.field(name), |field| field.value.into());
-            let value =
-                if own.is_empty() { self.field_of_actor(core, &state, event, name).into() } else { own };
-            if name == "email" { value.to_lowercase().into() } else { value }
-        };
-        self.fields.holds(field)
+        self.fields.holds(|name| self.field(core, event, name))
             && (self.words.is_empty() || self.has_words(&searched_text(event), chained, event))
+    }
+
+    /// Decrypts a personal field.
+    fn field<'e>(&self, core: &Core, event: &'e AuditEvent, name: &str) -> Cow<'e, str> {
+        if !PERSONAL_FIELDS.contains(&name) {
+            return event.field(name);
+        }
+        let state = core.ports.cluster.view().state;
+        let parts =
+            (!event.personal.is_empty()).then(|| open_event(core, &state, event, Context::Shown).personal);
+        let mut inside = parts.into_iter().flatten().rev().flat_map(|part| part.inside);
+        match inside
+            .find(|field| field.name == name)
+            .map_or_else(|| event.field(name), |field| field.value.into())
+        {
+            own if own.is_empty() => {
+                self.field_of_actor(core, (&event.actor.tenant, &event.actor.id), name).into()
+            }
+            own if name == "email" => own.to_lowercase().into(),
+            own => own,
+        }
     }
 
     fn has_words(
@@ -284,13 +302,14 @@ impl Filter {
     }
 
     /// An event that describes no person has the name and the address that its actor has now.
-    fn field_of_actor(&self, core: &Core, state: &State, event: &AuditEvent, name: &str) -> String {
-        let key = TenantId::new(&event.actor.tenant).ok().zip(PrincipalId::new(&event.actor.id).ok());
+    fn field_of_actor(&self, core: &Core, (tenant, id): (&str, &str), name: &str) -> String {
+        let (key, state) =
+            (TenantId::new(tenant).ok().zip(PrincipalId::new(id).ok()), &core.ports.cluster.view().state);
         // A tenant's trail does not show who an operator is.
         let key = key.filter(|(tenant, _)| self.trail.includes(tenant));
         let Some(record) = key.and_then(|key| state.principals.get(&key)) else { return String::new() };
         match name {
-            "email" => open_principal(core, state, &record.value).email,
+            "email" => open_principal(core, state, &record.value).email.to_lowercase(),
             "display_name" => open_principal(core, state, &record.value).display_name,
             _ => String::new(),
         }

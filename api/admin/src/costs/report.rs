@@ -8,8 +8,9 @@ use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPO
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::Report;
-use only1mcp_totals::{BasisSums, Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
+use only1mcp_totals::{
+    BasisSums, Breakdown, CostHistory, Dimension, Groups, Listing, Report, Sums, key_values,
+};
 
 use super::scope::{self, Scope};
 use super::source::PortSource;
@@ -188,8 +189,7 @@ pub(crate) fn shares_to_wire(shares: &BasisSums) -> Vec<pb::CostShare> {
 }
 
 fn group(sums: &Sums, previous: Option<Sums>) -> pb::CostGroup {
-    let units =
-        sums.units.iter().map(|(meter, units)| pb::CostUnits { meter: meter.code().to_owned(), units });
+    let units = sums.used().map(|(meter, units)| pb::CostUnits { meter: meter.code().to_owned(), units });
     pb::CostGroup {
         records: sums.records,
         cost: sums.cost.to_string(),

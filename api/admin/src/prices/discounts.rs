@@ -4,15 +4,13 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{DiscountId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
-use only1mcp_domain::limits::TIERS_MAX;
+use only1mcp_domain::limits::{FEATURE_LEVEL_TRANSPARENCY, TIERS_MAX};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::price::{
-    CacheDiscount, CommitmentDiscount, Discount, DiscountKind, VolumeDiscount, VolumeTier,
+    CacheDiscount, CommitmentDiscount, Discount, DiscountKind, PriceSubject, Validity, VolumeDiscount,
+    VolumeTier,
 };
-use only1mcp_domain::price::{PriceSubject, Validity};
-use only1mcp_domain::state::State;
-use only1mcp_domain::state::Versioned;
+use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::discount::Kind;

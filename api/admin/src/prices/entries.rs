@@ -4,20 +4,21 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::PriceId;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::limits::{
-    FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, PRICE_LINES_MAX, PRICE_VARIANTS_MAX,
+    FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, FEATURE_LEVEL_TRANSPARENCY, PRICE_LINES_MAX,
+    PRICE_VARIANTS_MAX,
 };
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{
-    Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode, TokenLimits,
+    Dated as _, Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode, TokenLimits, Validity,
+    version_at,
 };
-use only1mcp_domain::price::{Validity, version_at};
-use only1mcp_domain::state::Versioned;
+use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::price::Subject;
 
+use super::list::{book_of, visible};
 use super::{history, values};
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -91,12 +92,11 @@ pub(crate) async fn put(
     let price = from_wire(call, message.price.clone())?;
     let valid_from = message.price.as_ref().and_then(|price| price.valid_from_ms);
     let (tenant, id) = (price.tenant.clone(), price.id.clone());
-    let warnings = history::later_versions::<Arc<PriceEntry>>(
-        &core.ports.cluster.view(),
-        &tenant,
-        id.as_str(),
-        valid_from,
-    );
+    let view = core.ports.cluster.view();
+    let lost = (!message.imported)
+        .then(|| lost_meters(&price, &view.state, valid_from.map_or(view.now, TimestampMs)));
+    let mut warnings = history::later_versions::<Arc<PriceEntry>>(&view, &tenant, id.as_str(), valid_from);
+    warnings.extend(lost.flatten());
     let write = core.write(call, &message, tenant, |draft, view| {
         if price.needs_models_level() {
             wire::check_level("price", FEATURE_LEVEL_MODELS, view)?;
@@ -107,6 +107,36 @@ pub(crate) async fn put(
         Ok(put_command(price, valid_from, message.imported, draft.if_revision, view))
     });
     Ok(pb::PutPriceResponse { result: values::warn(write.await?, warnings) })
+}
+
+/// An exported price stays an imported one, unless somebody has edited it.
+pub(crate) fn with_import_mark(price: PriceEntry, is_marked: bool, state: &State) -> Arc<PriceEntry> {
+    let (price, has_marks) = (Arc::new(price), state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
+    let stored = state.prices.get(&(price.tenant.clone(), price.id.clone()));
+    let imported = has_marks && is_marked && stored.is_none_or(|old| old.value.has_terms_of(&price));
+    Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) })
+}
+
+/// Says which meters lose their price, because `price` takes the place of another one of the same model.
+fn lost_meters(price: &PriceEntry, state: &State, at: TimestampMs) -> Option<String> {
+    let PriceSubject::Model { provider, model } = &price.subject else { return None };
+    let is_same_model = |one: &&Arc<PriceEntry>| one.subject == price.subject;
+    let book = book_of(visible(state, &price.tenant).map(|one| &one.value).filter(is_same_model));
+    let old = book.model_price(&price.tenant, provider, model, at)?;
+    let has = |price: &PriceEntry, meter| {
+        price.free.contains(&meter) || price.lines.iter().any(|line| line.meter == meter)
+    };
+    let lost = [Meter::UncachedInput, Meter::Output, Meter::Search]
+        .into_iter()
+        .filter(|meter| has(old, *meter) && !has(price, *meter));
+    let lost: Vec<&str> = lost.map(Meter::code).collect();
+    (!lost.is_empty()).then(|| {
+        format!(
+            "unlike {}, it has no price for {}: hard budgets refuse such calls, and others are unpriced",
+            old.id,
+            lost.join(" and ")
+        )
+    })
 }
 
 pub(super) fn put_command(

@@ -68,16 +68,25 @@ pub(super) fn plan(
     for one in &map.entries {
         let PriceSubject::Model { provider, model } = &one.entry.subject else { continue };
         let (mut is_new, mut is_changed, mut is_kept) = (false, false, false);
-        for price in [&one.entry].into_iter().chain(&one.scheduled) {
-            let (imported, at) = (Arc::new(price.clone()), price.valid_from);
+        let timeline: Vec<&PriceEntry> = [&one.entry].into_iter().chain(&one.scheduled).collect();
+        // A scheduled price that the map has withdrawn or postponed is a change too.
+        let stored = state
+            .series_of(&Arc::new(one.entry.clone()))
+            .filter(|old| old.is_imported())
+            .map(|old| old.valid_from);
+        let starts =
+            timeline.iter().map(|price| price.valid_from).chain(stored.filter(|at| *at > state.log_time));
+        for at in starts.collect::<BTreeSet<_>>() {
+            let Some(price) = timeline.iter().rfind(|price| price.valid_from <= at) else { continue };
+            let imported = Arc::new(PriceEntry { valid_from: at, ..PriceEntry::clone(price) });
             let old = before.model_price(tenant, provider, model, at);
             is_new |= old.is_none();
             let Some(old) = old.filter(|old| !old.is_imported() || !has_rates_of(old, &imported)) else {
                 continue;
             };
             (is_changed, is_kept) = (is_changed || old.is_imported(), is_kept || !old.is_imported());
-            if response.changes.len() < CHANGES_MAX {
-                let (before, imported) = (Some(to_message(old)), Some(to_message(price)));
+            if response.changes.len() < CHANGES_MAX && !has_rates_of(old, &imported) {
+                let (before, imported) = (Some(to_message(old)), Some(to_message(&imported)));
                 response.changes.push(pb::PriceChange { before, imported, is_kept: !old.is_imported() });
             }
         }

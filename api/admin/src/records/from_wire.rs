@@ -10,13 +10,11 @@ use only1mcp_domain::model::{
     AnyRecord, AttributionTarget, BudgetOverride, Detector, Grant, Tenant, Upstream,
 };
 use only1mcp_domain::redact::REDACTED;
-use only1mcp_domain::secret;
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{hex, limits};
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_domain::{hex, limits, secret};
+use only1mcp_proto::{admin as pb, model as m};
 use pb::record::Kind;
 
 use super::defaults::RecordContext;
@@ -71,8 +69,9 @@ impl RecordContext<'_> {
                 self.complete(budgets::definitions::from_wire(call, Some(budget))?)?.into()
             }
             Kind::Price(message) => {
-                let valid_from = message.valid_from_ms;
-                let price = std::sync::Arc::new(prices::entries::from_wire(call, Some(message))?);
+                let (valid_from, is_marked) = (message.valid_from_ms, message.imported);
+                let price = prices::entries::from_wire(call, Some(message))?;
+                let price = prices::entries::with_import_mark(price, is_marked, &self.view.state);
                 prices::history::starting_in_file(price, valid_from, self.view).into()
             }
             Kind::Metering(message) => {

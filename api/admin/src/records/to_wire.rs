@@ -3,10 +3,9 @@
 use only1mcp_domain::model::{AnyRecord, Upstream};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::{hex, secret};
-use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec::HIDDEN_SECRET;
 use only1mcp_proto::log::any_record::Kind as Stored;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use pb::record::Kind;
 
 use super::defaults::RecordContext;

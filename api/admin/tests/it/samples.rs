@@ -1,7 +1,6 @@
 //! A well-formed request for every RPC, about a given tenant. If it is refused, the reason is missing authority.
 
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use prost::Message as _;
 
 macro_rules! samples {

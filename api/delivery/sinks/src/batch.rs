@@ -4,12 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::EventKind;
-use only1mcp_domain::audit::{AuditEvent, ChainedEvent, Expired, decode};
-use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::ids::CallId;
-use only1mcp_index::Selector;
-use only1mcp_index::{Probe, Span};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, decode};
+use only1mcp_domain::ids::{AuditIndex, CallId};
+use only1mcp_index::{Probe, Selector, Span};
 
 use crate::ports::JobPort;
 

@@ -78,9 +78,7 @@ async fn reconcile(
 ) -> AttemptResult<Reconciled> {
     let (port, (from, to)) = (&*link.shared.port, range.into_inner());
     if link.sink.takes_cost_records() {
-        return Err(
-            "takes cost records, not events: create it again with from_start to fill in missing rows".into(),
-        );
+        return Err("takes cost records, not events: create it again to fill in missing rows".into());
     }
     // Do not resend events that the receiver was configured to delete.
     let kept_ms =

@@ -3,12 +3,13 @@
 use csv::StringRecord;
 
 use crate::columns::{Columns, first};
-use crate::table::cell;
+use crate::table::{cell, key};
 
 /// The columns of a bill that has any such discount.
 pub(crate) struct Discounts {
     net: Option<usize>,
-    discount: Option<usize>,
+    /// The total, or else one column for each kind.
+    discounts: Vec<usize>,
     charge_type: Option<usize>,
 }
 
@@ -18,12 +19,15 @@ impl Discounts {
         let is_zero = |text: &str| text.chars().all(|c| !c.is_ascii_digit() || c == '0');
         let net = find(&["lineitemnetunblendedcost"])
             .filter(|net| columns.body().any(|row| !cell(&row, *net).is_empty()));
-        let discount = find(&["discounttotaldiscount", "discount"])
-            .filter(|column| columns.body().any(|row| !is_zero(cell(&row, *column))));
+        let is_discount = |column: &usize| key(cell(&columns.header, *column)).starts_with("discount");
+        let each_kind = || (0..columns.header.len()).filter(is_discount).collect();
+        let mut discounts: Vec<usize> =
+            find(&["discounttotaldiscount", "discount"]).map_or_else(each_kind, |total| vec![total]);
+        discounts.retain(|column| columns.body().any(|row| !is_zero(cell(&row, *column))));
         let is_unblended = find(&["lineitemunblendedcost"]) == Some(columns.cost);
-        (is_unblended && net.or(discount).is_some()).then_some(Self {
+        (is_unblended && (net.is_some() || !discounts.is_empty())).then_some(Self {
             net,
-            discount,
+            discounts,
             charge_type: columns.charge_type,
         })
     }
@@ -39,16 +43,17 @@ impl Discounts {
         if text(self.charge_type).is_some_and(|kind| kind.ends_with("Discount")) {
             return Vec::new();
         }
-        let discounts = text(self.discount).map(|text| match serde_json::from_str(text) {
+        let texts = self.discounts.iter().filter_map(|column| text(Some(*column)));
+        let discounts = texts.flat_map(|text| match serde_json::from_str(text) {
             Ok(serde_json::Value::Object(by_name)) => {
                 by_name.values().map(|one| one.to_string().replace('"', "")).collect()
             }
             _ => vec![text.to_owned()],
         });
-        discounts.into_iter().flatten().chain([cell(row, cost).to_owned()]).collect()
+        discounts.chain([cell(row, cost).to_owned()]).collect()
     }
 
     pub(crate) fn column(&self) -> Option<usize> {
-        self.net.or(self.discount)
+        self.net.or(self.discounts.first().copied())
     }
 }

@@ -15,8 +15,7 @@ use only1mcp_totals::BasisSums;
 
 use crate::amounts::{MinorUnit, Rates, sum};
 use crate::error::ChargebackError;
-use crate::statement::LineKind;
-use crate::statement::{Item, Line, STATEMENT_FORMAT, Statement, StatementShare};
+use crate::statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement, StatementShare};
 use crate::tally::{ItemSums, Tally};
 use crate::terms::Terms;
 use crate::usage::Usage;

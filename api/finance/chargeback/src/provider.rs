@@ -8,8 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::rest_of_days;
-use only1mcp_totals::{BasisSums, Billed, CostHistory, Source, request_type};
+use only1mcp_totals::{BasisSums, Billed, CostHistory, Source, request_type, rest_of_days};
 
 use crate::error::ChargebackError;
 use crate::usage::{Progress, Reading, Usage, each_billed};

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::cost::AdjustmentKind;
 use only1mcp_domain::cost::{CostKind, CostRecord};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::rest_of_days;
-use only1mcp_totals::{BasisSums, Billed, CallGroup, CostHistory, Dimension, Posting, Query, Source};
+use only1mcp_totals::{
+    BasisSums, Billed, CallGroup, CostHistory, Dimension, Posting, Query, Source, rest_of_days,
+};
 
 use crate::amounts::OwnCurrency;
 use crate::error::ChargebackError;
@@ -200,7 +200,7 @@ impl Tally {
                 .map(|cost| format!("{}/{}", cost.provider, cost.model))
                 .unwrap_or_default(),
         };
-        let is_move = is_of_this_month && record.correction() == AdjustmentKind::Reassign.code();
+        let is_move = is_of_this_month && posting.is_move();
         let (item, usage) = match record.kind {
             CostKind::Correction if is_move => (of_call(LineKind::Usage, String::new()), Usage::default()),
             CostKind::Call if terms.shows_basis => (

@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::State;
 use only1mcp_domain::ids::{BudgetId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Budget, Measure, PeriodKind};
 use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones};
+use only1mcp_domain::{State, limits};
 use only1mcp_totals::{CostHistory, Source, account_key};
 
-use crate::history::by_call_date;
-use crate::history::{DAYS_READ, History, day_before};
+use crate::history::{DAYS_READ, History, by_call_date, day_before};
 use crate::profile::{Estimate, Method, Profile};
 
 /// How far a forecast looks ahead for a budget whose period never ends.

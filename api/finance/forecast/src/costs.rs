@@ -5,8 +5,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{BasisSums, Breakdown, Condition, CostHistory, Source, Sums};
 
-use crate::history::History;
-use crate::history::by_call_date;
+use crate::history::{History, by_call_date};
 use crate::profile::{Estimate, Method, Profile};
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,8 +6,7 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{Attribute, Breakdown, Condition, CostHistory, Dimension, Groups, Source};
 
-use crate::history::by_call_date;
-use crate::history::{History, day_before};
+use crate::history::{History, by_call_date, day_before};
 use crate::profile::DAYS_MIN;
 
 /// What counts as a usual day.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::cost::Cost;
 use only1mcp_domain::cost::{
-    AdjustmentKind, CostBasis, CostCharge, CostKind, CostPosition, CostRecord, PricedLine,
+    AdjustmentKind, Cost, CostBasis, CostCharge, CostKind, CostPosition, CostRecord, PricedLine,
 };
 use only1mcp_domain::ids::{AuditIndex, DiscountId};
 use only1mcp_domain::money::PicoUsd;

@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::State;
 use only1mcp_domain::cost::{
-    Adjustment, AdjustmentKind, ChargeChange, Correction, CostCharge, CostPosition, CostRecord,
+    Adjustment, AdjustmentKind, ChargeChange, Correction, CostCharge, CostPosition, CostRecord, PricedLine,
+    parts_between, scaled_parts,
 };
-use only1mcp_domain::cost::{PricedLine, parts_between, scaled_parts};
 use only1mcp_domain::ledger::{AccountKey, LimitId, Period, budgets_of_cost, limit_of_account};
-use only1mcp_domain::limits;
-use only1mcp_domain::model::Budget;
-use only1mcp_domain::model::Measure;
+use only1mcp_domain::model::{Budget, Measure};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{TimestampMs, Zones};
+use only1mcp_domain::{State, limits};
 
 use crate::balance::Balance;
 use crate::counted::opening_period;

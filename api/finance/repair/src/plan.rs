@@ -1,8 +1,7 @@
 //! Computes the corrections of a repair, a page of records at a time. The same state gives the same corrections.
 
 use only1mcp_domain::State;
-use only1mcp_domain::cost::Cost;
-use only1mcp_domain::cost::{AdjustmentKind, Correction, CostKind, CostPosition, CostRecord};
+use only1mcp_domain::cost::{AdjustmentKind, Correction, Cost, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::money::PicoUsd;
@@ -118,6 +117,16 @@ impl<'a, S: RepairSource> Planner<'a, S> {
         let moved = owners.filter(|[old, new]| old != new);
         let position = CostPosition::of(record);
         let corrections = after.map(|after| {
+            // Undoing a reassignment alone moves the call's units back too.
+            let only_moves = moved.is_some()
+                && before.prices.is_none()
+                && before.basis == after.basis
+                && before.amount == after.amount;
+            let action = if only_moves && action == AdjustmentKind::Restore {
+                AdjustmentKind::Reassign
+            } else {
+                action
+            };
             Difference { state, zones, record, posted: &posted, before: &before, after: &after }
                 .corrections(action)
         });

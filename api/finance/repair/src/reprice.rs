@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::cost::MonthUsage;
-use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostBasis, CostRecord, MonthUsage, PricedLine};
 use only1mcp_domain::ids::{DiscountId, PriceId, TenantId};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::Validity;
-use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine};
+use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter, PriceBook, PriceEntry, Quote, QuoteLine, Validity};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::balance::{Balance, Prices};

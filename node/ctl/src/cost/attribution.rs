@@ -2,8 +2,7 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use only1mcp_client::roster::Roster;
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use serde_json::json;
 
 use crate::client::session::Session;

@@ -28,7 +28,7 @@ pub(super) const REPRICE_EXAMPLE: &str = "Examples:
 Repeating the command is safe, and continues an interrupted run. `cost restore` undoes it.";
 pub(super) const REASSIGN_EXAMPLE: &str = "Examples:
   Give calls without a cost center the one that their callers have now:
-    only1mcp ctl cost reassign --period last-month --where cost-center= --reason 'attribution was late'
+    only1mcp ctl cost reassign --period last-month --reason 'attribution was late'
   Correct a mistyped cost center:
     only1mcp ctl cost reassign --period last-month --where cost-center=4171 --cost-center 4711 --reason typo
 Repeating the command is safe, and continues an interrupted run. `cost restore` undoes it.";
@@ -56,7 +56,7 @@ pub(crate) struct RepairArgs {
     #[arg(long)]
     dry_run: bool,
     /// Do not ask for confirmation.
-    #[arg(long)]
+    #[arg(long, short)]
     yes: bool,
     /// Post exactly the preview with this token, without asking; fail if it is outdated.
     #[arg(long, value_name = "TOKEN")]

@@ -3,8 +3,7 @@
 use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
 use only1mcp_client::roster::Roster;
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use serde_json::{Value, json};
 
 use super::{account_access, group, key};

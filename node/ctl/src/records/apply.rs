@@ -1,6 +1,7 @@
 //! `ctl apply` and `ctl diff`: a node compares the files with the stored records, shows the difference, and makes all
 //! changes as one.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 
@@ -13,7 +14,7 @@ use tonic::Status;
 use tonic_types::StatusExt as _;
 
 use super::differences::{summary, text, to_json};
-use super::files::{FilesArgs, other_tenants};
+use super::files::{FilesArgs, other_tenants, tenant_named};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::error::code;
@@ -91,7 +92,8 @@ pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<
         eprintln!("note: the tenant in the files ({others}) takes precedence over {}", args.files.tenant());
     }
     request.in_parts = args.in_parts;
-    let planned = rehearse(session, &document, &request).await?;
+    let mut planned = rehearse(session, &document, &request).await?;
+    planned.warnings.extend(pruned_elsewhere(&document, &planned, args.files.tenant()));
     let test = async || {
         if args.require_tests {
             require_tests(session, &document, args.files.tenant(), &request).await?;
@@ -117,6 +119,21 @@ pub(super) async fn apply(session: &Session, args: ApplyArgs) -> anyhow::Result<
     let confirmed = pb::ApplyRequest { allow_shorter_retention, ..request.clone() };
     let made = make(session, &document, confirmed, args.write, test).await?;
     report(session, &document, &planned, made)
+}
+
+/// An operator's source spans tenants, so one tenant's files can prune another's records.
+fn pruned_elsewhere(document: &Document, planned: &pb::ApplyResponse, tenant: &str) -> Option<String> {
+    let pruned =
+        planned.differences.iter().filter(|one| one.position.is_none()).filter_map(|one| one.name.as_ref());
+    let is_named = |other: &str| {
+        document.records.iter().any(|record| tenant_named(record).is_some_and(|named| named == other))
+    };
+    let others: BTreeSet<&str> = pruned.map(|name| name.tenant.as_str()).collect();
+    let other =
+        others.into_iter().find(|other| !tenant.is_empty() && *other != tenant && !is_named(other))?;
+    Some(format!(
+        "--prune deletes records in the tenant {other}, which has the same source. If that is not meant, give each tenant's files their own source"
+    ))
 }
 
 /// Asks a node what would change.

@@ -138,7 +138,7 @@ pub(super) fn other_tenants(document: &Document, tenant: &str) -> Option<String>
 }
 
 /// Returns the tenant of a record, unless it names none.
-fn tenant_named(wanted: &DesiredRecord) -> Option<String> {
+pub(super) fn tenant_named(wanted: &DesiredRecord) -> Option<String> {
     let (group, record) = to_value(&wanted.record, SecretPlaceholder::Nothing)?;
     Some(record.get(if group == "tenants" { "id" } else { "tenant" })?.as_str()?.to_owned())
 }

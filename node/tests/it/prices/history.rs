@@ -21,7 +21,9 @@ async fn prices_keep_their_history_and_corrections_their_call() {
     step!(steps, scheduling_and_canceling_leave_the_present_price(&mut site));
     step!(steps, set_price_outranks_the_imported_one(&mut site));
     step!(steps, schedule_refreshes_imported_prices(&mut site));
+    step!(steps, files_move_scheduled_prices_and_keep_imported_ones(&mut site));
     step!(steps, own_currency_is_billed_as_it_is(&mut site));
+    step!(steps, reassigned_calls_take_their_units_along(&mut site));
     step!(steps, corrections_count_with_their_call(&mut site));
 }
 
@@ -50,6 +52,8 @@ async fn set_price_outranks_the_imported_one(site: &mut Site) {
     assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
     assert_eq!(site.call("bob", MODEL).await, "2");
 
+    let partial = site.ctl("price set contract --model openai/big --line output=1").await;
+    assert!(partial["warnings"].to_string().contains("no price for uncached_input"), "{partial}");
     site.ctl("price set contract --model openai/big --line output=0.50/1k --free uncached_input --wait")
         .await;
     site.publish("0.003", &[]);
@@ -71,6 +75,65 @@ async fn schedule_refreshes_imported_prices(site: &mut Site) {
     })
     .await;
     assert_eq!(site.call("bob", MODEL).await, "4");
+}
+
+async fn files_move_scheduled_prices_and_keep_imported_ones(site: &mut Site) {
+    let (file, today) = (site.cluster.path("prices.yaml"), site.today().await);
+    let apply = format!("apply -f {}", file.display());
+    for days in [30, 60] {
+        let price = json!({"id": "rise", "tools": "demo__slow", "lines": [{"meter": "call", "price": 3}], "valid_from": (today + days.days()).to_string()});
+        std::fs::write(&file, json!({"source": "finance", "prices": [price]}).to_string()).unwrap();
+        site.ctl(&apply).await;
+    }
+    assert_eq!(fields(&site.ctl("price list --tool demo__slow").await, &["id"]), ["rise", "free-calls"]);
+    std::fs::write(&file, "source: finance\nroles: [{id: other}]").unwrap();
+    let pruning = site.cluster.ctl_text(&format!("{apply} --prune --dry-run --tenant globex")).await;
+    assert!(pruning.contains("deletes records in the tenant acme"), "{pruning}");
+
+    let import = format!("price import {}", site.map_url);
+    for (scheduled, changed) in
+        [(vec![((today + 30.days()).to_string(), "0.009".to_owned())], 1), (vec![], 1), (vec![], 0)]
+    {
+        site.publish("0.004", &scheduled);
+        assert_eq!(site.ctl(&import).await["changed"], changed);
+    }
+    let exported =
+        site.cluster.ctl_text("get price openai/big --tenant acme").await.replace("acme", "globex");
+    for (text, origin) in
+        [(exported.clone(), "imported in globex"), (exported.replace("0.004", "0.001"), "set in globex")]
+    {
+        std::fs::write(&file, text).unwrap();
+        site.cluster.ctl_text(&apply).await;
+        let listed = site.cluster.ctl_text("price list --tenant globex").await;
+        assert!(listed.contains(origin), "{listed}");
+    }
+}
+
+async fn reassigned_calls_take_their_units_along(site: &mut Site) {
+    let period = format!("--from {} --to {}", site.today().await - 5.days(), site.today().await + 1.day());
+    let tokens = async |cost_center: &str| {
+        let query = format!(
+            "SELECT sum(total_tokens) AS tokens, sum(net_calls) AS calls FROM cost_records WHERE cost_center = '{cost_center}'"
+        );
+        let report = site
+            .ctl(&format!(
+                "cost report {period} --by provider --where provider=openai --where cost-center={cost_center}"
+            ))
+            .await;
+        let sums = site.sql(&query).await;
+        json!([sums[0]["tokens"], sums[0]["calls"], report["total"]["units"]["output"]])
+    };
+    for person in ["ann", "bob"] {
+        site.ctl(&format!("cost attribution set principal/{person} --cost-center of-{person} --wait")).await;
+    }
+    site.ctl(&format!("cost reassign {period} --reason late --yes")).await;
+    assert_eq!(tokens("of-bob").await, json!(["4000", "4", 4000]));
+    assert_eq!(
+        site.sql("SELECT sum(total_cost) AS cost FROM cost_records WHERE cost_center = 'euros'").await[0]["cost"],
+        "105"
+    );
+    site.ctl(&format!("cost restore {period} --where principal=bob --reason mistake --yes")).await;
+    assert_eq!(tokens("of-bob").await, json!(["0", "0", 0]));
 }
 
 async fn own_currency_is_billed_as_it_is(site: &mut Site) {

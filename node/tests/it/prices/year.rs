@@ -236,6 +236,16 @@ impl Year {
         self.closed = due;
     }
 
+    async fn add_sink(&self, postgres: &Postgres) {
+        let site = &self.site;
+        let sink = format!(
+            "sinks: [{{id: finance, type: postgres, form: costs, url: '{}', user: finance, secret: unused}}]",
+            postgres.url
+        );
+        std::fs::write(site.cluster.path("sink.yaml"), sink).unwrap();
+        site.ctl(&format!("apply -f {}", site.cluster.path("sink.yaml").display())).await;
+    }
+
     async fn check(&self, postgres: &Postgres) {
         let (expected, mut by_sql, mut reported) = (self.ledger.totals(), Totals::new(), Totals::new());
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -276,12 +286,6 @@ fn plain(value: Decimal) -> Terms {
 async fn extended_year_of_changes_equals_a_naive_ledger() {
     let site = Site::start(37).await;
     let postgres = Postgres::start(site.cluster.http_port(9)).await;
-    let sink = format!(
-        "sinks: [{{id: finance, type: postgres, form: costs, url: '{}', user: finance, secret: unused}}]",
-        postgres.url
-    );
-    std::fs::write(site.cluster.path("sink.yaml"), sink).unwrap();
-    site.ctl(&format!("apply -f {}", site.cluster.path("sink.yaml").display())).await;
     let (first, random) =
         (site.today().await, std::env::var("PRICE_SEED").map_or(1, |seed| seed.parse().unwrap()));
     let (ledger, cost_centers, closed, late) = Default::default();
@@ -305,6 +309,10 @@ async fn extended_year_of_changes_equals_a_naive_ledger() {
             year.call(item).await;
         }
         year.close().await;
+        // The table also gets the records from before the sink.
+        if step == 2 {
+            year.add_sink(&postgres).await;
+        }
         if step % 4 == 0 {
             year.check(&postgres).await;
         }

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use only1mcp_domain::money::Exact;
-use only1mcp_domain::price::Validity;
 use only1mcp_domain::price::{
     Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
     HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, PriceVariant, Quote, QuoteLine,
-    QuoteRate, ServiceMode, Step, TokenLimits, UsageSource, VolumeDiscount, VolumeTier,
+    QuoteRate, ServiceMode, Step, TokenLimits, UsageSource, Validity, VolumeDiscount, VolumeTier,
 };
 
 use crate::codec::error::{DecodeError, Problem};

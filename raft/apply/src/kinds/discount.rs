@@ -7,8 +7,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::price::Validity;
-use only1mcp_domain::price::{Discount, DiscountKind, check_discounts};
+use only1mcp_domain::price::{Discount, DiscountKind, Validity, check_discounts};
 use only1mcp_domain::state::State;
 
 use crate::audit::Report;

@@ -7,8 +7,9 @@ use only1mcp_domain::ids::{PriceId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Glob, Permission};
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, series_name};
-use only1mcp_domain::price::{Dated as _, Validity};
+use only1mcp_domain::price::{
+    Currency, Dated as _, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, Validity, series_name,
+};
 use only1mcp_domain::records::Record as _;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;

@@ -49,7 +49,12 @@ pub(super) fn insert<T: Kind + Dated>(change: &mut Change<'_>, new: &T, continue
         // Nobody chose the start of such a version, so an earlier one corrects it.
         let is_corrected = old.valid_from() == stored.valid_from()
             || (old.valid_from() > from && old.validity().is_dated != Some(true) && until.is_none());
-        if is_corrected {
+        // A file describes the record that has the id, so an edit moves what it had scheduled.
+        let is_moved = matches!(change.entry.command, Command::Change(_))
+            && !old.is_retained()
+            && old.validity().is_dated == Some(true)
+            && old.valid_from() > change.now();
+        if is_corrected || is_moved {
             if old.is_retained() {
                 change.remove::<T>(&old.key());
             }

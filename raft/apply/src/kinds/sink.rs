@@ -92,7 +92,8 @@ impl Kind for Sink {
         report: Report,
     ) -> Result<Report, Rejection> {
         if old.is_none() {
-            let cursor = match self.from_start {
+            // A table of costs would otherwise get corrections without their calls.
+            let cursor = match self.from_start || self.takes_cost_records() {
                 // A file with dropped payloads would not verify by itself.
                 true if self.form() == "export" => {
                     change.state.dropped.values().next_back().map_or(AuditIndex(0), |last| last.drop.last)

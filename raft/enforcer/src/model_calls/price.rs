@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_cluster::{HeldLimits, Remainder, ReportedUsage};
 use only1mcp_domain::activity::ModelReport;
-use only1mcp_domain::cost::Cost;
-use only1mcp_domain::cost::UsedBefore;
+use only1mcp_domain::cost::{Cost, UsedBefore};
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::Charge;

@@ -4,12 +4,10 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::ReportedUsage;
-use only1mcp_domain::State;
 use only1mcp_domain::activity::{CallOutcome, Record};
 use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, MeteringId, NodeId, PriceId, RecordId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Attribution, Constraints, Glob, Measure};
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
@@ -17,6 +15,7 @@ use only1mcp_domain::price::{
 };
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
 use only1mcp_enforcer::Admitted;
 
 use crate::world::{NOW, TOOL, World, acme, budget, grant, only_account, put_metering, put_price};

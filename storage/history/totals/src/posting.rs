@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
-use only1mcp_domain::cost::{Cost, CostBasis, CostKind, CostRecord};
-use only1mcp_domain::cost::{PricedLine, parts_between, scaled_parts};
+use only1mcp_domain::cost::{
+    AdjustmentKind, Cost, CostBasis, CostKind, CostRecord, PricedLine, parts_between, scaled_parts,
+};
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
@@ -53,6 +54,21 @@ impl<'a> Posting<'a> {
             .filter(|part| counts(part.meter))
             .map(|part| part.pico_usd)
             .try_fold(PicoUsd::ZERO, PicoUsd::checked_add)
+    }
+
+    /// Whether it takes a call from one cost center or team, or gives it to another.
+    pub fn is_move(self) -> bool {
+        self.record.adjustment.as_ref().is_some_and(|of| of.action == AdjustmentKind::Reassign)
+    }
+
+    /// Returns the units that the record adds. Only a move changes those of an earlier call.
+    pub fn units(self) -> impl Iterator<Item = (Meter, i128)> {
+        let (cost, sign) = match &self.record.adjustment {
+            Some(adjustment) if self.is_move() => (self.call(), adjustment.calls.signum()),
+            _ => (self.record.cost.as_deref(), 1),
+        };
+        let lines = cost.into_iter().flat_map(|cost| &cost.lines);
+        lines.map(move |line| (line.meter, i128::from(line.units) * i128::from(sign)))
     }
 
     /// A refund without an adjustment has the basis of the record that it corrects.

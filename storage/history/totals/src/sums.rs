@@ -33,6 +33,7 @@ pub struct Sums {
     pub cost: PicoUsd,
     /// The sum of the corrections.
     pub corrected: PicoUsd,
+    /// In two's complement, because a group can lose a call of an earlier period.
     pub units: Amounts,
     pub shares: BasisSums,
 }
@@ -51,8 +52,8 @@ impl Sums {
             None => BasisSums::of(posting, cost, TimestampMs(0)),
         };
         let mut sums = Self { records: 1, cost, corrected, units: Amounts::default(), shares };
-        for line in record.cost.iter().flat_map(|cost| &cost.lines) {
-            sums.add_units(line.meter, line.units)?;
+        for (meter, units) in posting.units() {
+            sums.add_units(meter, i64::try_from(units).map_err(|_| Overflow)?.cast_unsigned())?;
         }
         Ok(sums)
     }
@@ -66,9 +67,20 @@ impl Sums {
     }
 
     pub(crate) fn add_units(&mut self, meter: Meter, units: u64) -> Result<(), TotalsError> {
-        let sum = self.units.get(meter).unwrap_or(0).checked_add(units).ok_or(Overflow)?;
-        self.units.set(meter, sum);
+        let sum = self
+            .units
+            .get(meter)
+            .unwrap_or(0)
+            .cast_signed()
+            .checked_add(units.cast_signed())
+            .ok_or(Overflow)?;
+        self.units.set(meter, sum.cast_unsigned());
         Ok(())
+    }
+
+    /// Returns the units that are not negative.
+    pub fn used(&self) -> impl Iterator<Item = (Meter, u64)> {
+        self.units.iter().filter(|(_, units)| units.cast_signed() >= 0)
     }
 }
 

@@ -4,8 +4,7 @@ use http::Method;
 use maud::{Markup, html};
 use only1mcp_design::{Empty, Field, Selection, Table, format, icon, icons, tabs};
 use only1mcp_domain::limits::PAGE_LOOKED_AT_MAX;
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
 
 use super::{groups, person, roles};

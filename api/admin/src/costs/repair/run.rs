@@ -7,8 +7,7 @@ use only1mcp_domain::cost::AdjustmentKind;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -32,8 +31,15 @@ type Outlet = ResponseSender<pb::RepairCostsResponse>;
 pub(crate) async fn repair(
     core: Arc<Core>,
     call: AdminCall,
-    message: pb::RepairCostsRequest,
+    mut message: pb::RepairCostsRequest,
 ) -> Result<ResponseStream<pb::RepairCostsResponse>, AdminError> {
+    // Otherwise it would rewrite the past of everybody who has moved since.
+    let has_target = message.cost_center.is_some() || message.team.is_some();
+    if message.action() == pb::CostRepair::Reassign && message.filter.is_empty() && !has_target {
+        let dimension =
+            Some(pb::CostGrouping { by: pb::CostDimension::CostCenter.into(), tag: String::new() });
+        message.filter.push(pb::CostCondition { dimension, value: String::new() });
+    }
     let scope = Scope::new(&core, &call, &message.tenant, false, &message.filter)?;
     let view = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
     core.authorize(&call, &view, &scope.tenant)?;

@@ -48,7 +48,7 @@ pub(crate) async fn replay(
         state.feature_level(),
     );
     let mut intrusions = IntrusionWatch::new(&tracker.alert, Vec::new());
-    let selection = Selection::new(&alert.tenant, &alert.tenants, &alert.filter);
+    let selection = Selection::of_alert(alert);
     let mut replay =
         Replay { tracker, open: BTreeMap::new(), judged: BTreeSet::new(), report: Replayed::default() };
     let (head, start_ms) =

@@ -7,13 +7,12 @@ mod intrusions;
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use only1mcp_domain::State;
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, RecordId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep, KeyRevocation};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::events::{self, EVENTS_MAX};
@@ -52,7 +51,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
         let state = shared.port.state();
         let Some(cursor) = state.singleton_jobs.get(&alert.job()).map(|job| job.cursor.0) else { return };
         let (selection, tracker) = (
-            Selection::new(&alert.tenant, &alert.tenants, &alert.filter),
+            Selection::of_alert(&alert),
             InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert), state.feature_level()),
         );
         let intrusions = IntrusionWatch::new(&tracker.alert, state.baselines_of(&alert));

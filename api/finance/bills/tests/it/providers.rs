@@ -112,6 +112,7 @@ fn aws_discount_columns_count_once() {
         (",discount_total_discount", format!("Usage,{row},12.5,-2.5")),
         (",discount_total_discount", format!("Usage,{row},12.5,-2.5\nEdpDiscount,{row},-2.5,")),
         (",discount_total_discount", format!("Usage,{row},12.5,0\nEdpDiscount,{row},-2.5,0")),
+        (",discount/EdpDiscount,discount/PrivateRateDiscount", format!("Usage,{row},12.5,-2,-0.5")),
         (",line_item_net_unblended_cost", format!("Usage,{row},10,")),
     ] {
         let outcome = reconciled(&format!("{head}{columns}\n{rows}"), &["large"]);

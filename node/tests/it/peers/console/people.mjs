@@ -96,6 +96,20 @@ await press('Invite');
 await press('Invite', page.getByRole('dialog'));
 assert.match(await page.getByRole('group', { name: 'Invitation link' }).innerText(), /\/invitation\?person=vic&secret=/);
 
+// Excel on Windows saves this encoding.
+await page.goto(`${root}/people`);
+await follow('Import');
+await check(page, 'people-import');
+const buffer = Buffer.from('Email;Name;Cost center\r\njo@example.com;Jörg <b>;4711\r\n', 'latin1');
+await page.getByLabel('CSV file').setInputFiles({ name: 'staff.csv', mimeType: 'text/csv', buffer });
+await press('Preview');
+await sees('Jörg <b>');
+await check(page, 'people-import-preview');
+assert.deepEqual(await ids('--search', 'Jörg'), []);
+await press('Import');
+await sees('Imported 2 changes');
+assert.equal((await ids('--search', 'Jörg')).length, 1);
+
 // The search shows a viewer upstreams, but no people.
 const searchAsViewer = async (words) => (await fetch(`${root}/search?q=${words}`, { headers: { authorization: `Bearer ${vicKey}` } })).text();
 assert.ok(!(await searchAsViewer('robot')).includes('release-bot'));

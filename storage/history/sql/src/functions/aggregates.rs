@@ -9,15 +9,13 @@ use datafusion::functions_aggregate::all_default_aggregate_functions;
 use datafusion::logical_expr::expr::{AggregateFunction, WindowFunction, WindowFunctionParams};
 use datafusion::logical_expr::{AggregateUDF, Expr, Signature, SortExpr, Volatility, lit};
 
-use super::arrays;
 use super::casts::{self, convert};
 use super::collect::Collect;
 use super::scalar::{self, Compute, Unkeyed};
-use super::{Typed, call, conditional, json, percentile, statistics, sum};
+use super::{Typed, arrays, call, conditional, json, percentile, statistics, sum};
 use crate::errors::unsupported;
 use crate::values::Kind::{self, Bigint, Bool, Double, Int, Real, Text};
-use crate::values::number;
-use crate::values::{NUMERIC, Row, Value};
+use crate::values::{NUMERIC, Row, Value, number};
 
 /// What a call has besides its arguments.
 #[derive(Clone, Default)]

@@ -10,8 +10,7 @@ use crate::values::Kind::{
     self, Array, Bigint, Bool, Date, Double, Int, Json, Jsonb, Numeric, Real, Text, Time, Timestamp,
     Timestamptz, Unknown,
 };
-use crate::values::bytes;
-use crate::values::{Interval, NUMERIC, Row, Value, json, number, time};
+use crate::values::{Interval, NUMERIC, Row, Value, bytes, json, number, time};
 
 pub(crate) fn convert(value: Typed, to: Kind) -> Result<Typed> {
     Ok(match (value.kind, to) {

@@ -5,10 +5,8 @@ use std::sync::Arc;
 use datafusion::error::Result;
 use datafusion::logical_expr::ScalarUDF;
 
-use super::arrays;
 use super::scalar::{self, Compute, Kernel};
-use super::set_returning;
-use super::{Typed, casts, dates, json, numbers, regexp, texts};
+use super::{Typed, arrays, casts, dates, json, numbers, regexp, set_returning, texts};
 use crate::errors::unsupported;
 use crate::values::Kind;
 

@@ -6,8 +6,7 @@ use datafusion::functions::string::expr_fn::rtrim;
 use datafusion::logical_expr::{Expr, cast, lit};
 use datafusion::scalar::ScalarValue;
 
-use super::arrays;
-use super::{casts, scalar};
+use super::{arrays, casts, scalar};
 use crate::errors::{fit, unsupported};
 use crate::values::{Interval, Kind, Value, json, number};
 

@@ -16,8 +16,7 @@ use super::scope::{Scope, object_name};
 use super::windows;
 use crate::errors::unsupported;
 use crate::functions::aggregates::Clauses;
-use crate::functions::set_returning;
-use crate::functions::{self, Typed, conditional};
+use crate::functions::{self, Typed, conditional, set_returning};
 use crate::values::Kind;
 
 /// Returns a text that is equal for equal rows, and never NULL.

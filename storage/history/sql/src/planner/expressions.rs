@@ -2,16 +2,15 @@
 
 use datafusion::error::Result;
 use datafusion::logical_expr::{Operator, lit};
-use datafusion::sql::sqlparser::ast::{AccessExpr, Subscript};
 use datafusion::sql::sqlparser::ast::{
-    CaseWhen, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, TrimWhereField, Value,
+    AccessExpr, CaseWhen, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, Subscript, TrimWhereField,
+    Value,
 };
 
 use super::casts;
 use super::scope::{Scope, name, object_name};
 use crate::errors::unsupported;
-use crate::functions::arrays;
-use crate::functions::{self, Typed, conditional};
+use crate::functions::{self, Typed, arrays, conditional};
 use crate::values::Kind;
 
 impl Scope<'_> {

@@ -7,8 +7,7 @@ use datafusion::functions_aggregate::expr_fn::{count, first_value};
 use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, ident, lit, when};
 use datafusion::sql::sqlparser::ast::{self, GroupByExpr};
 
-use super::relation::Item;
-use super::relation::{Columns, Relation, contains, has_subquery, is_subquery};
+use super::relation::{Columns, Item, Relation, contains, has_subquery, is_subquery};
 use super::scope::{Scope, name};
 use crate::errors::unsupported;
 use crate::functions::Typed;

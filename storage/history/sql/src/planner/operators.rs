@@ -7,8 +7,7 @@ use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr as Sql, UnaryOperator
 
 use super::expressions::number;
 use super::relation::{contains, has_subquery};
-use super::scope::Scope;
-use super::scope::object_name;
+use super::scope::{Scope, object_name};
 use crate::errors::unsupported;
 use crate::functions::conditional::compare;
 use crate::functions::patterns::{self, Syntax};

@@ -48,6 +48,7 @@ pub(super) struct CostRow {
     original: Option<Box<Cost>>,
     basis: CostBasis,
     net_calls: i128,
+    tokens: Vec<(Meter, i128)>,
     call_time: TimestampMs,
     total: PicoUsd,
     token: PicoUsd,
@@ -64,7 +65,8 @@ impl CostRow {
             record.corrects.is_some_and(|of| month_start_day(of.at) != month_start_day(record.log_time));
         Ok(Self {
             basis: posting.basis(),
-            net_calls: if corrects_other_month { 0 } else { posting.calls().into() },
+            net_calls: if corrects_other_month && !posting.is_move() { 0 } else { posting.calls().into() },
+            tokens: posting.units().filter(|(meter, _)| meter.is_token()).collect(),
             call_time: posting.call_time(),
             total: record.amount()?,
             token: part(CostClass::Token)?,
@@ -82,8 +84,7 @@ impl CostRow {
     }
 
     fn units(&self, counts: impl Fn(Meter) -> bool) -> Value<'static> {
-        let lines = self.record.cost.iter().flat_map(|cost| &cost.lines);
-        Value::Number(lines.filter(|line| counts(line.meter)).map(|line| i128::from(line.units)).sum())
+        Value::Number(self.tokens.iter().filter(|(meter, _)| counts(*meter)).map(|(_, units)| units).sum())
     }
 
     fn is_unpriced(&self) -> bool {
@@ -141,7 +142,7 @@ columns! { row: CostRow;
     corrects: Text, "The id of the record that a correction refunds." => row.record.corrects.map(record_id);
     cost_basis: Text, "What the cost rests on: reported, estimated, hold or unpriced." => row.basis.code();
     net_calls: Bigint, "1 if the record charges a call under its cost_basis, -1 if it takes one back whole, else 0. \
-                        A correction of a call in another UTC month has 0."
+                        A refund or repricing of a call in another UTC month has 0."
         => Value::Number(row.net_calls);
     agent_id: Text, "The agent that acted for the caller."
         => row.call().and_then(|cost| cost.agent.as_ref()).map(|agent| agent.as_str());
