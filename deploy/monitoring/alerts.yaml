@@ -249,6 +249,13 @@ groups:
         annotations:
           summary: 'More than a tenth of the calls of {{ $labels.tenant }} to {{ $labels.upstream }} fail'
           runbook_url: deploy/manual/operations/runbooks.md#upstreamfailing
+      - alert: Only1mcpModelFailing
+        expr: min by (job, namespace, tenant, upstream, model) (only1mcp_model_up) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The model {{ $labels.model }} of the provider {{ $labels.upstream }} in {{ $labels.tenant }} fails'
+          runbook_url: deploy/manual/operations/runbooks.md#modelfailing
       - alert: Only1mcpLedgerBroken
         expr: only1mcp_ledger_broken_total > 0
         labels: { severity: critical }

@@ -30,7 +30,12 @@ pub(crate) async fn list(
             continue;
         }
         let unknown_targets = targets.iter().filter(|target| !declared.contains(*target)).cloned().collect();
+        let of_targets = |all: &BTreeMap<String, u32>| {
+            targets.iter().filter_map(|target| Some((target.clone(), *all.get(target)?))).collect()
+        };
         let shown = m::ModelAlias {
+            weights: of_targets(&alias.weights),
+            priorities: of_targets(&alias.priorities),
             tenant: alias.tenant.to_string(),
             id: alias.id.to_string(),
             description: alias.description.clone(),

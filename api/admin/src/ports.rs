@@ -319,6 +319,8 @@ pub struct UpstreamHealth {
     /// Empty for an upstream with one URL.
     pub replicas: Vec<ReplicaHealth>,
     pub is_circuit_open: bool,
+    /// Those of a provider's models that the node has called.
+    pub models: Vec<only1mcp_proto::admin::ModelHealth>,
 }
 
 /// The health of one of an upstream's URLs.
@@ -335,6 +337,7 @@ impl UpstreamHealth {
     pub(crate) fn has_failure(&self) -> bool {
         self.status == UpstreamStatus::Failing
             || self.replicas.iter().any(|replica| replica.status == UpstreamStatus::Failing)
+            || self.models.iter().any(|model| model.status == UpstreamStatus::Failing.name())
     }
 }
 

@@ -42,12 +42,15 @@ impl RecordBuilder<'_> {
             detail: shown(&replica.detail),
             in_flight: replica.in_flight,
         };
+        let model =
+            |model: &pb::ModelHealth| pb::ModelHealth { detail: shown(&model.detail), ..model.clone() };
         let to_wire = |health: &UpstreamHealth| pb::UpstreamHealth {
             status: health.status.name().to_owned(),
             detail: shown(&health.detail),
             tools: health.tools,
             replicas: health.replicas.iter().map(replica).collect(),
             circuit_open: health.is_circuit_open,
+            models: health.models.iter().map(model).collect(),
             in_flight: health.in_flight,
             since_ms: health.since.map(|at| at.0),
             left_out: health.left_out.iter().map(shown).collect(),
@@ -55,8 +58,6 @@ impl RecordBuilder<'_> {
         let key = (upstream.tenant.clone(), upstream.id.clone());
         let unused =
             || pb::UpstreamHealth { status: UpstreamStatus::Unused.name().to_owned(), ..Default::default() };
-        // Nodes track the health of MCP connections only.
-        let nodes = if upstream.is_model_provider() { &[] } else { nodes };
         let nodes = nodes.iter().map(|NodeHealth { node, upstreams }| pb::NodeUpstreamHealth {
             node: node.0,
             node_name: state.nodes.get(node).map(|node| node.value.name.clone()).unwrap_or_default(),
@@ -68,14 +69,7 @@ impl RecordBuilder<'_> {
                 false => m::Upstream::redacted(&upstream.with_redacted_addresses()),
             }),
             revision: record.revision,
-            health: self
-                .core
-                .ports
-                .host
-                .upstream_health(&key.0, &key.1)
-                .filter(|_| !upstream.is_model_provider())
-                .as_ref()
-                .map(to_wire),
+            health: self.core.ports.host.upstream_health(&key.0, &key.1).as_ref().map(to_wire),
             nodes: nodes.collect(),
             pinned: state.is_pinned(upstream),
             pending_tools: u32::try_from(self.pending_tools(upstream)).unwrap_or(u32::MAX),

@@ -6,14 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
-use axum::extract::Request;
+use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use only1mcp_domain::model::Upstream;
-use only1mcp_models::ports::Transport;
-use only1mcp_outbound::{Cause, OutboundError};
+use only1mcp_models::ports::{ProviderRequest, SendError, Transport};
+use only1mcp_outbound::Cause;
 use only1mcp_pipeline::SendPermit;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -64,20 +63,20 @@ impl Transport for SimProvider {
     fn send<'a>(
         &'a self,
         _permit: SendPermit<'a>,
-        provider: &'a Upstream,
-        request: Request,
+        provider: &'a Arc<Upstream>,
+        request: ProviderRequest,
         is_sent: &'a AtomicBool,
-    ) -> BoxFuture<'a, Result<Response, OutboundError>> {
+    ) -> BoxFuture<'a, Result<Response, SendError>> {
         Box::pin(async move {
-            let Some(mut generation) = Generation::parse(request).await else {
+            let Some(mut generation) = Generation::parse(&request) else {
                 self.0.shared.violated("forwarding", "the provider cannot read a request");
-                return Err(Cause::Refused.into());
+                return Err(SendError::Outbound(Cause::Refused.into()));
             };
             if provider.id.as_str() != PRIMARY {
                 generation.script.failure = None;
             }
             if generation.script.failure == Some(Failure::Unreachable) {
-                return Err(Cause::Refused.into());
+                return Err(SendError::Outbound(Cause::Refused.into()));
             }
             is_sent.store(true, Ordering::Relaxed);
             Ok(generation.answer(&self.0, provider.id.to_string()).await)
@@ -86,10 +85,9 @@ impl Transport for SimProvider {
 }
 
 impl Generation {
-    async fn parse(request: Request) -> Option<Self> {
+    fn parse(request: &ProviderRequest) -> Option<Self> {
         let api = Api::ALL.into_iter().find(|api| api.path() == request.uri().path())?;
-        let body = to_bytes(request.into_body(), usize::MAX).await.ok()?;
-        let body: Value = serde_json::from_slice(&body).ok()?;
+        let body: Value = serde_json::from_slice(&request.body().concat()).ok()?;
         let script = Script::deserialize(body.get("script")?).ok()?;
         let (input, limit) = api.fields();
         let input = (body.get(input)?.pointer("/0/content")?.as_str()?.len() / TOKEN.len()) as u64;

@@ -77,7 +77,14 @@ pub fn commands(mode: SealMode, limit: i128) -> Built<Vec<Command>> {
         ]);
     }
     let targets = [PRIMARY, BACKUP].map(item).to_vec();
-    let alias = ModelAlias { tenant: id, id: RecordId::new(ALIAS)?, description: String::new(), targets };
+    let alias = ModelAlias {
+        tenant: id,
+        id: RecordId::new(ALIAS)?,
+        description: String::new(),
+        targets,
+        weights: Default::default(),
+        priorities: Default::default(),
+    };
     let alias = RecordWrite::Put { record: Box::new(AnyRecord::ModelAlias(alias)), if_revision: None };
     Ok(records.into_iter().map(Command::Record).chain([changes([alias])]).collect())
 }

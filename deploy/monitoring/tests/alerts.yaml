@@ -458,6 +458,21 @@ tests:
             exp_annotations:
               summary: 'More than a tenth of the calls of acme to notes fail'
               runbook_url: deploy/manual/operations/runbooks.md#upstreamfailing
+  - name: ModelFailing
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_model_up{instance="a", tenant="acme", upstream="east", model="big"}', values: 0x9 }
+      - { series: 'only1mcp_model_up{instance="b", tenant="acme", upstream="east", model="big"}', values: 1x9 }
+      - { series: 'only1mcp_model_up{instance="a", tenant="acme", upstream="west", model="big"}', values: 0x3 1x6 }
+    alert_rule_test:
+      - { alertname: Only1mcpModelFailing, eval_time: 4m }
+      - alertname: Only1mcpModelFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: acme, upstream: east, model: big }
+            exp_annotations:
+              summary: 'The model big of the provider east in acme fails'
+              runbook_url: deploy/manual/operations/runbooks.md#modelfailing
   - name: LedgerBroken
     interval: 1m
     input_series:

@@ -26,6 +26,6 @@ pub use self::child::TRUST_VARIABLES;
 pub use self::config::{HostConfig, OutboundConfig, ProxyConfig};
 pub use self::connector::{Connector, Requester};
 pub use self::error::{Cause, OutboundError, SettingsError};
-pub use self::http::{Attempt, Outbound, RequestBody, host_header};
+pub use self::http::{Attempt, Outbound, RequestBody, host_header, retry_after};
 pub use self::settings::Settings;
 pub use self::tls::{ClientIdentity, Pin, TlsOptions, parse_certificates, read_certificates};

@@ -82,6 +82,7 @@ mod mail_addresses;
 mod mcp;
 mod membership;
 mod metered_run;
+mod model_clouds;
 mod model_governance;
 mod model_sdks;
 mod model_setup;

@@ -35,6 +35,7 @@ async fn extended_model_apis_with_a_scripted_provider() {
         &[
             "requests",
             "fallbacks",
+            "pools",
             "streams",
             "content",
             "codex",
@@ -52,4 +53,9 @@ async fn extended_model_apis_with_a_scripted_provider() {
         ],
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_a_pool_serves_fifty_agents_within_its_quotas() {
+    scripts::run(&Cluster::start(46).await, "model_proxy", &["pool_load"]).await;
 }

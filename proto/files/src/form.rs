@@ -4,8 +4,16 @@
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 /// Fields that the server sets and that files omit.
-pub(crate) const STAMPS: [&str; 7] =
-    ["created_at_ms", "created_by", "updated_at_ms", "reset_at_ms", "next_at_ms", "version", "status"];
+pub(crate) const STAMPS: [&str; 8] = [
+    "created_at_ms",
+    "created_by",
+    "declared_at_ms",
+    "updated_at_ms",
+    "reset_at_ms",
+    "next_at_ms",
+    "version",
+    "status",
+];
 /// Fields that only stored records have, such as encrypted data. Files omit them too.
 pub(crate) const INTERNAL: [&str; 7] =
     ["value_digest", "personal", "key", "secrets", "issued_by", "open_invitation", "accepted_invitation"];

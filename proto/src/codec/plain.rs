@@ -56,7 +56,7 @@ messages! {
     EvidenceDocument <=> model::EvidenceDocument {
         tenant: text, id: text, title, controls, reference, sha256, issuer, expires_at_ms,
     }
-    ModelAlias <=> model::ModelAlias { tenant: text, id: text, description, targets }
+    ModelAlias <=> model::ModelAlias { tenant: text, id: text, description, targets, weights, priorities }
     Note <=> model::Note { tenant: text, id: text, title, description, link }
     ProcessingActivity <=> model::ProcessingActivity {
         tenant: text, id: text, purpose, legal_basis, controller, contact, upstreams, gateway, data_subjects,

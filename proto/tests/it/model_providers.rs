@@ -16,6 +16,7 @@ fn model_provider_keeps_its_bytes() {
         price_model: g.text(),
         context_tokens_max: g.number(),
         output_tokens_max: g.number(),
+        declared_at_ms: 0,
     };
     let (apis, models) = (ModelApi::ALL.into(), vec![declared]);
     let provider = ModelProvider {
@@ -23,12 +24,32 @@ fn model_provider_keeps_its_bytes() {
         apis,
         api_version: g.text(),
         models,
-        default_service_tier: String::new(),
-        default_output_tokens: 0,
-        refused_fields: Vec::new(),
+        ..ModelProvider::default()
     };
     let handling = Handling { models: Some(Box::new(provider)), ..Handling::default() };
     assert_stored("upstream_models", Upstream { handling, ..g.upstream() });
+}
+
+#[test]
+fn cloud_provider_keeps_its_bytes() {
+    let mut g = Gen::full().separate(1_761);
+    let provider = ModelProvider {
+        preset: ModelPreset::Bedrock,
+        models: vec![DeclaredModel {
+            name: g.text(),
+            declared_at_ms: g.number(),
+            ..DeclaredModel::default()
+        }],
+        node_identity: true,
+        region: g.text(),
+        role_arn: g.text(),
+        external_id: g.text(),
+        beta_flags: [(g.text(), g.text())].into(),
+        first_byte_timeout_ms: g.number(),
+        ..ModelProvider::default()
+    };
+    let handling = Handling { models: Some(Box::new(provider)), ..Handling::default() };
+    assert_stored("upstream_cloud_models", Upstream { handling, ..g.upstream() });
 }
 
 #[test]
@@ -36,7 +57,19 @@ fn presets_keep_their_names() {
     let read = |preset: &str| {
         ModelProvider::try_from(model::ModelProvider { preset: preset.into(), ..Default::default() })
     };
-    let names = ["openai", "anthropic", "azure", "vllm", "ollama", "llama.cpp", "compatible"];
+    let names = [
+        "openai",
+        "anthropic",
+        "azure",
+        "foundry",
+        "bedrock",
+        "bedrock-mantle",
+        "vertex",
+        "vllm",
+        "ollama",
+        "llama.cpp",
+        "compatible",
+    ];
     assert_eq!(names.map(|name| read(name).unwrap().preset), ModelPreset::ALL);
     assert_eq!(read("").unwrap().preset, ModelPreset::Compatible);
     assert!(read("other").unwrap_err().to_string().contains(&names.join(", ")));

@@ -7,8 +7,10 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use aws_config::meta::region::ProvideRegion as _;
 use aws_config::profile::ProfileFileRegionProvider;
+use aws_config::sts::AssumeRoleProvider;
 use aws_config::{BehaviorVersion, ConfigLoader, Region, SdkConfig};
 use aws_credential_types::Credentials;
+use aws_credential_types::provider::SharedCredentialsProvider;
 use aws_credential_types::provider::error::CredentialsError;
 use aws_sdk_kms::config::{IdentityCache, ProvideCredentials as _, SharedHttpClient};
 use aws_types::service_config::ServiceConfigKey;
@@ -62,15 +64,14 @@ pub(crate) fn no_credentials(error: &(dyn Error + 'static)) -> Option<String> {
     Some(explain(failed, &profile()))
 }
 
+/// The innermost error has the reason.
+fn innermost(error: &CredentialsError) -> String {
+    let last = std::iter::successors(error.source(), |error| (*error).source()).last();
+    last.unwrap_or(error).to_string().trim().to_owned()
+}
+
 fn explain(error: &CredentialsError, profile: &str) -> String {
-    let mut why = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        // The innermost error has the reason.
-        why = error.to_string();
-        cause = error.source();
-    }
-    let why = why.trim();
+    let why = innermost(error);
     match error {
         CredentialsError::CredentialsNotLoaded(_) => format!(
             "no credentials: neither the environment (AWS_ACCESS_KEY_ID) nor profile {profile} (AWS_PROFILE) nor the machine \
@@ -98,10 +99,30 @@ fn load(region: Option<String>) -> BoxFuture<'static, SdkConfig> {
     Box::pin(loader(http(), region.map_or(Region::from_static(DEFAULT_REGION), Region::new)).load())
 }
 
+/// An IAM role to assume.
+#[derive(Clone, Debug)]
+pub struct AwsRole {
+    pub arn: String,
+    /// Empty for none.
+    pub external_id: String,
+    /// The region of the token service.
+    pub region: String,
+}
+
+impl AwsRole {
+    async fn provider(&self, config: &SdkConfig) -> SharedCredentialsProvider {
+        let builder = AssumeRoleProvider::builder(&self.arn).session_name("only1mcp").configure(config);
+        let builder =
+            if self.external_id.is_empty() { builder } else { builder.external_id(&self.external_id) };
+        SharedCredentialsProvider::new(builder.region(Region::new(self.region.clone())).build().await)
+    }
+}
+
 /// Access to AWS services other than KMS.
 pub struct AwsAccess {
     config: SdkConfig,
     region: Option<String>,
+    role: Option<AwsRole>,
     /// The latest credentials, and until when they are reused.
     cached: Mutex<Option<(Credentials, u64)>>,
     pub(crate) http: Outbound,
@@ -122,8 +143,13 @@ impl AwsAccess {
                 named => named,
             };
             let http = Outbound::with(Connector::new(CONNECT_TIMEOUT).on_behalf_of(Requester::Operator));
-            Self { config: load(region.clone()).await, region, cached: Mutex::default(), http }
+            Self { config: load(region.clone()).await, region, role: None, cached: Mutex::default(), http }
         })
+    }
+
+    /// Uses the credentials of `role`, which is assumed with those that are found.
+    pub fn assuming(self, role: Option<AwsRole>) -> Self {
+        Self { role, cached: Mutex::default(), ..self }
     }
 
     /// Returns the region of the environment, or else of the profile.
@@ -157,12 +183,19 @@ impl AwsAccess {
 
     async fn resolve(&self) -> Result<Credentials, KeyError> {
         // A provider reads the profile's files only once, and would miss rotated keys.
-        let provider = load(self.region.clone()).await.credentials_provider();
+        let config = load(self.region.clone()).await;
+        let provider = match &self.role {
+            Some(role) => Some(Box::pin(role.provider(&config)).await),
+            None => config.credentials_provider(),
+        };
         let provider = provider.ok_or_else(|| unavailable("no credentials".to_owned()))?;
         let late = |_| unavailable(format!("no credentials in time from profile {}", profile()));
         let found =
             tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await.map_err(late)?;
-        found.map_err(|error| unavailable(explain(&error, &profile())))
+        found.map_err(|error| match &self.role {
+            Some(role) => unavailable(format!("role {} cannot be assumed: {}", role.arn, innermost(&error))),
+            None => unavailable(explain(&error, &profile())),
+        })
     }
 }
 

@@ -35,7 +35,7 @@ mod tenant;
 pub mod vault;
 mod wrap;
 
-pub use aws_access::AwsAccess;
+pub use aws_access::{AwsAccess, AwsRole};
 pub use aws_call::AwsCall;
 pub use aws_http::aws_http_client;
 pub use aws_kms::{AwsKms, AwsKmsOptions};

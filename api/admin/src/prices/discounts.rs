@@ -64,8 +64,12 @@ pub(crate) async fn put(
     let discount = Arc::new(from_wire(call, message.discount.clone())?);
     let valid_from = message.discount.as_ref().and_then(|discount| discount.valid_from_ms);
     let (view, tenant) = (core.ports.cluster.view(), discount.tenant.clone());
-    let mut warnings =
-        history::later_versions::<Arc<Discount>>(&view, &tenant, discount.id.as_str(), valid_from);
+    let mut warnings = history::later_versions::<Arc<Discount>>(
+        &view,
+        &tenant,
+        discount.id.as_str(),
+        (valid_from, discount.validity.until),
+    );
     if !discount.provider.is_empty() && !is_known(&view.state, &tenant, &discount.provider) {
         warnings.push(format!(
             "no price, metering or server has the provider {}, so no call gets this discount yet",

@@ -95,7 +95,12 @@ pub(crate) async fn put(
     let view = core.ports.cluster.view();
     let lost = (!message.imported)
         .then(|| lost_meters(&price, &view.state, valid_from.map_or(view.now, TimestampMs)));
-    let mut warnings = history::later_versions::<Arc<PriceEntry>>(&view, &tenant, id.as_str(), valid_from);
+    let mut warnings = history::later_versions::<Arc<PriceEntry>>(
+        &view,
+        &tenant,
+        id.as_str(),
+        (valid_from, price.validity.until),
+    );
     warnings.extend(lost.flatten());
     let write = core.write(call, &message, tenant, |draft, view| {
         if price.needs_models_level() {

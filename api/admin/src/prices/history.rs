@@ -3,7 +3,7 @@
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::model::AnyRecord;
-use only1mcp_domain::price::{Dated, Validity};
+use only1mcp_domain::price::{Dated, Validity, version_at};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_text::time::time_text;
@@ -21,9 +21,21 @@ pub(crate) fn starting<T: Dated>(record: T, requested_ms: Option<u64>, view: &Vi
     record.with(record.id(), requested_ms.map_or(view.now, TimestampMs), validity).unwrap_or(record)
 }
 
-/// Like [`starting`], for a record of a file. It keeps the stored start unless its terms have changed.
+/// Like [`starting`], for a record of a file. It keeps the stored start unless its terms have changed. If it repeats a
+/// version that a later one has joined, the stored record is returned, so that nothing changes.
 pub(crate) fn starting_in_file<T: Dated>(record: T, requested_ms: Option<u64>, view: &View) -> T {
     let stored = T::records(&view.state).get(&record.key()).map(|stored| &stored.value);
+    let versions = || view.state.versions_of::<T>(record.tenant(), record.id()).map(|one| &one.value);
+    let described = match requested_ms {
+        Some(ms) => versions().find(|one| one.valid_from().0 == ms && !one.has_ended(view.now)),
+        None => version_at(versions(), view.now),
+    };
+    let is_repeated = described.is_some_and(|one| {
+        one.is_retained() && one.has_terms_of(&record) && one.validity().until == record.validity().until
+    });
+    if let Some(stored) = stored.filter(|_| is_repeated) {
+        return stored.clone();
+    }
     let kept = stored
         .filter(|old| requested_ms.is_none() && (!has_history(&view.state) || old.has_terms_of(&record)));
     let kept = kept.and_then(|old| {
@@ -33,25 +45,26 @@ pub(crate) fn starting_in_file<T: Dated>(record: T, requested_ms: Option<u64>, v
     kept.unwrap_or_else(|| starting(record, requested_ms, view))
 }
 
-/// Says which versions of an id will take over from one that begins at `from_ms`.
+/// Says what becomes of the versions of an id that begin after a new one.
 pub(super) fn later_versions<T: Dated>(
     view: &View,
     tenant: &TenantId,
     id: &str,
-    from_ms: Option<u64>,
+    (from_ms, until): (Option<u64>, Option<TimestampMs>),
 ) -> Vec<String> {
     let from = from_ms.map_or(view.now, TimestampMs);
-    let versions = view.state.versions_of::<T>(tenant, id).map(|one| &one.value);
-    let later = versions.filter(|one| one.valid_from() > from && one.validity().is_dated == Some(true));
-    let later = later.filter(|one| !one.has_ended(view.now) && !view.state.is_past(*one));
-    later
-        .map(|one| {
-            format!(
-                "the version of {id} from {} stays, and applies from then on",
-                time_text(one.valid_from().0)
-            )
-        })
-        .collect()
+    let versions = || view.state.versions_of::<T>(tenant, id).map(|one| &one.value);
+    let keeps_all = until.is_some() || versions().any(|one| one.valid_from() == from);
+    let note = |one: &T| {
+        let version = format!("the version of {id} from {}", time_text(one.valid_from().0));
+        if keeps_all || one.validity().is_dated == Some(true) {
+            let is_left = !one.has_ended(view.now) && !view.state.is_past(one);
+            is_left.then(|| format!("{version} stays, and applies from then on"))
+        } else {
+            Some(format!("{version} was set without a date, and is replaced"))
+        }
+    };
+    versions().filter(|one| one.valid_from() > from && has_history(&view.state)).filter_map(note).collect()
 }
 
 /// Says which version of an id will be left after its deletion.
@@ -72,18 +85,17 @@ pub(super) fn status<T: Dated>(
     rank: impl Fn(&T) -> String,
 ) -> (String, String) {
     let until = record.validity().until;
+    let with_end =
+        |text| until.into_iter().fold(text, |text, until| format!("{text}, until {}", time_text(until.0)));
     let (status, reason) = match winner {
         _ if record.has_ended(now) => ("ended", format!("on {}", time_text(until.unwrap_or_default().0))),
-        _ if record.valid_from() > now => ("scheduled", format!("from {}", time_text(record.valid_from().0))),
+        _ if record.valid_from() > now => {
+            ("scheduled", with_end(format!("from {}", time_text(record.valid_from().0))))
+        }
         Some(winner) if winner.key() != record.key() => {
             ("overridden", format!("by {}: {}", winner.id(), rank(winner)))
         }
-        _ => (
-            "applies",
-            until
-                .into_iter()
-                .fold(rank(record), |rank, until| format!("{rank}, until {}", time_text(until.0))),
-        ),
+        _ => ("applies", with_end(rank(record))),
     };
     (status.to_owned(), reason)
 }

@@ -129,6 +129,7 @@ impl Complete for Upstream {
             self.handling.sandbox.get_or_insert_default();
         }
         self.keep_reset_of(stored);
+        self.keep_declaration_times(stored, 0);
         complete_home(self, stored, context.view.state.feature_level())?;
         super::upstream_tls::complete(self)?;
         // Checked here, because `apply` cannot read encrypted headers.

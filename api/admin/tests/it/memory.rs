@@ -386,6 +386,7 @@ impl HostPort for Memory {
             since: None,
             replicas: Vec::new(),
             is_circuit_open: false,
+            models: Vec::new(),
         })
     }
 

@@ -51,7 +51,7 @@ async fn released_client_cannot_turn_a_provider_into_an_mcp_server() {
     let mut client = world.upstreams(world.key("acme/admin"));
     let request = pb::GetUpstreamRequest { upstream: "llm".into(), all_nodes: true, ..Default::default() };
     let record = client.get_upstream(request).await.unwrap().into_inner().record.unwrap();
-    assert_eq!((record.health, record.nodes.len(), record.pinned), (None, 0, false));
+    assert_eq!((record.health, record.nodes.len(), record.pinned), (None, 2, false));
     let mut upstream = record.upstream.unwrap();
     assert_eq!(upstream.models.take().unwrap().preset, "openai");
     let request = pb::PutUpstreamRequest { options: None, upstream: Some(upstream) };

@@ -72,6 +72,7 @@ impl GatewayPort for ScriptedGateway {
             since: None,
             replicas: Vec::new(),
             is_circuit_open: false,
+            models: Vec::new(),
         };
         let upstreams = Some([((tenant.clone(), UpstreamId::new("files").unwrap()), health)].into());
         ready(vec![

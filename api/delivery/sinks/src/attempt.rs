@@ -5,11 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt as _, Full, Limited};
-use only1mcp_outbound::Outbound;
+use only1mcp_domain::limits::WEBHOOK_RETRY_AFTER_MS_MAX;
+use only1mcp_outbound::{Outbound, retry_after};
 use serde_json::Value;
 use tokio::time::timeout;
-
-use crate::retry_after::retry_after;
 
 /// Time within which an attempt must end.
 /// Source: Standard Webhooks, "Request timeouts".
@@ -106,7 +105,8 @@ impl Outgoing {
             http.send(request).await.map_err(|error| format!("cannot be reached ({error})"))?.into_parts();
         let body = timeout(BODY_TIMEOUT, Limited::new(body, bytes_max).collect()).await;
         let body = body.ok().and_then(Result::ok).map(|body| body.to_bytes()).unwrap_or_default();
-        let (status, retry_after) = (head.status.as_u16(), retry_after(&head.headers, now_ms));
+        let status = head.status.as_u16();
+        let retry_after = retry_after(&head.headers, now_ms, WEBHOOK_RETRY_AFTER_MS_MAX);
         let meaning = match (status, retry_after) {
             (200..300, _) => return Ok((head.headers, body)),
             (410, _) => ": it says that it is gone".to_owned(),

@@ -25,7 +25,6 @@ mod inspect;
 mod metrics;
 pub mod ports;
 mod receiver;
-mod retry_after;
 mod runner;
 mod schedule;
 mod selection;

@@ -161,7 +161,7 @@ impl Corrections {
     }
 }
 
-fn add_charge(charges: &mut Vec<CostCharge>, charge: &CostCharge) {
+pub(crate) fn add_charge(charges: &mut Vec<CostCharge>, charge: &CostCharge) {
     match charges.iter_mut().find(|sum| sum.account == charge.account) {
         Some(sum) => sum.amount = sum.amount.saturating_add(charge.amount),
         None => charges.push(charge.clone()),

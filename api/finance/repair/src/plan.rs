@@ -10,7 +10,7 @@ use only1mcp_proto::log;
 use only1mcp_totals::{Condition, CostHistory, Scan, TotalsError};
 use prost::Message as _;
 
-use crate::balance::{Balance, Corrections};
+use crate::balance::{Balance, Corrections, add_charge};
 use crate::difference::Difference;
 use crate::reprice::Repricer;
 use crate::source::RepairSource;
@@ -117,18 +117,22 @@ impl<'a, S: RepairSource> Planner<'a, S> {
         let moved = owners.filter(|[old, new]| old != new);
         let position = CostPosition::of(record);
         let corrections = after.map(|after| {
-            // Undoing a reassignment alone moves the call's units back too.
-            let only_moves = moved.is_some()
-                && before.prices.is_none()
-                && before.basis == after.basis
-                && before.amount == after.amount;
-            let action = if only_moves && action == AdjustmentKind::Restore {
-                AdjustmentKind::Reassign
-            } else {
-                action
-            };
-            Difference { state, zones, record, posted: &posted, before: &before, after: &after }
-                .corrections(action)
+            let difference =
+                Difference { state, zones, record, posted: &posted, before: &before, after: &after };
+            if moved.is_none() || action != AdjustmentKind::Restore {
+                return difference.corrections(action);
+            }
+            // Only a reassignment moves the call's units, so undoing one is a step of its own.
+            let restored = Balance { owner: before.owner.clone(), ..after.clone() };
+            let mut corrections = Difference { after: &restored, ..difference }.corrections(action);
+            let mut posted = posted.clone();
+            corrections
+                .iter()
+                .flat_map(|one| &one.charges)
+                .for_each(|one| add_charge(&mut posted, &one.charge));
+            let back = Difference { posted: &posted, before: &restored, ..difference };
+            corrections.extend(back.corrections(AdjustmentKind::Reassign));
+            corrections
         });
         let reason = match corrections {
             Ok(corrections) if !corrections.is_empty() => {

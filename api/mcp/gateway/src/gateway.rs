@@ -89,7 +89,11 @@ impl Gateway {
 
     /// Returns what the model APIs share with MCP.
     pub fn handle(&self) -> crate::GatewayHandle {
-        crate::GatewayHandle { shared: self.shared.clone(), frontend: self.frontend.clone() }
+        crate::GatewayHandle {
+            shared: self.shared.clone(),
+            frontend: self.frontend.clone(),
+            models: self.pool.models.clone(),
+        }
     }
 
     /// Whether [`Gateway::answer`] takes requests for `path`.
@@ -123,15 +127,16 @@ impl Gateway {
         Box::pin(handle_forwarded(self.frontend.clone(), request))
     }
 
-    /// Returns the last known health of every upstream that this node has used, ordered by owner and id.
+    /// Returns the last known health of every upstream that this node has used.
     pub fn upstream_health(&self) -> Vec<UpstreamHealth> {
-        let now_ms = self.shared.cluster.now_ms();
-        self.pool.upstream_states().iter().map(|state| state.report(now_ms)).collect()
+        self.pool.health()
     }
 
     /// Returns the last known health of one upstream; `None` if this node has not used it.
     pub fn health_of(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<UpstreamHealth> {
-        Some(self.pool.find_state(tenant, upstream)?.report(self.shared.cluster.now_ms()))
+        let of_server =
+            self.pool.find_state(tenant, upstream).map(|state| state.report(self.shared.cluster.now_ms()));
+        of_server.or_else(|| self.pool.models.report(tenant, upstream))
     }
 
     /// Returns what each member knows of the tenant's and the shared upstreams; `None` for one that does not answer.

@@ -48,4 +48,7 @@ pub use metrics::{
 pub use only1mcp_inspection::SchemaGap;
 pub use probe::{Probe, ProbeFailure};
 pub use trace::{Span, Tracer};
-pub use upstream::{Health, KeyFinder, ReplicaHealth, SentKey, UpstreamHealth};
+pub use upstream::{
+    Health, KeyFinder, ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaHealth, SentKey,
+    UpstreamHealth,
+};

@@ -1,4 +1,4 @@
-//! Runs one request: finds its targets, and tries them in order until one answers.
+//! Runs one request: finds its targets, and tries them until one answers.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use http::request::Parts;
 use only1mcp_domain::decide::{Hints, ModelTarget, Reason, UnresolvedModel};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::limits::MODEL_ALIAS_TARGETS_MAX;
+use only1mcp_domain::limits::{MODEL_ALIAS_TARGETS_MAX, MODEL_ATTEMPTS_MAX};
 use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_inspection::Schema;
 use only1mcp_model_wire::{Endpoint, ErrorKind, ModelRequest, Prefix, RequestError};
@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::attempt::Fallback;
 use crate::item_ids::ItemIds;
+use crate::pool::Failed;
 use crate::proxy::{NO_MODEL, Service};
 use crate::refusal::Refusal;
 use crate::response_ids::ResponseIds;
@@ -38,6 +39,8 @@ pub(crate) struct Exchange {
     traceparent: Option<String>,
     /// Those of the request, once it is parsed.
     pub(crate) prefixes: Vec<Prefix>,
+    /// The request has several targets.
+    pub(crate) is_pooled: bool,
     pub(crate) client_gone: CancellationToken,
 }
 
@@ -71,6 +74,7 @@ impl Exchange {
                 .map(str::to_owned),
             is_codex: crate::codex::is_client(&head.headers),
             prefixes: Vec::new(),
+            is_pooled: false,
             client_gone: CancellationToken::new(),
         }
     }
@@ -79,7 +83,11 @@ impl Exchange {
     pub(crate) async fn start(mut self, body: Bytes) -> Result<Response, Refusal> {
         let (prefixes, request, digest) = self.parse(body).await?;
         self.prefixes = prefixes;
-        let targets = self.targets(&request).await?;
+        let mut targets = self.targets(&request).await?;
+        self.is_pooled = targets.len() > 1;
+        if self.is_pooled {
+            self.order(&mut targets);
+        }
         let (reply, response) = oneshot::channel();
         let (gateway, guard) = (self.service.gateway.clone(), self.client_gone.clone().drop_guard());
         gateway.spawn_call(self.run(targets, digest, Pending { reply: Some(reply), request: Some(request) }));
@@ -148,27 +156,32 @@ impl Exchange {
         Ok(targets)
     }
 
-    async fn run(self, targets: Vec<ModelTarget>, digest: Digest, mut pending: Pending) {
-        let mut answer = None;
-        let mut rest = targets.iter();
-        while let Some(target) = rest.next() {
-            let fallbacks = rest.as_slice();
-            let request = if fallbacks.is_empty() { pending.request.take() } else { pending.request.clone() };
+    async fn run(self, mut rest: Vec<ModelTarget>, digest: Digest, mut pending: Pending) {
+        let (mut best, mut attempts): (Option<Failed>, _) = (None, 0);
+        while let Some(target) = self.take_next(&mut rest, best.as_ref().is_some_and(Failed::may_retry)) {
+            let request = if rest.is_empty() { pending.request.take() } else { pending.request.clone() };
             let Some(request) = request else { break };
             let output_limit = request.output_limit;
             let observer = Observer::new(self.service.gateway.tracer().begin(self.traceparent.as_deref()));
             let ended =
-                Box::pin(self.attempt(target, fallbacks, request, digest, &observer, &mut pending)).await;
-            self.end_span(observer, target, output_limit, &ended);
-            if answer.is_none() || ended.fallback != Fallback::Unsuitable {
-                answer = ended.response;
+                Box::pin(self.attempt(&target, &rest, request, digest, &observer, &mut pending)).await;
+            self.end_span(observer, &target, output_limit, &ended);
+            match (ended.response, ended.fallback) {
+                (Some(response), Fallback::Never) => return pending.respond(response),
+                (None, Fallback::Never) => return,
+                (None, _) => continue,
+                (Some(response), fallback) => {
+                    let failed = Failed::new(response, fallback, self.service.gateway.cluster().now_ms());
+                    best = best.into_iter().chain([failed]).reduce(Failed::or_better);
+                }
             }
-            if ended.fallback == Fallback::Never || self.client_gone.is_cancelled() {
+            attempts += 1;
+            if attempts == MODEL_ATTEMPTS_MAX || self.client_gone.is_cancelled() {
                 break;
             }
         }
-        if let Some(answer) = answer {
-            pending.respond(answer);
+        if let Some(failed) = best {
+            pending.respond(failed.response);
         }
     }
 

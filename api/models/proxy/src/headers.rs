@@ -5,10 +5,12 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request};
-use only1mcp_domain::model::{ModelEndpoint, ModelPreset, Upstream};
+use only1mcp_domain::model::{BetaFlags, HeaderSecret, ModelEndpoint, ModelPreset, ModelProvider, Upstream};
 use only1mcp_gateway::SentKey;
 use only1mcp_pipeline::ports::Remainder;
 use only1mcp_text::time::rfc3339;
+
+use crate::ports::SentCredential;
 
 pub(crate) const CODE: &str = "x-only1mcp-code";
 pub(crate) const MODEL: &str = "x-only1mcp-model";
@@ -17,6 +19,8 @@ pub(crate) const TOOL_CALL_LIMIT: &str = "x-only1mcp-tool-call-limit";
 pub(crate) const RECEIPT: &str = "x-only1mcp-receipt";
 pub(crate) const SHOULD_RETRY: &str = "x-should-retry";
 pub(crate) const ANTHROPIC_VERSION: &str = "anthropic-version";
+const FIRST_VERSION: &str = "2023-06-01";
+const ANTHROPIC_BETA: &str = "anthropic-beta";
 pub(crate) const JSON: &str = "application/json";
 pub(crate) const EVENT_STREAM: &str = "text/event-stream";
 
@@ -103,15 +107,24 @@ pub(crate) fn provider_request(
     let mut headers: HeaderMap =
         of_caller.iter().filter(|(name, value)| is_forwarded(name.as_str(), value)).cloned().collect();
     headers.entry(USER_AGENT).or_insert(HeaderValue::from_static("only1mcp"));
-    let is_anthropic = matches!(endpoint, ModelEndpoint::Messages | ModelEndpoint::CountTokens)
-        || provider.model_provider()?.preset == ModelPreset::Anthropic;
-    if is_anthropic && !headers.contains_key(ANTHROPIC_VERSION) {
-        set(&mut headers, ANTHROPIC_VERSION, "2023-06-01");
+    let settings = provider.model_provider()?;
+    replace_beta_flags(&mut headers, settings);
+    let is_anthropic = endpoint.is_anthropic() || settings.preset == ModelPreset::Anthropic;
+    if settings.preset == ModelPreset::Vertex {
+        headers.remove(ANTHROPIC_VERSION);
+    } else if is_anthropic && !headers.contains_key(ANTHROPIC_VERSION) {
+        set(&mut headers, ANTHROPIC_VERSION, FIRST_VERSION);
     }
     for header in &provider.headers {
         let mut value = HeaderValue::from_str(&header.value).ok()?;
         value.set_sensitive(true);
         headers.insert(HeaderName::from_bytes(header.name.as_bytes()).ok()?, value);
+    }
+    // Foundry's two APIs take the same key under different names.
+    if let Some(key) =
+        headers.get("api-key").filter(|_| is_anthropic && settings.preset == ModelPreset::Foundry)
+    {
+        headers.insert("x-api-key", key.clone());
     }
     set(&mut headers, "content-type", JSON);
     // A compressed answer could be neither metered nor inspected.
@@ -120,9 +133,42 @@ pub(crate) fn provider_request(
     Some(request)
 }
 
-/// Returns the headers that pass, with the provider's secrets redacted.
-pub(crate) fn to_caller(provider: &Upstream, from_provider: &HeaderMap) -> HeaderMap {
-    let key = std::cell::LazyCell::new(|| SentKey::of_failure(provider));
+/// Returns the caller's version of Anthropic's API. Vertex AI has its own name for the first one.
+pub(crate) fn vertex_version(of_caller: &[(HeaderName, HeaderValue)]) -> &str {
+    let sent = of_caller
+        .iter()
+        .find(|(name, _)| name == ANTHROPIC_VERSION)
+        .and_then(|(_, value)| value.to_str().ok());
+    sent.filter(|version| *version != FIRST_VERSION).unwrap_or("vertex-2023-10-16")
+}
+
+fn replace_beta_flags(headers: &mut HeaderMap, provider: &ModelProvider) {
+    if !headers.contains_key(ANTHROPIC_BETA) {
+        return;
+    }
+    let table = BetaFlags::new(provider.preset, &provider.beta_flags);
+    if !table.0.is_empty() {
+        let flags =
+            table.apply(headers.get_all(ANTHROPIC_BETA).iter().filter_map(|value| value.to_str().ok()));
+        headers.remove(ANTHROPIC_BETA);
+        if !flags.is_empty() {
+            set(headers, ANTHROPIC_BETA, &flags);
+        }
+    }
+}
+
+/// Returns all secrets that a request has carried.
+pub(crate) fn sent_secrets(provider: &Upstream, credential: Option<SentCredential>) -> Vec<HeaderSecret> {
+    provider.headers.iter().cloned().chain(credential.map(|sent| sent.0)).collect()
+}
+
+/// Returns the headers that pass, with `secrets` redacted.
+pub(crate) fn to_caller(
+    provider: &Upstream,
+    secrets: &[HeaderSecret],
+    from_provider: &HeaderMap,
+) -> HeaderMap {
+    let key = std::cell::LazyCell::new(|| SentKey::of_failure(secrets));
     let copy = |(name, value): (&HeaderName, &HeaderValue)| {
         let value = key.redact_body(Bytes::copy_from_slice(value.as_bytes()));
         Some((name.clone(), HeaderValue::from_maybe_shared(value).ok()?))

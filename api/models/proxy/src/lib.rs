@@ -1,22 +1,27 @@
 //! Model APIs over HTTP: forwards OpenAI and Anthropic requests to their providers, through the call pipeline.
 //!
-//! Owns endpoints, fallbacks, streams and the memory for bodies. It makes no policy decision, and does not translate between
+//! Owns endpoints, pools, streams and the memory for bodies. It makes no policy decision, and does not translate between
 //! APIs. Authentication, placement and shutdown come from [`only1mcp_gateway::GatewayHandle`].
-//! A request passes `proxy.rs`, `exchange.rs`, `attempt.rs` and, if its answer is a stream, `relay.rs`.
+//! A request passes `proxy.rs`, `exchange.rs`, `attempt.rs`, `answer.rs` and, if its answer is a stream, `relay.rs`.
 
+mod answer;
 mod attempt;
 mod body;
 mod codex;
 pub mod content;
+mod credentials;
 mod discover;
 mod exchange;
 mod headers;
+mod health;
 mod item_ids;
 mod list;
 mod metering;
+mod opening;
 mod outgoing;
 mod pace;
 mod polling;
+mod pool;
 pub mod ports;
 mod prompt_sizes;
 mod proxy;

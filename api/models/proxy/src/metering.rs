@@ -48,7 +48,7 @@ pub(crate) fn demand(request: &ModelRequest, stored_tokens: Option<u64>) -> Mode
     }
 }
 
-pub(crate) fn reported(usage: &TokenUsage) -> ReportedUsage {
+fn reported(usage: &TokenUsage) -> ReportedUsage {
     let amounts = without_input(usage)
         .with(Meter::UncachedInput, usage.uncached_input)
         .with(Meter::CacheRead, usage.cache_read)
@@ -73,9 +73,17 @@ fn without_input(usage: &TokenUsage) -> Amounts {
 }
 
 impl Attempt<'_> {
+    pub(crate) fn reported(&self, usage: &TokenUsage) -> ReportedUsage {
+        let mut reported = reported(usage);
+        if let Some((service, geography)) = reported.service.as_mut().zip(self.provider.model_geography()) {
+            geography.clone_into(&mut service.geography);
+        }
+        reported
+    }
+
     /// Returns what to charge for an answer that has ended by itself.
     pub(crate) fn used(&self, usage: &TokenUsage) -> ReportedUsage {
-        ReportedUsage { prompt: self.prompt.and_then(|prompt| prompt.size(usage)), ..reported(usage) }
+        ReportedUsage { prompt: self.prompt.and_then(|prompt| prompt.size(usage)), ..self.reported(usage) }
     }
 
     /// Returns what to charge for an answer that the gateway has ended. `generated` estimates its output.
@@ -93,9 +101,9 @@ impl Attempt<'_> {
         }
         // Otherwise a large document could be read for the price of a typical one.
         if self.has_opaque_input && !reader.knows_input() && reader.has_output() {
-            return ReportedUsage { amounts: without_input(&usage), ..reported(&usage) };
+            return ReportedUsage { amounts: without_input(&usage), ..self.reported(&usage) };
         }
-        reported(&usage)
+        self.reported(&usage)
     }
 }
 

@@ -1,9 +1,5 @@
 //! Builds the provider's request from the caller's.
 
-use std::convert::Infallible;
-
-use axum::body::Body;
-use axum::extract::Request;
 use bytestring::ByteString;
 use http::header::CONTENT_LENGTH;
 use only1mcp_domain::decide::{ConditionResults, KeptArguments, Reason};
@@ -14,19 +10,21 @@ use only1mcp_model_wire::{Endpoint, ModelRequest, Rewrite};
 use crate::attempt::Attempt;
 use crate::content::explain_placeholders;
 use crate::headers;
+use crate::ports::ProviderRequest;
 use crate::refusal::Refusal;
 use crate::watch::Interruption;
 
 /// Raises an output limit of 0, which other servers than Anthropic's read as no limit. A limit of 1 fills their cache
 /// too. INVARIANT: P1
 pub(crate) fn raise_zero_limit(request: &mut ModelRequest, provider: &Upstream) {
-    if request.output_limit == Some(0) && preset(provider) != Some(ModelPreset::Anthropic) {
+    let preset = preset(provider);
+    if request.output_limit == Some(0) && preset != ModelPreset::Anthropic && !preset.is_cloud() {
         request.output_limit = Some(1);
     }
 }
 
-fn preset(provider: &Upstream) -> Option<ModelPreset> {
-    provider.model_provider().map(|provider| provider.preset)
+fn preset(provider: &Upstream) -> ModelPreset {
+    provider.model_provider().map(|provider| provider.preset).unwrap_or_default()
 }
 
 impl Attempt<'_> {
@@ -35,27 +33,28 @@ impl Attempt<'_> {
         &self,
         request: ModelRequest,
         masked: Option<ByteString>,
-    ) -> Result<(Request, u64), Interruption> {
+    ) -> Result<(ProviderRequest, u64), Interruption> {
         let request = match masked {
             Some(masked) => self.parse_masked(&request, explain_placeholders(masked))?,
             None => request,
         };
-        let previous = self.conversation.previous.as_ref();
+        let (previous, preset) = (self.conversation.previous.as_ref(), preset(&self.provider));
         let pieces = request.rewrite(&Rewrite {
             model: self.target.model.provider_id(),
             output_limit: self.limits.output,
             tool_call_limit: self.limits.tool_calls,
             previous_response_id: previous.map(|previous| previous.provider_id.as_str()),
             legacy_max_tokens: self.relies_on_limit()
-                && !matches!(preset(&self.provider), Some(ModelPreset::OpenAi | ModelPreset::Azure)),
+                && !(matches!(preset, ModelPreset::OpenAi | ModelPreset::Azure) || preset.is_cloud()),
+            vertex_version: (preset == ModelPreset::Vertex)
+                .then(|| headers::vertex_version(&self.exchange.caller.headers)),
         });
         let bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
         self.provider
             .ensure_resolved()
-            .map_err(|_| self.failed("it lacks a secret; ask an administrator to restore it"))?;
-        let unusable = || self.failed("its URL or a header is not valid; ask an administrator to correct it");
-        let body = Body::from_stream(futures_util::stream::iter(pieces.into_iter().map(Ok::<_, Infallible>)));
-        let mut outgoing = self.head().ok_or_else(unusable)?.map(|()| body);
+            .map_err(|_| self.failed("lacks a secret; ask an administrator to restore it"))?;
+        let unusable = || self.failed("has an invalid URL or header; ask an administrator to correct it");
+        let mut outgoing = self.head().ok_or_else(unusable)?.map(|()| pieces);
         let all = outgoing.headers_mut();
         all.insert(CONTENT_LENGTH, bytes.into());
         if let Some(span) = &self.observer.span {
@@ -91,15 +90,19 @@ impl Attempt<'_> {
 
     fn head(&self) -> Option<http::Request<()>> {
         let (exchange, model) = (self.exchange, self.target.model.provider_id());
-        let is_count = exchange.endpoint == Endpoint::CountTokens;
-        let endpoint = if is_count { ModelEndpoint::CountTokens } else { exchange.api().into() };
+        let endpoint = match exchange.endpoint {
+            Endpoint::CountTokens => ModelEndpoint::CountTokens,
+            Endpoint::Messages if self.is_stream => ModelEndpoint::StreamedMessages,
+            _ => exchange.api().into(),
+        };
         let mut head = headers::provider_request(&self.provider, endpoint, model, &exchange.caller.headers)?;
         if exchange.endpoint == Endpoint::InputTokens {
             let url = head.uri().to_string();
             let (responses, query) = url.split_at(url.find('?').unwrap_or(url.len()));
             *head.uri_mut() = format!("{responses}/input_tokens{query}").parse().ok()?;
         }
-        if exchange.is_beta && head.uri().query().is_none() {
+        if exchange.is_beta && head.uri().query().is_none() && !self.provider.has_preset(ModelPreset::Vertex)
+        {
             *head.uri_mut() = format!("{}?beta=true", head.uri()).parse().ok()?;
         }
         Some(head)

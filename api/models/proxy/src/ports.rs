@@ -1,20 +1,21 @@
 //! Traits through which the proxy uses the node and the network.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use axum::extract::Request;
 use axum::response::Response;
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
 use only1mcp_domain::ids::{CallId, PromptId, TenantId};
-use only1mcp_domain::model::{ModelApi, Upstream};
+use only1mcp_domain::model::{HeaderSecret, ModelApi, Upstream};
 use only1mcp_outbound::OutboundError;
 use only1mcp_pipeline::SendPermit;
 
 /// Looks up a tenant's models, regardless of permissions.
 pub trait ModelDirectory: Send + Sync + 'static {
-    /// Returns the targets of a requested name, in the order of their fallbacks.
+    /// Returns the targets of a requested name, by priority.
     fn resolve(
         &self,
         tenant: &TenantId,
@@ -41,14 +42,30 @@ pub trait Freshness: Send + Sync + 'static {
     fn is_fresh(&self) -> bool;
 }
 
+/// Its body is in pieces, which share the caller's bytes.
+pub type ProviderRequest = http::Request<Vec<Bytes>>;
+
+/// An extension of a response: the short-lived credential that its request carried.
+#[derive(Clone)]
+pub struct SentCredential(pub HeaderSecret);
+
+#[derive(Debug, thiserror::Error)]
+pub enum SendError {
+    #[error("has no credentials: {0}")]
+    Credentials(String),
+    #[error("cannot be reached ({0})")]
+    Outbound(#[from] OutboundError),
+}
+
 /// Sends requests to providers.
 pub trait Transport: Send + Sync + 'static {
-    /// Sends the request once. The future may be dropped, so `is_sent` always says whether the provider may have it.
+    /// Authenticates the request, and has it run at most once. The future may be dropped, so `is_sent` always says whether
+    /// the provider may be running it.
     fn send<'a>(
         &'a self,
         permit: SendPermit<'a>,
-        provider: &'a Upstream,
-        request: Request,
+        provider: &'a Arc<Upstream>,
+        request: ProviderRequest,
         is_sent: &'a AtomicBool,
-    ) -> BoxFuture<'a, Result<Response, OutboundError>>;
+    ) -> BoxFuture<'a, Result<Response, SendError>>;
 }

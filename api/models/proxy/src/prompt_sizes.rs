@@ -1,5 +1,8 @@
-//! Finds the longest beginning of a conversation that its provider has counted, for the same principal and model.
+//! Finds the longest beginning of a conversation that a target has counted, for the same principal and model. That bounds
+//! its input, and says which target of a pool has the conversation in its cache.
 //! INVARIANT: P1, P7
+
+use std::cmp::Reverse;
 
 use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::ModelTarget;
@@ -14,6 +17,10 @@ use crate::response_ids::binding;
 const PURPOSE: &str = "only1mcp prompt size 1";
 /// The shortest time for which providers keep a cached prompt.
 const CACHE_MS: u64 = 300_000;
+/// The longest such time. A conversation that has paused for longer may move to another target.
+const AFFINITY_MS: u64 = 3_600_000;
+/// The messages that may have been added since a conversation's last request.
+const AFFINITY_MESSAGES_MAX: usize = 32;
 
 /// The prompt of one attempt.
 #[derive(Clone, Copy)]
@@ -24,6 +31,21 @@ pub(crate) struct Prompt {
     /// The beginning that the provider is expected to read from its cache.
     pub(crate) cached_tokens: u64,
     sent_at: TimestampMs,
+    /// It stands for the agent's session, because the prompt is too small to be recorded.
+    is_session: bool,
+}
+
+/// Computes the ids under which one target's counts are recorded.
+struct PromptIds([u8; 16]);
+
+impl PromptIds {
+    fn of(&self, digest: &[u8]) -> PromptId {
+        PromptId(sha256(&[&self.0, digest]).0.first_chunk().copied().unwrap_or_default())
+    }
+
+    fn of_session(&self, session: &str) -> Option<PromptId> {
+        (!session.is_empty()).then(|| self.of(format!("session {session}").as_bytes()))
+    }
 }
 
 impl Prompt {
@@ -34,7 +56,8 @@ impl Prompt {
     /// Returns what later requests may rely on.
     pub(crate) fn size(self, usage: &TokenUsage) -> Option<PromptSize> {
         let tokens = usage.input_total().saturating_add(self.masked_bytes);
-        let cached_until = self.sent_at.plus_ms(if usage.cache_read > 0 { CACHE_MS } else { 0 });
+        let cached_until =
+            self.sent_at.plus_ms(if usage.cache_read > 0 && !self.is_session { CACHE_MS } else { 0 });
         (!usage.estimated && usage.input_total() > 0).then_some(PromptSize {
             id: self.id,
             tokens,
@@ -50,21 +73,42 @@ impl Exchange {
         target: &ModelTarget,
         request: &mut ModelRequest,
     ) -> Option<Prompt> {
-        let (gateway, whole) = (&self.service.gateway, self.prefixes.first()?);
-        // Beta features change how a provider renders a conversation.
-        let betas = self.caller.headers.iter().filter(|(name, _)| name.as_str().contains("beta"));
-        let (owner, model) = (binding(gateway, &self.caller, target), target.model.provider_id());
-        let scope = format!("{owner}\n{model}\n{}\n{:?}", self.api(), Vec::from_iter(betas));
-        let key = gateway.mac(PURPOSE, &scope)?.to_be_bytes();
-        let id = |prefix: &Prefix| {
-            PromptId(sha256(&[&key, &prefix.digest]).0.first_chunk().copied().unwrap_or_default())
+        let sent_at = TimestampMs(self.service.gateway.cluster().now_ms());
+        let Some(whole) = self.prefixes.first() else {
+            let id =
+                self.is_pooled.then(|| self.prompt_ids(target))??.of_session(&self.caller.agent_session)?;
+            return Some(Prompt { id, masked_bytes: 0, cached_tokens: 0, sent_at, is_session: true });
         };
-        let counted = |prefix: &Prefix| Some((*prefix, self.service.directory.prompt_size(id(prefix))?));
-        let (sent_at, mut cached_tokens) = (TimestampMs(gateway.cluster().now_ms()), 0);
+        let (ids, mut cached_tokens) = (self.prompt_ids(target)?, 0);
+        let counted =
+            |prefix: &Prefix| Some((*prefix, self.service.directory.prompt_size(ids.of(&prefix.digest))?));
         if let Some((prefix, size)) = self.prefixes.iter().find_map(counted) {
             request.set_counted(prefix, size.tokens);
             cached_tokens = if sent_at < size.cached_until { size.tokens } else { 0 };
         }
-        Some(Prompt { id: id(whole), masked_bytes: 0, cached_tokens, sent_at })
+        Some(Prompt { id: ids.of(&whole.digest), masked_bytes: 0, cached_tokens, sent_at, is_session: false })
+    }
+
+    /// Returns how recently the target has answered this conversation, through any node. The greatest value is the latest.
+    /// The whole prompt does not count, or equal requests would all go to one target.
+    pub(crate) fn last_turn_at(&self, target: &ModelTarget) -> Option<impl Ord + use<>> {
+        let (ids, now) = (self.prompt_ids(target)?, TimestampMs(self.service.gateway.cluster().now_ms()));
+        let earlier =
+            self.prefixes.iter().skip(1).take(AFFINITY_MESSAGES_MAX).map(|prefix| ids.of(&prefix.digest));
+        earlier.chain(ids.of_session(&self.caller.agent_session)).enumerate().find_map(
+            |(messages_since, id)| {
+                let at = self.service.directory.prompt_size(id)?.cached_until;
+                (now < at.plus_ms(AFFINITY_MS)).then_some((Reverse(messages_since), at))
+            },
+        )
+    }
+
+    fn prompt_ids(&self, target: &ModelTarget) -> Option<PromptIds> {
+        let gateway = &self.service.gateway;
+        // Beta features change how a provider renders a conversation.
+        let betas = self.caller.headers.iter().filter(|(name, _)| name.as_str().contains("beta"));
+        let (owner, model) = (binding(gateway, &self.caller, target), target.model.provider_id());
+        let scope = format!("{owner}\n{model}\n{}\n{:?}", self.api(), Vec::from_iter(betas));
+        Some(PromptIds(gateway.mac(PURPOSE, &scope)?.to_be_bytes()))
     }
 }

@@ -13,7 +13,7 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::limits::UPSTREAM_MESSAGE_BYTES_MAX;
 use only1mcp_gateway::{KeyFinder, SentKey};
 use only1mcp_model_wire::{
-    EventKind, SseEvent, SseFramer, UsageReader, replace_ids_in_event, tag_items_in_event,
+    EventKind, SseEvent, SseFramer, UsageReader, late_error_status, replace_ids_in_event, tag_items_in_event,
 };
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::ReportedUsage;
@@ -65,7 +65,7 @@ impl Attempt<'_> {
     ) -> Ended {
         let exchange = self.exchange;
         let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
-        let keys = KeyFinder::new(&self.provider.headers);
+        let keys = KeyFinder::new(self.secrets());
         let mut relay = Relay {
             attempt: self,
             body,
@@ -108,16 +108,19 @@ impl Attempt<'_> {
         let usage = relay.reader.usage();
         let used = if is_cut { relay.used_if_cut() } else { self.used(&usage) };
         let (mut outcome, mut last, mut refusal) = match copied {
-            Err(why) => (why.outcome, Vec::new(), Some(why.refusal)),
+            Err(why) => {
+                self.record_interruption(&why);
+                (why.outcome, Vec::new(), Some(why.refusal))
+            }
             Ok(_) if exchange.client_gone.is_cancelled() => (CallOutcome::Cancelled, Vec::new(), None),
             Ok(last) if relay.reader.failed() => (CallOutcome::UpstreamError, last.into(), None),
             // Some compatible servers end after their usage, without a last event.
             Ok(last) if relay.reader.ended() || !usage.estimated => (CallOutcome::Success, last.into(), None),
-            Ok(last) => (
-                CallOutcome::UpstreamFailed,
-                last.into(),
-                Some(self.failed("its stream ended early").refusal),
-            ),
+            Ok(last) => {
+                let why = self.failed("sent a stream that ended early");
+                self.record_interruption(&why);
+                (why.outcome, last.into(), Some(why.refusal))
+            }
         };
         // Closing the connection stops the provider. That of a complete answer is used again.
         let rest = (outcome == CallOutcome::Success).then_some(relay.body);
@@ -203,12 +206,16 @@ impl Relay<'_> {
             let rest = self.framer.finish().and_then(|event| self.read(event));
             return Ok(rest.filter(|_| self.reader.ended()).unwrap_or_default());
         };
-        self.framer
-            .push(frame.map_err(|_| attempt.failed("its stream broke off"))?.into_data().unwrap_or_default());
+        self.framer.push(
+            frame
+                .map_err(|_| attempt.failed("sent a stream that broke off"))?
+                .into_data()
+                .unwrap_or_default(),
+        );
         let mut events = Joined::default();
         while !self.is_over
             && let Some(event) =
-                self.framer.next_event().map_err(|_| attempt.failed("it sent an event that is too large"))?
+                self.framer.next_event().map_err(|_| attempt.failed("sent an event that is too large"))?
         {
             events.push(self.read(event).unwrap_or_default());
         }
@@ -218,7 +225,15 @@ impl Relay<'_> {
     /// Meters an event, and returns what the client gets of it.
     fn read(&mut self, event: SseEvent) -> Option<Bytes> {
         let mut event = SseEvent::from_bytes(self.keys.redact(event.into_bytes()));
+        let had_output = self.reader.has_output();
         let kind = self.reader.event(&event);
+        if kind == EventKind::Error {
+            if let Some(status) = late_error_status(&event.data()).and_then(|status| status.try_into().ok()) {
+                self.attempt.record_error_status(status, &HeaderMap::new(), &[]);
+            }
+        } else if !had_output && (self.reader.has_output() || kind == EventKind::Last) {
+            self.attempt.record_answer();
+        }
         self.pace.observe(self.reader.answer_tokens(), self.reader.blocks());
         self.attempt.observer.event(&event, &self.reader);
         self.is_over |= kind == EventKind::Last;
@@ -233,7 +248,7 @@ impl Relay<'_> {
             EventKind::Forward | EventKind::Last if event.has_object() => Some(event.into_bytes()),
             // Text that is not JSON may be an error too.
             EventKind::Forward | EventKind::Last | EventKind::Error => {
-                Some(SentKey::of_failure(&self.attempt.provider).redact_body(event.into_bytes()))
+                Some(SentKey::of_failure(self.attempt.secrets()).redact_body(event.into_bytes()))
             }
         }
     }

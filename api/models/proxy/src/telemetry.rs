@@ -75,13 +75,17 @@ impl Exchange {
             Endpoint::CountTokens | Endpoint::InputTokens => "count_tokens",
         };
         let preset = target.upstream.model_provider().map(|provider| provider.preset).unwrap_or_default();
+        let provider = match preset {
+            ModelPreset::Azure => "azure.ai.openai",
+            ModelPreset::Foundry => "azure.ai.inference",
+            ModelPreset::Bedrock | ModelPreset::BedrockMantle => "aws.bedrock",
+            ModelPreset::Vertex => "gcp.vertex_ai",
+            _ => preset.name(),
+        };
         let model = target.model.provider_id();
         let mut texts = vec![
             ("gen_ai.operation.name", operation),
-            (
-                "gen_ai.provider.name",
-                if preset == ModelPreset::Azure { "azure.ai.openai" } else { preset.name() },
-            ),
+            ("gen_ai.provider.name", provider),
             ("gen_ai.request.model", model),
             ("only1mcp.tenant", self.caller.tenant.as_str()),
             ("only1mcp.upstream", target.upstream.id.as_str()),

@@ -24,19 +24,21 @@ const FRESHNESS_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) struct Interruption {
     pub(crate) outcome: CallOutcome,
     pub(crate) refusal: Refusal,
+    /// What the provider did, if it is to blame.
+    pub(crate) provider_fault: Option<String>,
 }
 
 impl Interruption {
     pub(crate) fn withheld(refusal: impl Into<Refusal>) -> Self {
-        Self { outcome: CallOutcome::Withheld, refusal: refusal.into() }
+        Self { outcome: CallOutcome::Withheld, refusal: refusal.into(), provider_fault: None }
     }
 
     pub(crate) fn failed(refusal: Refusal) -> Self {
-        Self { outcome: CallOutcome::UpstreamFailed, refusal }
+        Self { outcome: CallOutcome::UpstreamFailed, refusal, provider_fault: None }
     }
 
     fn of(outcome: CallOutcome, reason: Reason) -> Self {
-        Self { outcome, refusal: Refusal::because(reason, reason.ask()) }
+        Self { outcome, refusal: Refusal::because(reason, reason.ask()), provider_fault: None }
     }
 }
 
@@ -90,11 +92,22 @@ impl Attempt<'_> {
         }
     }
 
-    fn timed_out(&self, limit: &str, ms: u64) -> Interruption {
-        let message = format!("provider {} exceeded its {limit} of {ms} ms", self.provider.id);
+    /// `what` continues a sentence that begins with the provider's name.
+    pub(crate) fn failed(&self, what: impl std::fmt::Display) -> Interruption {
+        let refusal = Refusal::provider_failed(&self.provider, format!("it {what}"));
+        Interruption { provider_fault: Some(what.to_string()), ..Interruption::failed(refusal) }
+    }
+
+    pub(crate) fn timed_out(&self, limit: &str, ms: u64) -> Interruption {
+        let what = format!("exceeded its {limit} of {ms} ms");
         Interruption {
             outcome: CallOutcome::TimedOut,
-            refusal: Refusal::new(ErrorKind::Timeout, "upstream_timeout", message),
+            refusal: Refusal::new(
+                ErrorKind::Timeout,
+                "upstream_timeout",
+                format!("provider {} {what}", self.provider.id),
+            ),
+            provider_fault: Some(what),
         }
     }
 
@@ -139,6 +152,7 @@ impl Attempt<'_> {
     /// answer that is not streamed, so the node waits for its usage.
     async fn given_up(&self) {
         self.exchange.client_gone.cancelled().await;
+        self.record_lost_client();
         if !self.is_stream && !self.is_self_hosted() && self.is_sent.load(Ordering::Relaxed) {
             std::future::pending().await
         }

@@ -7,6 +7,14 @@ use crate::json::Value;
 use crate::{Dialect, Endpoint, SseEvent};
 
 const MESSAGE_CHARS_MAX: usize = 500;
+/// How Anthropic and Bedrock begin errors of the status 400 that no change of the request would avoid.
+const ACCOUNT_ERRORS: [&str; 5] = [
+    "Your credit balance is too low",
+    "You have reached your specified",
+    "This organization has been disabled",
+    "The provided model identifier is invalid",
+    "Invocation of model ID",
+];
 
 /// The class of an error, which decides its status and its `type`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -128,4 +136,9 @@ pub fn error_message(body: &[u8]) -> Option<String> {
     let found = Value::root(body).pick(["error", "message", "detail"]).into_iter().flatten().next()?;
     let message = found.get("message").unwrap_or(found).as_str()?;
     Some(message.chars().take(MESSAGE_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c }).collect())
+}
+
+/// Whether an error of the status 400 is caused by the provider's account or the model's id.
+pub fn blames_account(body: &[u8]) -> bool {
+    error_message(body).is_some_and(|message| ACCOUNT_ERRORS.iter().any(|start| message.starts_with(start)))
 }

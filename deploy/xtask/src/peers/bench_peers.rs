@@ -33,9 +33,8 @@ pub fn ensure(kit: &Kit, bench: &str) -> Result<Option<Peer>> {
     Ok(Some(Peer { name, version: kit.version(name, version_flag)?, origin }))
 }
 
-/// Installs LiteLLM's proxy without starting it. It may contact outside hosts, so it runs only in the benchmark's network
-/// namespace.
-fn ensure_litellm(kit: &Kit) -> Result<Peer> {
+/// Installs LiteLLM's proxy without starting it. It may contact outside hosts, so it runs only in a network namespace.
+pub(super) fn ensure_litellm(kit: &Kit) -> Result<Peer> {
     let name = "litellm";
     let bin = python::environment(kit, name, LITELLM)?.join("bin");
     let interpreter = bin.join("python");

@@ -114,6 +114,7 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         trestle::ensure(&kit).context("compliance-trestle")?,
         models::ensure_sdks_and_model(&kit).context("the model SDKs and SmolLM2")?,
         models::ensure_server(&kit).context("llama.cpp")?,
+        bench_peers::ensure_litellm(&kit).context("LiteLLM")?,
     ];
     found.extend(api_clients::ensure(&kit).context("generated clients of the admin API")?);
     found.extend(transparency::ensure(&kit, &kit, Versions::Pinned).context("real clients and servers")?);

@@ -7,8 +7,9 @@ use super::{Peer, conda, python};
 use crate::run::Cmd;
 
 const PYTHON: &str = "models-python";
-/// The SDKs, and what the converter needs.
-const PACKAGES: &str = "openai==3.77.0 anthropic==2.25.0 gguf==0.19.0 huggingface_hub==2.9.0";
+/// The SDKs, the clouds' libraries for credentials, and what the converter needs.
+const PACKAGES: &str = "openai==3.77.0 anthropic==2.25.0 boto3==1.45.11 azure-identity==1.27.1 \
+                        google-auth[requests]==2.63.7 gguf==0.19.0 huggingface_hub==2.9.0";
 const SERVER: &str = "llama-server";
 const SERVER_BUILD: &str = "9222";
 const MODEL: &str = "HuggingFaceTB/SmolLM2-135M-Instruct";

@@ -187,7 +187,8 @@ fn lines(verb: &str, summary: &pb::CostRepairSummary, is_posted: bool) -> Vec<St
     let quantity =
         |number: u64| format!("{} {}", count(number), if number == 1 { "record" } else { "records" });
     let done = if is_posted { format!("{}ed", verb.trim_end_matches('e')) } else { format!("would {verb}") };
-    let tokens = if tokens == "0" { String::new() } else { format!(" and {tokens} tokens") };
+    let tokens =
+        if tokens == "0" { String::new() } else { format!(", and {tokens} tokens on budgets and quotas") };
     let first = match records {
         0 if skipped.is_empty() => {
             "no cost record matches; free calls without a metering have none".to_owned()

@@ -10,12 +10,13 @@ use only1mcp_domain::model::{ModelApi, ModelPreset};
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_proto::{admin as pb, model as m};
 
+use super::cloud::CloudArgs;
 use super::provider::{ModelArgs, finish};
 use super::report;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::error;
-use crate::parse::duration_or_seconds;
+use crate::parse::{duration_or_seconds, pair};
 use crate::upstream::tls::UpstreamTlsArgs;
 
 pub(super) const EXAMPLES: &str = "\
@@ -26,6 +27,10 @@ Examples:
   only1mcp ctl model provider add anthropic --preset anthropic --api-key-ref 'vault:secret/acme/anthropic#key'
   only1mcp ctl model provider add azure --preset azure --url https://example.openai.azure.com \\
     --api-key-file azure.key --model gpt-5=my-deployment,price=azure/gpt-5
+  only1mcp ctl model provider add bedrock --preset bedrock --region us-east-1 --node-identity \\
+    --model claude-sonnet-5=us.anthropic.claude-sonnet-5
+  only1mcp ctl model provider add vertex --preset vertex --project example --region global \\
+    --service-account-file key.json --model claude-sonnet-5
   only1mcp ctl model provider add local --preset ollama --url http://gpu.example.com:11434";
 
 #[derive(Args, Debug)]
@@ -38,8 +43,8 @@ pub(crate) struct AddArgs {
     /// The kind of provider, which sets the default URL, the header of the key and the APIs.
     #[arg(long, value_parser = PossibleValuesParser::new(ModelPreset::ALL.map(ModelPreset::name)).try_map(|name| name.parse::<ModelPreset>()))]
     preset: ModelPreset,
-    /// The base URL, as the nodes reach it. Required for azure and compatible.
-    #[arg(long, required_if_eq_any = [("preset", "azure"), ("preset", "compatible")])]
+    /// The base URL, as the nodes reach it. Required for azure, foundry and compatible.
+    #[arg(long, required_if_eq_any = [("preset", "azure"), ("preset", "foundry"), ("preset", "compatible")])]
     url: Option<String>,
     /// A file that holds the provider's API key.
     #[arg(long, value_name = "FILE", group = "api_key")]
@@ -50,7 +55,7 @@ pub(crate) struct AddArgs {
     /// A secret reference to the provider's API key, such as `vault:secret/acme/openai#key`.
     #[arg(long, value_name = "REFERENCE", group = "api_key")]
     api_key_ref: Option<String>,
-    /// With --replace: remove the stored key.
+    /// With --replace: remove the stored key or identity.
     #[arg(long, group = "api_key", requires = "replace")]
     no_api_key: bool,
     #[command(flatten)]
@@ -70,6 +75,12 @@ pub(crate) struct AddArgs {
     /// Refuse requests with this field, such as reasoning.mode. May be repeated.
     #[arg(long, value_name = "FIELD")]
     refuse_field: Vec<String>,
+    /// Replace a flag of anthropic-beta: FLAG=OTHER renames it, FLAG= removes it, FLAG=* passes it. May be repeated.
+    #[arg(long, value_name = "FLAG=REPLACEMENT", value_parser = pair)]
+    beta_flag: Vec<(String, String)>,
+    /// How long it may take to begin a stream. Default: 60s, and only while another target can take the request.
+    #[arg(long, value_parser = duration_or_seconds)]
+    first_byte_timeout: Option<u64>,
     /// The maximum number of concurrent calls from each node. Default: 4096.
     #[arg(long)]
     concurrency: Option<u32>,
@@ -80,13 +91,31 @@ pub(crate) struct AddArgs {
     #[arg(long, default_value = "")]
     description: String,
     /// Replace the settings and key of an existing provider. Without --model, its models stay. What is disabled stays so,
-    /// and so do its refused fields, default tier and default output limit unless they are given.
+    /// and so do its refused fields, beta flags, first byte timeout, default tier and default output limit unless they are given.
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
     write: WriteArgs,
     #[command(flatten)]
     tls: UpstreamTlsArgs,
+    #[command(flatten)]
+    cloud: CloudArgs,
+}
+
+pub(super) fn from_variable(flag: &str, variable: &str) -> anyhow::Result<String> {
+    let value = std::env::var(variable).ok();
+    value.with_context(|| {
+        format!("the variable in {flag} is not set: export it, and give its name without `$`")
+    })
+}
+
+pub(super) fn to_reference(flag: &str, text: &str) -> anyhow::Result<String> {
+    let reference = if text.starts_with("${") { text.to_owned() } else { format!("${{{text}}}") };
+    ensure!(
+        is_reference(&reference),
+        "{flag} takes a reference such as vault:secret/acme/openai#key, not a key"
+    );
+    Ok(reference)
 }
 
 impl AddArgs {
@@ -97,20 +126,9 @@ impl AddArgs {
             return Ok(Some(only1mcp_text::read(file)?.to_string()));
         }
         if let Some(variable) = &self.api_key_env {
-            let key = std::env::var(variable).ok();
-            return key
-                .context("the variable in --api-key-env is not set: export it, and give its name without `$`")
-                .map(Some);
+            return from_variable("--api-key-env", variable).map(Some);
         }
-        if let Some(text) = &self.api_key_ref {
-            let reference = if text.starts_with("${") { text.clone() } else { format!("${{{text}}}") };
-            ensure!(
-                is_reference(&reference),
-                "--api-key-ref takes a reference such as vault:secret/acme/openai#key, not a key"
-            );
-            return Ok(Some(reference));
-        }
-        Ok(None)
+        self.api_key_ref.as_ref().map(|text| to_reference("--api-key-ref", text)).transpose()
     }
 
     fn record(&self, models: Vec<m::DeclaredModel>) -> anyhow::Result<m::Upstream> {
@@ -121,14 +139,22 @@ impl AddArgs {
             concurrency_max: self.concurrency.unwrap_or_default(),
             call_timeout_ms: self.call_timeout.unwrap_or_default(),
             tls: self.tls.message()?,
-            ..new_provider(self.preset, self.url.as_deref(), self.key()?.as_deref(), models)
-                .map_err(with_flag)?
+            ..new_provider(
+                self.preset,
+                self.url.as_deref(),
+                self.key()?.as_deref(),
+                &self.cloud.setup()?,
+                models,
+            )
+            .map_err(with_flag)?
         };
         let settings = upstream.models.get_or_insert_default();
         (settings.apis, settings.api_version) = (self.api.clone(), self.api_version.clone());
         settings.default_service_tier.clone_from(&self.default_service_tier);
         settings.default_output_tokens = self.default_output_tokens.unwrap_or_default();
         settings.refused_fields.clone_from(&self.refuse_field);
+        settings.beta_flags = self.beta_flag.iter().cloned().collect();
+        settings.first_byte_timeout_ms = self.first_byte_timeout.unwrap_or_default();
         Ok(upstream)
     }
 }
@@ -136,15 +162,27 @@ impl AddArgs {
 fn with_flag(error: SetupError) -> anyhow::Error {
     let remedy = match error {
         SetupError::MissingUrl(_) => "--url is empty",
+        SetupError::MissingKey(ModelPreset::Vertex) => {
+            return anyhow!("vertex needs credentials: give --service-account-file or --node-identity");
+        }
+        SetupError::MissingKey(preset) if preset.is_cloud() || preset == ModelPreset::Azure => {
+            "give --api-key-file, --api-key-env or --api-key-ref, or an identity such as --node-identity"
+        }
+        SetupError::MissingRegion(_) => "give --region",
+        SetupError::MissingProject => "give --project",
+        SetupError::MissingDirectory => "give --entra-tenant or --token-url",
         SetupError::MissingKey(_) => "give --api-key-file, --api-key-env or --api-key-ref",
         SetupError::MissingDeployments => "name each with --model DEPLOYMENT,price=azure/MODEL",
-        SetupError::EmptyKey | SetupError::MalformedKey => return error.into(),
+        SetupError::EmptyKey | SetupError::MalformedKey | SetupError::MalformedServiceAccount => {
+            return error.into();
+        }
     };
     anyhow!("{error}: {remedy}")
 }
 
 pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     let (tenant, id, options) = (&args.tenant, &args.id, args.models.options());
+    let before = Box::pin(session.model_provider(tenant, id)).await.ok();
     let stored = Box::pin(store(session, &args, options.declare.clone())).await?;
     crate::output::warn(stored.iter().flat_map(|result| &result.warnings));
     let write = || args.write.with_new_command_id().options();
@@ -152,10 +190,20 @@ pub(super) async fn run(session: &Session, args: AddArgs) -> anyhow::Result<()> 
         eprintln!("model provider {id} is stored, but its models are not updated: repeat that with `ctl model provider sync`");
     })?;
     synced.written = synced.written.or(stored);
+    if before.as_ref().is_some_and(|shared| shared.upstream.tenant != synced.provider.upstream.tenant) {
+        crate::output::warn(&[format!(
+            "{id} is also the id of a shared provider, whose requests now go to this one"
+        )]);
+    } else if before.is_none() {
+        let all = Box::pin(session.model_providers(tenant)).await.unwrap_or_default();
+        let aliases = session.model_aliases(tenant).await.unwrap_or_default();
+        let aliases: Vec<String> = aliases.into_iter().filter_map(|entry| Some(entry.alias?.id)).collect();
+        crate::output::warn(&report::standby_note(&synced.provider, &all, &aliases));
+    }
     finish(session, "is stored", &synced, &report::next_steps(&synced))
 }
 
-/// These protect budgets, so replacing a key must not drop them.
+/// Budgets and clients depend on these, so replacing a key must not drop them.
 fn keep_request_settings(new: &mut m::ModelProvider, old: &m::ModelProvider) {
     if new.default_service_tier.is_empty() {
         new.default_service_tier.clone_from(&old.default_service_tier);
@@ -166,6 +214,18 @@ fn keep_request_settings(new: &mut m::ModelProvider, old: &m::ModelProvider) {
     if new.refused_fields.is_empty() {
         new.refused_fields.clone_from(&old.refused_fields);
     }
+    if new.beta_flags.is_empty() {
+        new.beta_flags.clone_from(&old.beta_flags);
+    }
+    if new.first_byte_timeout_ms == 0 {
+        new.first_byte_timeout_ms = old.first_byte_timeout_ms;
+    }
+}
+
+fn has_credentials(upstream: &m::Upstream) -> bool {
+    !upstream.headers.is_empty()
+        || upstream.oauth.is_some()
+        || upstream.models.as_ref().is_some_and(|it| it.node_identity)
 }
 
 async fn store(
@@ -187,7 +247,7 @@ async fn store(
             keep_request_settings(new, old);
         }
         ensure!(
-            args.no_api_key || old.upstream.headers.is_empty() || !new.headers.is_empty(),
+            args.no_api_key || !has_credentials(&old.upstream) || has_credentials(&new),
             "--replace would remove the stored key: give --api-key-file, --api-key-env or --api-key-ref, or confirm with --no-api-key"
         );
         let m::Upstream { enabled, disabled_tools, environment, .. } = old.upstream;

@@ -16,12 +16,12 @@ pub(crate) const EXAMPLE: &str = "From a provider's key to the first call:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Model providers: OpenAI, Anthropic, Azure OpenAI and compatible servers.
+    /// Model providers: OpenAI, Anthropic, Bedrock, Vertex AI, Azure and compatible servers.
     #[command(subcommand)]
     Provider(Box<provider::Command>),
-    /// Lists the models of the tenant's own and shared providers, with their prices and limits.
+    /// Lists the models of the tenant's own and shared providers, with their prices, limits and health.
     List(TenantArgs),
-    /// Aliases: names for a model and its fallbacks.
+    /// Aliases: names for models that share traffic, and for their fallbacks.
     #[command(subcommand)]
     Alias(alias::Command),
 }

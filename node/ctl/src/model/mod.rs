@@ -2,6 +2,7 @@
 
 mod add;
 mod alias;
+mod cloud;
 mod command;
 mod provider;
 mod report;

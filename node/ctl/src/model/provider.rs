@@ -27,7 +27,7 @@ pub(crate) enum Command {
     Create(Box<AddArgs>),
     /// Lists the tenant's own providers and the shared ones that it may use.
     List(TenantArgs),
-    /// Has a node request the provider's model list. Calls no model, and changes nothing.
+    /// Has a node check the provider's URL and credentials. Runs no model, and changes nothing.
     Test(RecordArgs),
     /// Updates a provider's models and their unknown limits from its model list.
     #[command(after_help = SYNC_EXAMPLES)]

@@ -1,6 +1,7 @@
 //! Prints providers, their models, and what is left to do.
 
 use only1mcp_client::models::{Comparison, ModelClient, ModelRow, Provider, Synced};
+use only1mcp_domain::model::BetaFlags;
 use serde_json::json;
 
 use crate::client::session::Session;
@@ -12,7 +13,8 @@ const NAMED_MAX: usize = 8;
 
 pub(super) fn providers(session: &Session, providers: &[Provider]) -> anyhow::Result<()> {
     let row = |provider: &Provider| {
-        let upstream = &provider.upstream;
+        let (upstream, none) = (&provider.upstream, Default::default());
+        let settings = upstream.models.as_ref().unwrap_or(&none);
         json!({
             "id": upstream.id,
             "tenant": upstream.tenant,
@@ -24,6 +26,8 @@ pub(super) fn providers(session: &Session, providers: &[Provider]) -> anyhow::Re
             "without_price": provider.rows().iter().filter(|row| row.price.is_none()).count(),
             "call_timeout": duration_text(upstream.call_timeout_ms),
             "concurrency_max": upstream.concurrency_max,
+            "node_identity": settings.node_identity,
+            "beta_flags": BetaFlags::new(provider.preset(), &settings.beta_flags).0,
             "description": upstream.description,
             "revision": provider.revision,
         })
@@ -42,7 +46,7 @@ pub(super) fn providers(session: &Session, providers: &[Provider]) -> anyhow::Re
 }
 
 pub(super) fn models(session: &Session, rows: &[ModelRow]) -> anyhow::Result<()> {
-    let columns = [
+    let mut columns = vec![
         ("MODEL", "model"),
         ("PRICE", "price"),
         ("CONTEXT", "context_tokens_max"),
@@ -53,6 +57,7 @@ pub(super) fn models(session: &Session, rows: &[ModelRow]) -> anyhow::Result<()>
         ("OUT/1M", "output_rate"),
         ("CURRENCY", "currency"),
     ];
+    columns.extend(rows.iter().any(|row| row.health.is_some()).then_some(("HEALTH", "health")));
     session.printer.list(&columns, rows.iter().map(|row| json!(row)).collect())
 }
 
@@ -82,6 +87,9 @@ pub(super) fn outcome(session: &Session, done: &str, synced: &Synced, next: &[St
         return written;
     }
     match test {
+        Some(test) if test.works && provider.preset().is_cloud() => {
+            line("it accepts the gateway's credentials")?
+        }
         Some(test) if test.works => {
             line(&format!("it works; models listed: {}, declared: {}", test.models.len(), rows.len()))?
         }
@@ -139,6 +147,33 @@ fn notes(provider: &Provider, rows: &[ModelRow], comparison: &Comparison) -> Vec
         note("Declared but not listed", &comparison.not_listed, format!("{sync} --prune   # removes them")),
     ];
     notes.into_iter().flatten().collect()
+}
+
+/// Says so if a new provider has a model that requests already reach elsewhere by its plain name.
+pub(super) fn standby_note(new: &Provider, all: &[Provider], aliases: &[String]) -> Option<String> {
+    let id = &new.upstream.id;
+    new.declared().iter().filter(|model| !aliases.contains(&model.name)).find_map(|model| {
+        let name = &model.name;
+        let mut others: Vec<_> = all
+            .iter()
+            .filter(|other| other.upstream.id != *id)
+            .filter_map(|other| {
+                Some((
+                    other.declared().iter().find(|one| one.name == *name)?.declared_at_ms,
+                    &other.upstream.id,
+                ))
+            })
+            .collect();
+        others.sort();
+        let targets: Vec<String> = others.iter().map(|(_, other)| format!("{other}__{name}")).collect();
+        Some(format!(
+            "{} has {name} too, so {id} is only a fallback for that name. To prefer it: \
+             only1mcp ctl model alias set {name} {id}__{name} {} --tenant {}",
+            others.first()?.1,
+            targets.join(" "),
+            new.upstream.tenant
+        ))
+    })
 }
 
 /// Returns the commands that make a new provider usable.

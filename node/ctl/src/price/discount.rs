@@ -77,6 +77,7 @@ pub(crate) struct SetArgs {
     #[arg(long, value_parser = parse::future_time)]
     valid_until: Option<u64>,
     /// Only for this provider, as `cost report --by provider` names it, or for this server's tools without a metering.
+    /// By default that of the stored discount; '' for all.
     #[arg(long)]
     provider: Option<String>,
     #[arg(long, default_value = "")]
@@ -120,13 +121,17 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         (None, Some(factor)) => Kind::Commitment(pb::CommitmentDiscount { factor }),
         (None, None) => Kind::Volume(pb::VolumeDiscount { tiers: args.volume }),
     };
+    let provider = match args.provider {
+        Some(provider) => provider,
+        None => stored_provider(session, &args.tenant, &id).await?,
+    };
     let discount = pb::Discount {
         tenant: args.tenant,
         id: args.id,
         kind: Some(kind),
         valid_from_ms: args.valid_from,
         valid_until_ms: args.valid_until,
-        provider: args.provider.unwrap_or_default(),
+        provider,
         version: 0,
     };
     let request = pb::PutDiscountRequest { options: args.write.options(), discount: Some(discount) };
@@ -135,6 +140,16 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         crate::cost::note_if_backdated(discount.valid_from_ms, &discount.tenant);
     }
     Ok(())
+}
+
+/// New terms must not extend a provider's discount to all others.
+async fn stored_provider(session: &Session, tenant: &str, id: &str) -> Result<String, tonic::Status> {
+    let request =
+        pb::GetDiscountRequest { consistency: None, tenant: tenant.to_owned(), discount: id.to_owned() };
+    match session.call_once(request).await {
+        Err(status) if status.code() == tonic::Code::NotFound => Ok(String::new()),
+        answer => Ok(answer?.record.and_then(|record| record.discount).unwrap_or_default().provider),
+    }
 }
 
 async fn list(session: &Session, tenant: String, history: bool) -> anyhow::Result<()> {
@@ -148,6 +163,7 @@ async fn list(session: &Session, tenant: String, history: bool) -> anyhow::Resul
         ("VERSION", "version"),
         ("STATUS", "status"),
         ("WHY", "reason"),
+        ("PROVIDER", "provider"),
     ];
     session.printer.list(&columns, records)
 }

@@ -213,8 +213,28 @@ pub(crate) fn with_place(document: &Document, status: Status) -> Status {
     Status::with_error_details(status.code(), message, details)
 }
 
+/// Says so if an edited price or discount keeps a start in the past.
+fn changed_past(difference: &pb::RecordDifference) -> Option<String> {
+    let start = |record: &Option<pb::Record>| match record.as_ref()?.kind.as_ref()? {
+        pb::record::Kind::Price(price) => price.valid_from_ms,
+        pb::record::Kind::Discount(discount) => discount.valid_from_ms,
+        _ => None,
+    };
+    let (before, after, name) =
+        (start(&difference.before)?, start(&difference.after)?, difference.name.as_ref()?);
+    (after <= before && before < only1mcp_tls::host::HostClock.now_ms()).then(|| {
+        format!(
+            "{} {} changes from {} on, which `ctl cost reprice` would apply to earlier calls; to keep its history, give it a later valid_from",
+            name.kind,
+            name.name,
+            crate::parse::time_text(after)
+        )
+    })
+}
+
 pub(super) fn warn(response: &pb::ApplyResponse) {
     crate::output::warn(&response.warnings);
+    crate::output::warn(&Vec::from_iter(response.differences.iter().filter_map(changed_past)));
 }
 
 fn record(document: &Document, response: &pb::ApplyResponse) -> Value {

@@ -26,15 +26,33 @@ pub(super) async fn list(session: &Session, tenant: String) -> anyhow::Result<()
             let replicas = health.replicas.iter().map(|one| {
                 json!({"url": one.url, "status": one.status, "in_flight": one.in_flight, "detail": one.detail})
             });
+            let models = health.models.iter().map(|one| {
+                json!({
+                    "model": one.model, "status": one.status, "in_flight": one.in_flight, "detail": one.detail,
+                    "avoided_for_ms": one.avoided_for_ms,
+                })
+            });
             rows.push(json!({
                 "upstream": id, "node": node.node, "node_name": node.node_name, "status": health.status,
                 "since": health.since_ms.map(time_text), "in_flight": health.in_flight, "detail": health.detail,
                 "circuit_open": health.circuit_open, "replicas": replicas.collect::<Vec<_>>(),
+                "models": models.collect::<Vec<_>>(),
             }));
-            for one in health.replicas.iter().filter(|_| session.printer.is_table()) {
+            let replicas =
+                health.replicas.iter().map(|one| (&one.url, &one.status, one.in_flight, one.detail.clone()));
+            let models = health.models.iter().map(|one| {
+                let detail = match one.avoided_for_ms.div_ceil(1_000) {
+                    0 => one.detail.clone(),
+                    seconds => format!("{}; avoided for {seconds}s", one.detail),
+                };
+                (&one.model, &one.status, one.in_flight, detail)
+            });
+            for (name, status, in_flight, detail) in
+                replicas.chain(models).filter(|_| session.printer.is_table())
+            {
                 rows.push(json!({
-                    "upstream": format!("- {}", one.url), "node_name": node.node_name, "status": one.status,
-                    "since": null, "in_flight": one.in_flight, "detail": one.detail,
+                    "upstream": format!("- {name}"), "node_name": node.node_name, "status": status,
+                    "since": null, "in_flight": in_flight, "detail": detail,
                 }));
             }
         }

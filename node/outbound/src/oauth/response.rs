@@ -17,6 +17,13 @@ pub struct Tokens {
     pub auth: ClientAuth,
 }
 
+impl Tokens {
+    /// Reads the response of a service that issues tokens without a grant.
+    pub fn of_response(response: Result<Response<Vec<u8>>, String>) -> Result<Self, TokenError> {
+        read(response, ClientAuth::Form, &[])
+    }
+}
+
 pub(super) fn read(
     response: Result<Response<Vec<u8>>, String>,
     auth: ClientAuth,

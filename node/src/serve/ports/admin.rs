@@ -530,10 +530,9 @@ impl HostPort for AdminHost {
             let listed = discover(&self.gateway.handle(), &upstream, deadline).await;
             let models = listed.iter().flatten().map(|model| ModelInfo {
                 id: model.id.clone(),
-                price: String::new(),
-                rates: None,
                 context_tokens_max: model.context_tokens.unwrap_or_default(),
                 output_tokens_max: model.output_tokens.unwrap_or_default(),
+                ..ModelInfo::default()
             });
             let models = models.collect();
             let tools = listed.map(|_| Vec::new()).map_err(test_failure);

@@ -7,7 +7,8 @@ use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_gateway::{Gateway, Health};
+use only1mcp_gateway::{Gateway, Health, ModelHealth, ModelStatus};
+use only1mcp_proto::admin as pb;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
@@ -20,6 +21,24 @@ fn status_and_detail(health: Health) -> (UpstreamStatus, String) {
         Health::Failing { error, failures } => {
             (UpstreamStatus::Failing, format!("{error} ({failures} in a row)"))
         }
+    }
+}
+
+fn model_health(health: ModelHealth) -> pb::ModelHealth {
+    let (status, detail) = match health.status {
+        ModelStatus::Unused => (UpstreamStatus::Unused.name(), String::new()),
+        ModelStatus::Healthy => (UpstreamStatus::Healthy.name(), String::new()),
+        ModelStatus::RateLimited => ("rate_limited", health.error),
+        ModelStatus::Failing => {
+            (UpstreamStatus::Failing.name(), format!("{} ({} in a row)", health.error, health.failures))
+        }
+    };
+    pb::ModelHealth {
+        model: health.model,
+        status: status.to_owned(),
+        detail,
+        in_flight: u32::try_from(health.calls_in_flight).unwrap_or(u32::MAX),
+        avoided_for_ms: health.avoided_for_ms,
     }
 }
 
@@ -41,7 +60,8 @@ pub(super) fn admin_health(health: only1mcp_gateway::UpstreamHealth) -> Upstream
         tools: health.tools.map(|tools| u32::try_from(tools).unwrap_or(u32::MAX)),
         left_out: health.left_out,
         in_flight: u32::try_from(health.calls_in_flight).unwrap_or(u32::MAX),
-        since: Some(TimestampMs(health.since_ms)),
+        since: health.since_ms.map(TimestampMs),
+        models: health.models.into_iter().map(model_health).collect(),
     }
 }
 

@@ -36,6 +36,8 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "ONLY1MCP_",
         "AWS_",
         "AZURE_",
+        "GCE_",
+        "GOOGLE_",
         "KUBERNETES_",
         "XDG_",
         "STANDARD_IA",

@@ -22,6 +22,7 @@ async fn prices_keep_their_history_and_corrections_their_call() {
     step!(steps, set_price_outranks_the_imported_one(&mut site));
     step!(steps, schedule_refreshes_imported_prices(&mut site));
     step!(steps, files_move_scheduled_prices_and_keep_imported_ones(&mut site));
+    step!(steps, edits_leave_what_they_do_not_name(&mut site));
     step!(steps, own_currency_is_billed_as_it_is(&mut site));
     step!(steps, reassigned_calls_take_their_units_along(&mut site));
     step!(steps, corrections_count_with_their_call(&mut site));
@@ -52,8 +53,9 @@ async fn set_price_outranks_the_imported_one(site: &mut Site) {
     assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
     assert_eq!(site.call("bob", MODEL).await, "2");
 
-    let partial = site.ctl("price set contract --model openai/big --line output=1").await;
-    assert!(partial["warnings"].to_string().contains("no price for uncached_input"), "{partial}");
+    let partial =
+        site.cluster.ctl_text("price set contract --model openai/big --line output=1 --tenant acme").await;
+    assert!(partial.contains("no price for uncached_input"), "{partial}");
     site.ctl("price set contract --model openai/big --line output=0.50/1k --free uncached_input --wait")
         .await;
     site.publish("0.003", &[]);
@@ -109,6 +111,33 @@ async fn files_move_scheduled_prices_and_keep_imported_ones(site: &mut Site) {
     }
 }
 
+async fn edits_leave_what_they_do_not_name(site: &mut Site) {
+    let (file, start) = (site.cluster.path("kept.yaml"), site.today().await - 20.days());
+    let apply = async |site: &Site, price: u32, start: Option<String>| {
+        let price = json!({"id": "kept", "tools": "demo__kept", "lines": [{"meter": "call", "price": price}], "valid_from": start});
+        std::fs::write(&file, json!({"prices": [price]}).to_string().replace(r#","valid_from":null"#, ""))
+            .unwrap();
+        site.cluster.ctl_text(&format!("apply -f {} --tenant acme", file.display())).await
+    };
+    let statuses = async |site: &Site| fields(&site.ctl("price list --tool demo__kept").await, &["status"]);
+    apply(site, 1, Some(start.to_string())).await;
+    assert!(apply(site, 2, Some(start.to_string())).await.contains("to keep its history"));
+    site.ctl("price set kept --line call=3").await;
+    site.ctl(&format!("price set kept --line call=4 --valid-from {start}")).await;
+    site.ctl("price set kept --line call=5 --valid-from 30d").await;
+    let before = site.ctl("price list --tool demo__kept --history").await;
+    assert_eq!(before.as_array().unwrap().len(), 4, "{before}");
+    apply(site, 3, None).await;
+    assert_eq!(site.ctl("price list --tool demo__kept --history").await, before);
+    apply(site, 6, None).await;
+    assert_eq!(statuses(site).await, ["applies", "ended", "ended", "scheduled", "overridden"]);
+
+    site.ctl("price discount set contract --commitment 0.8 --provider elsewhere").await;
+    site.ctl("price discount set contract --commitment 0.7").await;
+    assert_eq!(site.ctl("price discount show contract").await["provider"], "elsewhere");
+    site.ctl("price discount delete contract").await;
+}
+
 async fn reassigned_calls_take_their_units_along(site: &mut Site) {
     let period = format!("--from {} --to {}", site.today().await - 5.days(), site.today().await + 1.day());
     let tokens = async |cost_center: &str| {
@@ -132,8 +161,12 @@ async fn reassigned_calls_take_their_units_along(site: &mut Site) {
         site.sql("SELECT sum(total_cost) AS cost FROM cost_records WHERE cost_center = 'euros'").await[0]["cost"],
         "105"
     );
-    site.ctl(&format!("cost restore {period} --where principal=bob --reason mistake --yes")).await;
-    assert_eq!(tokens("of-bob").await, json!(["0", "0", 0]));
+    for repairs in [&["restore"][..], &["reassign", "refund", "restore"]] {
+        for repair in repairs {
+            site.ctl(&format!("cost {repair} {period} --where principal=bob --reason mistake --yes")).await;
+        }
+        assert_eq!(tokens("of-bob").await, json!(["0", "0", 0]), "{repairs:?}");
+    }
 }
 
 async fn own_currency_is_billed_as_it_is(site: &mut Site) {
@@ -168,7 +201,9 @@ async fn corrections_count_with_their_call(site: &mut Site) {
     let forecast = site.ctl("cost forecast").await["forecast_usd"].as_str().unwrap().parse::<f64>().unwrap();
     assert!((304.0..700.0).contains(&forecast), "{forecast}");
     let columns = "SELECT call_time::date AS day, sum(compute_cost) AS requests, sum(total_cost) AS cost FROM cost_records";
-    let corrected = site.sql(&format!("{columns} WHERE kind = 'correction' GROUP BY 1")).await;
+    let corrected = site
+        .sql(&format!("{columns} WHERE kind = 'correction' GROUP BY 1 HAVING sum(total_cost) <> 0"))
+        .await;
     assert_eq!(corrected, json!([{"day": first.to_string(), "requests": "300", "cost": "300"}]));
 
     let per_person = async || {

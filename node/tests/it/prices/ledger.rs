@@ -35,8 +35,9 @@ impl History {
         if !is_dated(from) {
             self.end(from);
         }
-        // A date corrects what was set later without one.
-        self.0.retain(|old| old.from != from && (old.from < from || is_dated(old.from) || until.is_some()));
+        // A new date corrects what was set later without one.
+        let keeps_later = until.is_some() || self.0.iter().any(|old| old.from == from);
+        self.0.retain(|old| old.from != from && (old.from < from || is_dated(old.from) || keeps_later));
         self.0.push(Version { from, until, terms });
     }
 

@@ -19,9 +19,10 @@ impl Text for ModelPreset {
 messages! {
     ModelProvider <=> model::ModelProvider {
         preset: text, apis: parsed_list, api_version, models: message_list, default_service_tier,
-        default_output_tokens, refused_fields,
+        default_output_tokens, refused_fields, node_identity, region, role_arn, external_id, beta_flags,
+        first_byte_timeout_ms,
     }
     DeclaredModel <=> model::DeclaredModel {
-        name, id, price_provider, price_model, context_tokens_max, output_tokens_max,
+        name, id, price_provider, price_model, context_tokens_max, output_tokens_max, declared_at_ms,
     }
 }

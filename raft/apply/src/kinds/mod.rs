@@ -67,6 +67,7 @@ mod token_rule;
 mod tool_label;
 pub(crate) mod tool_pin;
 pub(crate) mod upstream;
+mod upstream_clouds;
 pub(crate) mod upstream_login;
 mod upstream_models;
 mod upstream_oauth;

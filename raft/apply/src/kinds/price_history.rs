@@ -45,12 +45,18 @@ pub(super) fn insert<T: Kind + Dated>(change: &mut Change<'_>, new: &T, continue
         new.with(new.id(), old.valid_from(), Validity { until, is_dated })
     });
     let stored = repeated.unwrap_or_else(|| new.clone());
+    let replaces_one = versions.iter().any(|old| old.valid_from() == from);
     for old in &versions {
-        // Nobody chose the start of such a version, so an earlier one corrects it.
+        // Nobody chose the start of an undated version, so a new and earlier start corrects it.
         let is_corrected = old.valid_from() == stored.valid_from()
-            || (old.valid_from() > from && old.validity().is_dated != Some(true) && until.is_none());
-        // A file describes the record that has the id, so an edit moves what it had scheduled.
+            || (old.valid_from() > from
+                && old.validity().is_dated != Some(true)
+                && until.is_none()
+                && !replaces_one);
+        // A file describes the record that has the id, so another date in it moves what it had scheduled.
         let is_moved = matches!(change.entry.command, Command::Change(_))
+            && is_dated
+            && from > change.now()
             && !old.is_retained()
             && old.validity().is_dated == Some(true)
             && old.valid_from() > change.now();

@@ -5,7 +5,8 @@ use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    Environment, Handling, Permission, Quota, ResourceQuotas, SessionMode, Transport, Upstream, client_key,
+    Environment, Flow, Handling, Permission, Quota, ResourceQuotas, SessionMode, Transport, Upstream,
+    client_key,
 };
 use only1mcp_domain::outcome::{Effect, Rejection};
 use only1mcp_domain::records::Keyed as _;
@@ -116,7 +117,8 @@ impl Kind for Upstream {
 
     fn since_level(&self) -> u32 {
         if self.handling.sandbox.as_ref().is_some_and(|sandbox| sandbox.home.is_some() || sandbox.pass_roots)
-            || self.model_provider().is_some_and(|provider| provider.has_request_settings())
+            || self.model_provider().is_some_and(|provider| provider.has_extensions())
+            || self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow == Flow::ServiceAccount)
         {
             return limits::FEATURE_LEVEL_TRANSPARENCY;
         }
@@ -144,10 +146,11 @@ impl Kind for Upstream {
         if self.handling == Handling::default() { 0 } else { limits::FEATURE_LEVEL_HANDLING }
     }
 
-    /// An upstream over stdio starts a process on every node, and one with OpenAPI sends any request into the nodes'
-    /// network, so only operators may set them.
+    /// An upstream over stdio starts a process on every node, one with OpenAPI sends any request into the nodes' network,
+    /// and the nodes' identity belongs to no tenant. So only operators may set them.
     fn needed_to_put(&self, state: &State, _must: WriteMode) -> Required {
-        if matches!(self.transport, Transport::Stdio { .. }) || !self.handling.openapi.is_empty() {
+        let is_process = matches!(self.transport, Transport::Stdio { .. });
+        if is_process || !self.handling.openapi.is_empty() || self.uses_node_identity() {
             return Required::operator();
         }
         let known = state.upstreams.contains_key(&self.key());
@@ -182,9 +185,11 @@ impl Kind for Upstream {
     }
 
     /// The time of creation stays.
-    fn accept(&self, _change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+    fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         let mut new = Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..self.clone() };
         new.keep_reset_of(old);
+        let has_times = change.state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        new.keep_declaration_times(old, if has_times { change.entry.observed_at.0 } else { 0 });
         Ok(new)
     }
 
@@ -281,7 +286,7 @@ fn find(change: &Change<'_>, tenant: &TenantId, id: &UpstreamId) -> Result<Upstr
 
 fn check_fields(upstream: &Upstream, level: u32) -> Check {
     description(&upstream.description)?;
-    upstream_models::check(upstream)?;
+    upstream_models::check(upstream, level)?;
     match &upstream.transport {
         Transport::Http { url: address } => url("transport.url", address)?,
         Transport::Stdio { command, args, env } => {

@@ -7,6 +7,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::price::ServiceMode;
 
 use crate::json::Object;
+use crate::kinds::upstream_clouds;
 use crate::validate::{Check, distinct, ensure, filled, invalid, list, list_of, text};
 
 /// A client that does not know `models` drops the field when it rewrites a provider. As an MCP server, the provider would
@@ -25,14 +26,15 @@ pub(super) fn check_same_protocol(old: Option<&Upstream>, new: &Upstream) -> Che
     Err(invalid("models", problem))
 }
 
-pub(super) fn check(upstream: &Upstream) -> Check {
+pub(super) fn check(upstream: &Upstream, level: u32) -> Check {
     let Some(provider) = upstream.model_provider() else { return Ok(()) };
     let Transport::Http { url } = &upstream.transport else {
         return Err(invalid("transport", "must be a URL for a model provider"));
     };
     ensure(!url.is_empty(), "transport.url", "is empty: this preset needs the provider's base URL")?;
     ensure(!url.contains('?'), "transport.url", "has a query: give the provider's base URL")?;
-    check_no_mcp_settings(upstream)?;
+    check_no_mcp_settings(upstream, level)?;
+    upstream_clouds::check(upstream, provider, url)?;
     distinct("models.apis", &provider.apis)?;
     ensure(
         provider.preset != ModelPreset::Azure || !provider.apis.contains(&ModelApi::Messages),
@@ -56,6 +58,12 @@ fn check_request_settings(provider: &ModelProvider) -> Check {
         "models.default_output_tokens",
         &format!("is more than {max}"),
     )?;
+    let ms_max = limits::CALL_TIMEOUT_MS_MAX;
+    ensure(
+        provider.first_byte_timeout_ms <= ms_max,
+        "models.first_byte_timeout_ms",
+        &format!("is more than {ms_max}"),
+    )?;
     list("models.refused_fields", provider.refused_fields.len())?;
     provider
         .refused_fields
@@ -63,7 +71,7 @@ fn check_request_settings(provider: &ModelProvider) -> Check {
         .try_for_each(|name| filled("models.refused_fields", name, limits::NAME_BYTES_MAX))
 }
 
-fn check_no_mcp_settings(upstream: &Upstream) -> Check {
+fn check_no_mcp_settings(upstream: &Upstream, level: u32) -> Check {
     // Lists every field, so that adding one forces a decision here.
     let Handling {
         stateful,
@@ -87,7 +95,7 @@ fn check_no_mcp_settings(upstream: &Upstream) -> Check {
         ("session_mode", upstream.session_mode != SessionMode::PerSession),
         ("stateful", *stateful),
         ("warm", *warm),
-        ("oauth", oauth.is_some()),
+        ("oauth", oauth.is_some() && level < limits::FEATURE_LEVEL_TRANSPARENCY),
         ("openapi", !openapi.is_empty()),
         ("forward_headers", !forward_headers.is_empty()),
         ("identity_header", !identity_header.is_empty()),
@@ -145,6 +153,12 @@ pub(super) fn describe(provider: &ModelProvider) -> Object {
         .optional("default_service_tier", if_set(&provider.default_service_tier))
         .optional_number("default_output_tokens", if_set(&provider.default_output_tokens).copied())
         .some_texts("refused_fields", &provider.refused_fields)
+        .set_flag("node_identity", provider.node_identity)
+        .optional("region", if_set(&provider.region))
+        .optional("role_arn", if_set(&provider.role_arn))
+        .optional("external_id", if_set(&provider.external_id))
+        .some_texts("beta_flags", provider.beta_flags.iter().map(|(flag, to)| format!("{flag}={to}")))
+        .optional_number("first_byte_timeout_ms", if_set(&provider.first_byte_timeout_ms).copied())
         // A long list becomes a digest by itself, so that the event still shows the URL.
         .raw("models", &models.bounded())
 }

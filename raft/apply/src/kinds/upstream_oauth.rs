@@ -5,7 +5,7 @@ use only1mcp_domain::{limits, redact};
 
 use super::upstream_oauth_options as options;
 use crate::json::Object;
-use crate::validate::{Check, ensure, filled, gateway_address, list, safe_url, text};
+use crate::validate::{Check, document, ensure, filled, gateway_address, list, safe_url, text};
 
 pub(super) fn describe(oauth: &OAuth) -> Object {
     let addresses = [
@@ -34,7 +34,18 @@ pub(super) fn check(upstream: &Upstream, oauth: &OAuth) -> Check {
     let has_header = upstream.headers.iter().any(|header| header.name.eq_ignore_ascii_case("authorization"));
     ensure(!has_header, "oauth", "does not go with a header Authorization")?;
     text("oauth.client_id", &oauth.client_id, limits::URL_BYTES_MAX)?;
-    text("oauth.client_secret", &oauth.client_secret, limits::HEADER_VALUE_BYTES_MAX)?;
+    let is_service_account = oauth.flow == Flow::ServiceAccount;
+    if is_service_account {
+        ensure(
+            upstream.is_model_provider(),
+            "oauth.flow",
+            "is service_account, which is for model providers",
+        )?;
+        ensure(oauth.client_id.is_empty(), "oauth.client_id", "does not apply to a service account")?;
+        document("oauth.client_secret", &oauth.client_secret)?;
+    } else {
+        text("oauth.client_secret", &oauth.client_secret, limits::HEADER_VALUE_BYTES_MAX)?;
+    }
     text("oauth.audience", &oauth.audience, limits::URL_BYTES_MAX)?;
     list("oauth.scopes", oauth.scopes.len())?;
     oauth.scopes.iter().try_for_each(|scope| filled("oauth.scopes", scope, limits::LABEL_BYTES_MAX))?;
@@ -49,7 +60,7 @@ pub(super) fn check(upstream: &Upstream, oauth: &OAuth) -> Check {
         .try_for_each(|(field, url)| safe_url(field, url))?;
     let is_login = oauth.flow == Flow::Login;
     let registers = is_login && oauth.token_url.is_empty() && oauth.client_secret.is_empty();
-    ensure(registers || !oauth.client_id.is_empty(), "oauth.client_id", "is empty")?;
+    ensure(registers || is_service_account || !oauth.client_id.is_empty(), "oauth.client_id", "is empty")?;
     // Otherwise the upstream could choose where the client secret is sent.
     let names_server = oauth.client_id.is_empty() || !oauth.issuer.is_empty() || !oauth.token_url.is_empty();
     ensure(names_server, "oauth.issuer", "is empty: say where the client is registered, or give token_url")?;

@@ -53,6 +53,8 @@ fn alias() -> ModelAlias {
         id: RecordId::new("fast").unwrap(),
         description: "Sample data".into(),
         targets: vec![ITEM.into()],
+        weights: Default::default(),
+        priorities: Default::default(),
     }
 }
 
@@ -154,7 +156,9 @@ pub async fn add(world: &mut World) {
 /// Checks that the node has what [`add`] stored.
 pub async fn assert_present(handle: &Handle) {
     let (state, tenant) = (handle.state(), TenantId::system);
-    assert_eq!(state.upstreams[&(tenant(), id("llm"))].value.handling, handling());
+    let mut provider = state.upstreams[&(tenant(), id("llm"))].value.clone();
+    provider.keep_declaration_times(None, 0);
+    assert_eq!(provider.handling, handling());
     assert_eq!(state.plain.model_aliases[&(tenant(), alias().id)].value, alias());
     assert_eq!(state.roles[&(tenant(), model_user().id)].value.permissions, model_user().permissions);
     assert_eq!(state.prices[&(tenant(), price().id)].value.variants, price().variants);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::decide::{CompiledPolicy, split_item};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::lookup::of_tenant;
-use crate::model::{DeclaredModel, ModelAlias, ModelApi, Upstream};
+use crate::model::{DeclaredModel, ModelAlias, ModelApi, TargetRank, Upstream};
 use crate::state::State;
 
 /// A declared model with its provider.
@@ -17,6 +17,7 @@ pub struct ModelTarget {
     pub model: DeclaredModel,
     /// `PROVIDER__NAME`
     pub item: String,
+    pub rank: TargetRank,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,7 +37,12 @@ pub struct ListedModel {
 impl ModelTarget {
     fn new(upstream: &Arc<Upstream>, model: &DeclaredModel) -> Self {
         let item = format!("{}__{}", upstream.id, model.name);
-        Self { upstream: upstream.clone(), model: model.clone(), item }
+        Self {
+            upstream: upstream.clone(),
+            model: model.clone(),
+            item,
+            rank: TargetRank { priority: 1, weight: 1 },
+        }
     }
 
     /// Finds a model by its name, or else by the provider's id for it.
@@ -55,7 +61,9 @@ impl ModelTarget {
             date.is_some_and(|date| date.len() == 6 && date.bytes().all(|byte| byte.is_ascii_digit()))
         };
         let snapshots = upstream.model_provider()?.models.iter().filter(is_snapshot);
-        Some(Self::new(upstream, snapshots.max_by_key(|model| model.provider_id())?))
+        let mut newest = Self::new(upstream, snapshots.clone().max_by_key(|model| model.provider_id())?);
+        newest.model.declared_at_ms = snapshots.map(|model| model.declared_at_ms).min()?;
+        Some(newest)
     }
 
     fn serves(&self, api: ModelApi) -> bool {
@@ -68,7 +76,7 @@ impl ModelTarget {
 }
 
 impl CompiledPolicy {
-    /// Returns the models to try, in order; at least one. `requested` is an alias, or else `PROVIDER__NAME` or
+    /// Returns the models to try, by priority; at least one. `requested` is an alias, or else `PROVIDER__NAME` or
     /// `PROVIDER/NAME`, or else a name or id at any provider, or else such an id without its date. Disabled models come
     /// last, so that a refusal can say why.
     pub fn resolve_model(
@@ -87,7 +95,7 @@ impl CompiledPolicy {
         }
         let (mut targets, others): (Vec<_>, Vec<_>) =
             named.into_iter().partition(|target| target.serves(api));
-        targets.sort_by_key(ModelTarget::is_disabled);
+        targets.sort_by_key(|target| (target.is_disabled(), target.rank.priority));
         if targets.is_empty() { Err(UnresolvedModel::OtherApi(others)) } else { Ok(targets) }
     }
 
@@ -124,7 +132,9 @@ impl CompiledPolicy {
     }
 
     fn alias_targets(&self, tenant: &TenantId, alias: &ModelAlias) -> Vec<ModelTarget> {
-        alias.targets.iter().filter_map(|item| self.by_item(tenant, item)).collect()
+        let ranks = TargetRank::of(&alias.targets, &alias.weights, &alias.priorities);
+        let ranked = |(item, rank): (&String, _)| Some(ModelTarget { rank, ..self.by_item(tenant, item)? });
+        alias.targets.iter().zip(ranks).filter_map(ranked).collect()
     }
 
     fn by_item(&self, tenant: &TenantId, item: &str) -> Option<ModelTarget> {
@@ -141,12 +151,18 @@ impl CompiledPolicy {
         })
     }
 
+    /// The model that was declared first comes first, so that adding one moves no traffic.
     fn at_any_provider(&self, tenant: &TenantId, api: ModelApi, name: &str) -> Vec<ModelTarget> {
         let providers = || self.model_providers(tenant).into_iter();
+        let declared_at = |target: &ModelTarget| target.model.declared_at_ms;
         let mut found: Vec<_> =
             providers().filter_map(|upstream| ModelTarget::find(upstream, name)).collect();
-        if !found.iter().any(|target| target.serves(api)) {
-            found.extend(providers().filter_map(|upstream| ModelTarget::newest_snapshot(upstream, name)));
+        let first = found.iter().filter(|target| target.serves(api)).map(declared_at).min();
+        let snapshots = providers().filter_map(|upstream| ModelTarget::newest_snapshot(upstream, name));
+        found.extend(snapshots.filter(|snapshot| first.is_none_or(|first| declared_at(snapshot) < first)));
+        found.sort_by_key(declared_at);
+        for (target, priority) in found.iter_mut().zip(1..) {
+            target.rank.priority = priority;
         }
         found
     }

@@ -2,8 +2,12 @@
 
 /// Models that one provider declares.
 pub const MODELS_PER_PROVIDER_MAX: usize = 256;
-/// Targets of one model alias, and models that one request tries.
-pub const MODEL_ALIAS_TARGETS_MAX: usize = 8;
+/// Targets of one model alias.
+pub const MODEL_ALIAS_TARGETS_MAX: usize = 64;
+/// The same below feature level 36.
+pub const EARLIER_MODEL_ALIAS_TARGETS_MAX: usize = 8;
+/// Models that one request tries.
+pub const MODEL_ATTEMPTS_MAX: usize = 8;
 /// Model aliases in one tenant.
 pub const MODEL_ALIASES_PER_TENANT_MAX: usize = 1_000;
 /// The context window or output limit that a model declares.

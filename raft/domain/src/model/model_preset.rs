@@ -22,6 +22,8 @@ pub enum ModelEndpoint {
     Responses,
     Embeddings,
     Messages,
+    /// Only Vertex AI has a separate path for it.
+    StreamedMessages,
     CountTokens,
     Models,
 }
@@ -32,6 +34,13 @@ pub enum ModelPreset {
     OpenAi,
     Anthropic,
     Azure,
+    /// Microsoft Foundry. This preset and the next three need feature level 36.
+    Foundry,
+    /// Amazon Bedrock's endpoint `bedrock-runtime`.
+    Bedrock,
+    /// Its endpoint `bedrock-mantle`, which has other model ids, prices and IAM actions.
+    BedrockMantle,
+    Vertex,
     Vllm,
     Ollama,
     LlamaCpp,
@@ -74,6 +83,10 @@ named!(ModelPreset {
     OpenAi = "openai",
     Anthropic = "anthropic",
     Azure = "azure",
+    Foundry = "foundry",
+    Bedrock = "bedrock",
+    BedrockMantle = "bedrock-mantle",
+    Vertex = "vertex",
     Vllm = "vllm",
     Ollama = "ollama",
     LlamaCpp = "llama.cpp",
@@ -92,12 +105,16 @@ impl From<ModelApi> for ModelEndpoint {
 }
 
 impl ModelEndpoint {
+    pub fn is_anthropic(self) -> bool {
+        matches!(self, Self::Messages | Self::StreamedMessages | Self::CountTokens)
+    }
+
     pub(super) fn path(self) -> &'static str {
         match self {
             Self::Chat => "chat/completions",
             Self::Responses => "responses",
             Self::Embeddings => "embeddings",
-            Self::Messages => "messages",
+            Self::Messages | Self::StreamedMessages => "messages",
             Self::CountTokens => "messages/count_tokens",
             Self::Models => "models",
         }
@@ -112,7 +129,12 @@ impl ModelPreset {
             Self::Vllm => Some("http://127.0.0.1:8000/v1"),
             Self::Ollama => Some("http://127.0.0.1:11434/v1"),
             Self::LlamaCpp => Some("http://127.0.0.1:8080/v1"),
-            Self::Azure | Self::Compatible => None,
+            Self::Azure
+            | Self::Foundry
+            | Self::Bedrock
+            | Self::BedrockMantle
+            | Self::Vertex
+            | Self::Compatible => None,
         }
     }
 
@@ -120,7 +142,9 @@ impl ModelPreset {
         match self {
             Self::OpenAi | Self::Azure => &[ModelApi::Chat, ModelApi::Responses, ModelApi::Embeddings],
             Self::Anthropic => &[ModelApi::Messages],
-            Self::Vllm | Self::Ollama | Self::LlamaCpp => &ModelApi::ALL,
+            Self::Bedrock | Self::BedrockMantle => &[ModelApi::Chat, ModelApi::Responses, ModelApi::Messages],
+            Self::Vertex => &[ModelApi::Responses, ModelApi::Messages],
+            Self::Foundry | Self::Vllm | Self::Ollama | Self::LlamaCpp => &ModelApi::ALL,
             Self::Compatible => &[ModelApi::Chat, ModelApi::Embeddings],
         }
     }
@@ -129,17 +153,35 @@ impl ModelPreset {
     pub fn key_header(self, key: &str) -> HeaderSecret {
         let (name, scheme) = match self {
             Self::Anthropic => ("x-api-key", ""),
-            Self::Azure => ("api-key", ""),
-            Self::OpenAi | Self::Vllm | Self::Ollama | Self::LlamaCpp | Self::Compatible => {
-                ("Authorization", "Bearer ")
-            }
+            Self::Azure | Self::Foundry => ("api-key", ""),
+            _ => ("Authorization", "Bearer "),
         };
         HeaderSecret { name: name.to_owned(), value: format!("{scheme}{key}") }
     }
 
     /// Whether the service refuses requests without a key.
     pub fn needs_key(self) -> bool {
-        self.vendor().is_some()
+        !self.is_self_hosted() && self != Self::Compatible
+    }
+
+    /// Whether it is a cloud platform for models of several makers. These have no usable model list.
+    pub fn is_cloud(self) -> bool {
+        matches!(self, Self::Foundry | Self::Bedrock | Self::BedrockMantle | Self::Vertex)
+    }
+
+    /// The name of the service in AWS signatures, which is the preset's.
+    pub fn aws_service(self) -> Option<&'static str> {
+        matches!(self, Self::Bedrock | Self::BedrockMantle).then(|| self.name())
+    }
+
+    /// The OAuth scope of the service's tokens.
+    pub fn token_scope(self) -> Option<&'static str> {
+        match self {
+            Self::Azure => Some("https://cognitiveservices.azure.com/.default"),
+            Self::Foundry => Some("https://ai.azure.com/.default"),
+            Self::Vertex => Some("https://www.googleapis.com/auth/cloud-platform"),
+            _ => None,
+        }
     }
 
     /// Whether the server streams all that it generates, and stops when the connection closes.
@@ -147,8 +189,18 @@ impl ModelPreset {
         matches!(self, Self::Vllm | Self::Ollama | Self::LlamaCpp)
     }
 
-    /// The name of a hosted service in price maps.
-    pub(super) fn vendor(self) -> Option<&'static str> {
-        matches!(self, Self::OpenAi | Self::Anthropic | Self::Azure).then(|| self.name())
+    /// Returns the provider under which price maps list a model of a hosted service.
+    pub fn price_provider(self, model: &str) -> Option<&'static str> {
+        let is_of_openai = || {
+            ["gpt-", "text-embedding-"].iter().any(|start| model.starts_with(start))
+                && !model.starts_with("gpt-oss")
+        };
+        match self {
+            Self::OpenAi | Self::Anthropic | Self::Azure | Self::Bedrock => Some(self.name()),
+            Self::Foundry => Some(if is_of_openai() { "azure" } else { "azure_ai" }),
+            Self::BedrockMantle => Some("bedrock_mantle"),
+            Self::Vertex => Some("vertex_ai"),
+            Self::Vllm | Self::Ollama | Self::LlamaCpp | Self::Compatible => None,
+        }
     }
 }

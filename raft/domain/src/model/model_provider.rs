@@ -1,11 +1,15 @@
 //! Model providers: upstreams that serve model APIs instead of MCP.
 
+use std::collections::BTreeMap;
+
 use crate::limits;
 use crate::model::{ModelApi, ModelEndpoint, ModelPreset, Upstream};
 use crate::records::{sum, texts};
 
 /// Starts the name of a tool that a provider runs itself, as in `openai__tool.web_search`.
 pub const PROVIDER_TOOL_PREFIX: &str = "tool.";
+/// The geography of calls to a regional endpoint.
+pub const REGIONAL: &str = "regional";
 
 /// What a provider has besides the base URL, headers and limits of its [`Upstream`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -24,6 +28,17 @@ pub struct ModelProvider {
     pub default_output_tokens: u64,
     /// Requests with one of these fields are refused. A dot separates the name of a nested field.
     pub refused_fields: Vec<String>,
+    /// Requests are authenticated with the cloud identity of the node that sends them.
+    pub node_identity: bool,
+    /// The AWS region for signatures and prices.
+    pub region: String,
+    /// The IAM role that the node assumes; empty for none.
+    pub role_arn: String,
+    pub external_id: String,
+    /// See [`super::BetaFlags`].
+    pub beta_flags: BTreeMap<String, String>,
+    /// 0: a default, which ends a call only if another target can take it.
+    pub first_byte_timeout_ms: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -39,6 +54,8 @@ pub struct DeclaredModel {
     pub context_tokens_max: u64,
     /// 0 if unknown.
     pub output_tokens_max: u64,
+    /// Of several models with one name, the oldest answers. 0 if it was declared below feature level 36.
+    pub declared_at_ms: u64,
 }
 
 impl ModelProvider {
@@ -50,23 +67,41 @@ impl ModelProvider {
         self.served_apis().contains(&api)
     }
 
-    pub fn has_request_settings(&self) -> bool {
-        !self.default_service_tier.is_empty()
-            || self.default_output_tokens > 0
-            || !self.refused_fields.is_empty()
+    /// Whether it needs feature level 36.
+    pub fn has_extensions(&self) -> bool {
+        let Self { preset, apis, api_version, models, .. } = self.clone();
+        preset.is_cloud() || *self != Self { preset, apis, api_version, models, ..Self::default() }
     }
 
     pub fn model(&self, name: &str) -> Option<&DeclaredModel> {
         self.models.iter().find(|model| model.name == name)
     }
 
-    /// The result always starts with `base`, so no setting here sends the key elsewhere.
+    /// The result always has the origin of `base`, so no setting here sends the key elsewhere.
     fn url(&self, base: &str, endpoint: ModelEndpoint, provider_id: &str) -> String {
         let (base, path, version) = (base.trim_end_matches('/'), endpoint.path(), &self.api_version);
         // `None` for a URL without a path.
         let last_segment = base.split('/').skip(3).last();
         let openai = if last_segment == Some("openai") { "" } else { "/openai" };
         match (self.preset, last_segment) {
+            (ModelPreset::Vertex, _) => {
+                let models = format!("{base}/publishers/anthropic/models");
+                match endpoint {
+                    ModelEndpoint::Messages => format!("{models}/{provider_id}:rawPredict"),
+                    ModelEndpoint::StreamedMessages => format!("{models}/{provider_id}:streamRawPredict"),
+                    ModelEndpoint::CountTokens => format!("{models}/count-tokens:rawPredict"),
+                    _ => format!("{base}/publishers/openai/v1/{path}"),
+                }
+            }
+            (preset, _) if preset.is_cloud() => {
+                // The consoles show the URL of one API.
+                let of_api =
+                    ["/anthropic/v1/messages", "/anthropic/v1", "/anthropic", "/openai/v1", "/openai"];
+                let root =
+                    of_api.iter().find_map(|end| base.strip_suffix(end).filter(|_| last_segment.is_some()));
+                let maker = if endpoint.is_anthropic() { "anthropic" } else { "openai" };
+                format!("{}/{maker}/v1/{path}", root.unwrap_or(base))
+            }
             (ModelPreset::Azure, _) if !version.is_empty() => match endpoint {
                 ModelEndpoint::Chat | ModelEndpoint::Embeddings => {
                     format!("{base}{openai}/deployments/{provider_id}/{path}?api-version={version}")
@@ -80,16 +115,14 @@ impl ModelProvider {
         }
     }
 
-    /// The overhead that is counted for a model's texts also covers its two numbers.
+    /// The overhead that is counted for a model's texts also covers its numbers.
     pub fn size_bytes(&self) -> usize {
         let models = self.models.iter();
+        let settings = [&self.default_service_tier, &self.region, &self.role_arn, &self.external_id];
         sum([
             texts([self.preset.name(), self.api_version.as_str()]),
-            texts(
-                self.refused_fields
-                    .iter()
-                    .chain(Some(&self.default_service_tier).filter(|tier| !tier.is_empty())),
-            ),
+            texts(self.refused_fields.iter().chain(settings.into_iter().filter(|text| !text.is_empty()))),
+            texts(self.beta_flags.keys().chain(self.beta_flags.values())),
             texts(self.apis.iter().map(|api| api.name())),
             texts(
                 models.flat_map(|model| [&model.name, &model.id, &model.price_provider, &model.price_model]),
@@ -140,15 +173,35 @@ impl Upstream {
     /// Returns the provider and model of the price. They default to the preset's vendor, or else this upstream's id, and
     /// to the provider's id of the model.
     pub fn priced_as<'a>(&'a self, model: &'a DeclaredModel) -> (&'a str, &'a str) {
-        let vendor = self.model_provider().and_then(|provider| provider.preset.vendor());
-        (
-            non_empty(&model.price_provider).or(vendor).unwrap_or(self.id.as_str()),
-            non_empty(&model.price_model).unwrap_or(model.provider_id()),
-        )
+        let name = non_empty(&model.price_model).unwrap_or(model.provider_id());
+        let vendor = self.model_provider().and_then(|provider| provider.preset.price_provider(name));
+        (non_empty(&model.price_provider).or(vendor).unwrap_or(self.id.as_str()), name)
     }
 
-    /// Returns the URL of an endpoint; `None` for an MCP server. Only Azure's dated API uses `provider_id`, which must be
-    /// that of a declared model.
+    /// Returns the geography for prices, if the URL decides it. Vertex AI charges more outside its global endpoint.
+    pub fn model_geography(&self) -> Option<&'static str> {
+        let url = self.urls().next().filter(|_| self.has_preset(ModelPreset::Vertex))?;
+        Some(if url.trim_end_matches('/').ends_with("/locations/global") { "global" } else { REGIONAL })
+    }
+
+    pub fn has_preset(&self, preset: ModelPreset) -> bool {
+        self.model_provider().is_some_and(|provider| provider.preset == preset)
+    }
+
+    pub fn uses_node_identity(&self) -> bool {
+        self.model_provider().is_some_and(|provider| provider.node_identity)
+    }
+
+    /// Takes over when the stored record's models were declared. The others get `now_ms`.
+    pub fn keep_declaration_times(&mut self, stored: Option<&Self>, now_ms: u64) {
+        for model in self.handling.models.iter_mut().flat_map(|provider| &mut provider.models) {
+            let old = stored.and_then(|old| old.declared_model(&model.name));
+            model.declared_at_ms = old.map_or(now_ms, |old| old.declared_at_ms);
+        }
+    }
+
+    /// Returns the URL of an endpoint; `None` for an MCP server. Vertex AI and Azure's dated API use `provider_id`, which
+    /// must be that of a declared model.
     pub fn model_url(&self, endpoint: ModelEndpoint, provider_id: &str) -> Option<String> {
         Some(self.model_provider()?.url(self.urls().next()?, endpoint, provider_id))
     }

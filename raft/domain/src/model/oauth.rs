@@ -18,6 +18,9 @@ named! {
         Login = "login",
         /// Each user enters an API key of their own, which takes the place of a token.
         PersonalKey = "personal_key",
+        /// One token for the gateway, from the JSON key of a Google service account in `client_secret`. For model
+        /// providers, from feature level 36.
+        ServiceAccount = "service_account",
     }
 }
 

@@ -146,7 +146,8 @@ impl Upstream {
 
     /// Whether each caller has its own token, so that one caller's data must not be shown to another.
     pub fn is_personal(&self) -> bool {
-        self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow != Flow::ClientCredentials)
+        let is_shared = |flow| matches!(flow, Flow::ClientCredentials | Flow::ServiceAccount);
+        self.handling.oauth.as_ref().is_some_and(|oauth| !is_shared(oauth.flow))
     }
 
     pub fn sandbox_mode(&self) -> SandboxMode {

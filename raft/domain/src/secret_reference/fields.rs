@@ -2,7 +2,7 @@
 
 use super::template::{Template, is_stored_reference};
 use crate::model::{
-    AnyRecord, Checker, LoginPolicy, Provider, Sender, Sink, SinkType, Transport, Upstream, Webhook,
+    AnyRecord, Checker, Flow, LoginPolicy, Provider, Sender, Sink, SinkType, Transport, Upstream, Webhook,
 };
 
 /// What a field's value must look like.
@@ -75,7 +75,9 @@ impl HasSecrets for Upstream {
             );
         }
         if let Some(oauth) = &mut self.handling.oauth {
-            fields.push(field("oauth.client_secret", SecretFormat::Line, &mut oauth.client_secret));
+            let format =
+                if oauth.flow == Flow::ServiceAccount { SecretFormat::Text } else { SecretFormat::Line };
+            fields.push(field("oauth.client_secret", format, &mut oauth.client_secret));
         }
         if let Some(tls) = &mut self.handling.tls {
             fields.push(field("tls.client_key", SecretFormat::PrivateKey, &mut tls.client_key));

@@ -2,9 +2,13 @@
 
 use only1mcp_domain::decide::{CompiledPolicy, ModelTarget, UnresolvedModel};
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::limits::{FEATURE_LEVEL_MODELS, MODEL_ALIAS_TARGETS_MAX};
+use only1mcp_domain::limits::{
+    EARLIER_MODEL_ALIAS_TARGETS_MAX, FEATURE_LEVEL_MODELS, FEATURE_LEVEL_TRANSPARENCY,
+    MODEL_ALIAS_TARGETS_MAX,
+};
 use only1mcp_domain::model::ModelApi::{self, Chat, Messages};
 use only1mcp_domain::model::ModelPreset::{Anthropic, Ollama, OpenAi};
+use only1mcp_domain::model::TargetRank;
 use only1mcp_domain::model::{ModelAlias, Upstream};
 
 use crate::apply_world::*;
@@ -20,6 +24,8 @@ fn alias(tenant: &str, id: &str, targets: &str) -> ModelAlias {
         id: RecordId::new(id).unwrap(),
         description: String::new(),
         targets,
+        weights: Default::default(),
+        priorities: Default::default(),
     }
 }
 
@@ -61,12 +67,59 @@ fn aliases_are_validated() {
     for targets in ["", "m", "p/m", "p__", "P__m", "p__*", "p__tool.mcp", "p__m p__m"] {
         assert_refused(&world, alias("acme", "a", targets), "targets");
     }
-    assert_maximum(&world, MODEL_ALIAS_TARGETS_MAX, |count| {
+    let of_size = |count| {
         put(ModelAlias {
             targets: (0..count).map(|n| format!("p__m{n}")).collect(),
             ..alias("acme", "a", "")
         })
-    });
+    };
+    assert_maximum(&world, EARLIER_MODEL_ALIAS_TARGETS_MAX, of_size);
+    assert_maximum(&at_level(FEATURE_LEVEL_TRANSPARENCY), MODEL_ALIAS_TARGETS_MAX, of_size);
+}
+
+#[test]
+fn weights_and_priorities_rank_the_targets() {
+    let numbers =
+        |entries: &[(&str, u32)]| entries.iter().map(|(name, n)| (format!("{name}__m"), *n)).collect();
+    let pool = |weights: &[(&str, u32)], priorities: &[(&str, u32)]| ModelAlias {
+        weights: numbers(weights),
+        priorities: numbers(priorities),
+        ..alias("acme", "pool", "a__m b__m c__m")
+    };
+    for (alias, expected) in [
+        (pool(&[], &[]), [(1, 1), (2, 1), (3, 1)]),
+        (pool(&[("a", 3), ("b", 2)], &[]), [(1, 3), (1, 2), (2, 1)]),
+        (pool(&[("b", 3), ("c", 2)], &[]), [(1, 1), (2, 3), (2, 2)]),
+        (pool(&[], &[("a", 5), ("c", 5)]), [(5, 1), (6, 1), (5, 1)]),
+    ] {
+        let ranks = TargetRank::of(&alias.targets, &alias.weights, &alias.priorities);
+        assert_eq!(Vec::from_iter(ranks.iter().map(|rank| (rank.priority, rank.weight))), expected);
+    }
+    let world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    assert_refused(
+        &at_level(FEATURE_LEVEL_TRANSPARENCY - 1),
+        pool(&[("a", 1)], &[]),
+        "needs feature level 36",
+    );
+    assert_refused(&world, pool(&[("d", 1)], &[]), "not in targets");
+    assert_refused(&world, pool(&[], &[("a", 0)]), "the lowest is 1");
+}
+
+#[test]
+fn a_model_that_is_declared_later_takes_no_requests() {
+    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    for (tenant, id, models) in [
+        ("acme", "older", &["other"][..]),
+        ("system", "shared", &["big", "small-20260101"]),
+        ("acme", "azure", &["big", "small"]),
+        ("acme", "older", &["other", "big"]),
+        ("system", "shared", &["big", "small-20260101", "small-20270101"]),
+    ] {
+        world.now_ms += 1_000;
+        world.must(put(model_provider(tenant, id, OpenAi, models)));
+    }
+    assert_eq!(resolve(&world, "acme", Chat, "big"), "shared__big azure__big older__big");
+    assert_eq!(resolve(&world, "acme", Chat, "small"), "shared__small-20270101 azure__small");
 }
 
 #[test]

@@ -117,6 +117,49 @@ fn invalid_models_and_versions_are_refused() {
 }
 
 #[test]
+fn cloud_settings_are_checked() {
+    use ModelPreset::{Bedrock, Vertex, Vllm};
+    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let bedrock = |change: fn(&mut ModelProvider)| {
+        with(|it| {
+            (it.preset, it.node_identity, it.region) = (Bedrock, true, "us-east-1".into());
+            change(it);
+        })
+    };
+    assert_refused(&at_level(FEATURE_LEVEL_TRANSPARENCY - 1), bedrock(|_| ()), "needs feature level 36");
+    let vertex = |id: &str| Upstream {
+        transport: http("https://llm.test/v1/projects/p/locations/global"),
+        ..with(|it| (it.preset, it.models[0].id) = (Vertex, id.into()))
+    };
+    let with_flow = |flow| {
+        let mut record = azure();
+        record.handling.oauth = Some(Box::new(OAuth::new(flow)));
+        record
+    };
+    for (record, problem) in [
+        (bedrock(|it| it.region.clear()), "is not a region"),
+        (bedrock(|it| it.preset = Vllm), "needs the preset"),
+        (bedrock(|it| it.role_arn = "admin".into()), "is not a role"),
+        (bedrock(|it| it.external_id = "x".into()), "needs role_arn"),
+        (bedrock(|it| it.beta_flags = [("a b".into(), String::new())].into()), "is not a flag"),
+        (Upstream { headers: vec![Bedrock.key_header("k")], ..bedrock(|_| ()) }, "does not go with a key"),
+        (Upstream { transport: http("http://llm.test"), ..bedrock(|_| ()) }, "https"),
+        (with(|it| it.preset = Vertex), "/projects/PROJECT"),
+        (vertex("../../other"), "is not an id"),
+        (vertex("a:predict?"), "is not an id"),
+        (with_flow(Flow::Login), "client_credentials or service_account"),
+    ] {
+        assert_refused(&world, record, problem);
+    }
+    assert_maximum(&world, usize::try_from(CALL_TIMEOUT_MS_MAX).unwrap(), |ms| {
+        put(with(|it| it.first_byte_timeout_ms = ms as u64))
+    });
+    for record in [bedrock(|_| ()), vertex("big@20260101"), with_flow(Flow::ServiceAccount)] {
+        world.must(put(record));
+    }
+}
+
+#[test]
 fn providers_are_bounded() {
     let world = at_level(FEATURE_LEVEL_MODELS);
     let bounded = |max: usize, change: fn(&mut ModelProvider, usize)| {

@@ -184,7 +184,9 @@ fn superseded_prices_and_discounts_are_kept_but_exchange_rates_are_not() {
 #[test]
 fn discounts_with_a_history_have_a_higher_bound() {
     let mut world = at_level(only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY);
-    let discount = |number: usize| put(discount_from(&format!("d{number}"), TimestampMs(number as u64)));
+    // They begin later, so none is superseded and makes room.
+    let start = TimestampMs(world.now_ms + 1_000);
+    let discount = |number: usize| put(discount_from(&format!("d{number}"), start.plus_ms(number as u64)));
     for number in 0..only1mcp_domain::limits::DISCOUNTS_PER_TENANT_MAX {
         world.must(discount(number));
     }

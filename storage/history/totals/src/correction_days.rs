@@ -52,6 +52,10 @@ impl<E> Visitor<E> for Finder {
         Ok(Visited::Added)
     }
 
+    fn needs_original(&self, _: Posting<'_>) -> bool {
+        false
+    }
+
     fn record(&mut self, posting: Posting<'_>) -> Result<(), E> {
         if posting.record.corrects.is_some() && self.calls.contains(&posting.call_time()) {
             self.days.insert(round_down(posting.record.log_time, DAY_MS));

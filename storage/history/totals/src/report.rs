@@ -156,6 +156,10 @@ impl<E: From<TotalsError>> Visitor<E> for Tally<'_> {
         Ok(Visited::Added)
     }
 
+    fn needs_original(&self, correction: Posting<'_>) -> bool {
+        self.counts(Some(correction.call_time()))
+    }
+
     fn record(&mut self, posting: Posting<'_>) -> Result<(), E> {
         let corrected = posting.record.corrects.map(|_| posting.call_time());
         if !self.counts(corrected) {

@@ -28,6 +28,11 @@ pub(crate) trait Visitor<E> {
     /// The part's records lie within the unbroken time from `at` on.
     fn part(&mut self, part: &Part, at: TimestampMs) -> Result<Visited, E>;
 
+    /// Whether it needs the record that this correction corrects. Finding one is slow.
+    fn needs_original(&self, _correction: Posting<'_>) -> bool {
+        true
+    }
+
     fn record(&mut self, posting: Posting<'_>) -> Result<(), E>;
 }
 
@@ -78,7 +83,9 @@ impl<S: Source> CostHistory<'_, S> {
         let mut scan = self.scan_between(from, end);
         while let Some(records) = scan.page().await? {
             for record in &records {
-                let original = self.original(record).await?;
+                let is_needed =
+                    record.corrects.is_some() && visitor.needs_original(Posting { record, original: None });
+                let original = if is_needed { self.original(record).await? } else { None };
                 visitor.record(Posting { record, original: original.as_ref() })?;
             }
         }

@@ -22,9 +22,10 @@ pub(super) fn read(top: &mut Fields, found: &mut ImportedConfig) -> Result<(), S
         }
     }
     if found.aliases.iter().any(|alias| alias.targets.len() > 1) {
-        found
-            .notes
-            .push("deployments with the same model_name are tried in order, not load balanced".to_owned());
+        found.notes.push(
+            "deployments with the same model_name are tried in order: give them `weights` to balance them"
+                .to_owned(),
+        );
     }
     Ok(())
 }
@@ -56,6 +57,7 @@ fn deployment(mut entry: Fields, found: &mut ImportedConfig) -> Result<(), Strin
         price_model: price_model.to_owned(),
         context_tokens_max: info.number("max_input_tokens", MODEL_TOKENS_MAX).unwrap_or_default(),
         output_tokens_max: info.number("max_output_tokens", MODEL_TOKENS_MAX).unwrap_or_default(),
+        declared_at_ms: 0,
     };
     let mut server = provider(preset, &entry.place, &mut params, found)?;
     if let Some(settings) = &mut server.models
@@ -119,6 +121,11 @@ fn preset_and_id(params: &mut Fields) -> Result<(ModelPreset, String), String> {
             "hosted_vllm" => ModelPreset::Vllm,
             "ollama" | "ollama_chat" => ModelPreset::Ollama,
             "openai_like" | "litellm_proxy" | "lm_studio" | "llamafile" => ModelPreset::Compatible,
+            "bedrock" | "bedrock_mantle" | "vertex_ai" | "azure_ai" => {
+                return Err(
+                    "its cloud identity cannot be imported: add it with `ctl model provider add`".to_owned()
+                );
+            }
             _ => return Err(
                 "its provider has no preset; if it serves OpenAI's API, add it with `--preset compatible`"
                     .to_owned(),

@@ -17,6 +17,8 @@ pub struct Provider {
     pub may_change: bool,
     /// One for each declared model.
     pub(super) prices: Vec<pb::ModelInfo>,
+    /// Its health on each node, if that was requested.
+    pub nodes: Vec<pb::NodeUpstreamHealth>,
 }
 
 /// A declared model with its price.
@@ -41,6 +43,9 @@ pub struct ModelRow {
     pub rates_vary: bool,
     pub context_tokens_max: Option<u64>,
     pub output_tokens_max: Option<u64>,
+    /// The worst on any node: `unused`, `healthy`, `rate_limited` or `failing`. `None` if unknown.
+    pub health: Option<String>,
+    pub health_detail: Option<String>,
 }
 
 pub(super) fn provider_id(model: &m::DeclaredModel) -> &str {
@@ -76,7 +81,14 @@ impl Provider {
 
     pub fn rows(&self) -> Vec<ModelRow> {
         let (upstream, preset) = (&self.upstream, self.preset());
-        let vendor = if preset.needs_key() { preset.name() } else { upstream.id.as_str() };
+        let priced_as = |model: &m::DeclaredModel| {
+            let name = or(&model.price_model, provider_id(model));
+            format!(
+                "{}/{name}",
+                or(&model.price_provider, preset.price_provider(name).unwrap_or(&upstream.id))
+            )
+        };
+        let health = |model: &m::DeclaredModel| super::model_health(&self.nodes, &model.name);
         let limit = |declared: u64, priced: u64| [declared, priced].into_iter().find(|tokens| *tokens > 0);
         let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let row = |(model, info): (&m::DeclaredModel, &pb::ModelInfo)| ModelRow {
@@ -84,7 +96,9 @@ impl Provider {
             id: info.id.clone(),
             apis: self.apis(),
             enabled: upstream.enabled && !upstream.disabled_tools.contains(&model.name),
-            priced_as: format!("{}/{}", or(&model.price_provider, vendor), or(&model.price_model, &info.id)),
+            priced_as: priced_as(model),
+            health: health(model).map(|(status, _)| status),
+            health_detail: health(model).and_then(|(_, detail)| given(&detail)),
             price: given(&info.price),
             currency: info.rates.as_ref().map(|rates| rates.currency.clone()),
             input_rate: info.rates.as_ref().and_then(|rates| given(&rates.input)),
@@ -100,10 +114,20 @@ impl Provider {
 impl AdminClient {
     /// Errors: there is no such upstream, or it is an MCP server.
     pub async fn model_provider(&self, tenant: &str, id: &str) -> Result<Provider, Status> {
+        self.read_provider(tenant, id, false).await
+    }
+
+    /// Also asks every node for the health of its models.
+    pub async fn model_provider_with_health(&self, tenant: &str, id: &str) -> Result<Provider, Status> {
+        self.read_provider(tenant, id, true).await
+    }
+
+    async fn read_provider(&self, tenant: &str, id: &str, all_nodes: bool) -> Result<Provider, Status> {
         let request = pb::GetUpstreamRequest {
             consistency: self.consistency(),
             tenant: tenant.to_owned(),
             upstream: id.to_owned(),
+            all_nodes,
             ..Default::default()
         };
         let answer = self.call_once(request).await?;
@@ -114,6 +138,7 @@ impl AdminClient {
                 revision: record.revision,
                 may_change: record.may_change,
                 prices: answer.models,
+                nodes: record.nodes,
             }),
             None => Err(Status::invalid_argument(format!("{id} is an MCP server, not a model provider"))),
         }
@@ -129,17 +154,18 @@ impl AdminClient {
         Ok(self.call_once(request).await?.entries)
     }
 
-    /// Returns the tenant's own providers and the shared ones that it may use.
+    /// Returns the tenant's own providers and the shared ones that it may use, with their health.
     pub async fn model_providers(&self, tenant: &str) -> Result<Vec<Provider>, Status> {
         let request = pb::ListUpstreamsRequest {
             tenant: tenant.to_owned(),
             model_providers_only: true,
+            all_nodes: true,
             ..Default::default()
         };
         let mut providers = Vec::new();
         for record in self.list_all(request).await? {
             if let Some(m::Upstream { id, models: Some(_), .. }) = record.upstream {
-                providers.push(self.model_provider(tenant, &id).await?);
+                providers.push(Provider { nodes: record.nodes, ..self.model_provider(tenant, &id).await? });
             }
         }
         Ok(providers)

@@ -3,6 +3,8 @@
 use only1mcp_domain::model::{DeclaredModel, ModelPreset};
 use only1mcp_proto::model as m;
 
+use super::CloudSetup;
+
 /// What is wrong with the input. It quotes none of it, and the caller names the flag or the field.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SetupError {
@@ -16,6 +18,14 @@ pub enum SetupError {
     MalformedKey,
     #[error("Azure does not list deployments")]
     MissingDeployments,
+    #[error("the preset {0} needs a region")]
+    MissingRegion(ModelPreset),
+    #[error("Vertex AI needs the id of a project")]
+    MissingProject,
+    #[error("a client secret needs the tenant at Entra ID, or a token URL")]
+    MissingDirectory,
+    #[error("the service account's key is not the JSON file that Google Cloud issues")]
+    MalformedServiceAccount,
 }
 
 /// Returns the record of a provider, without its tenant and id. `key` may be a secret reference. The node fills in the
@@ -24,13 +34,14 @@ pub fn new_provider(
     preset: ModelPreset,
     url: Option<&str>,
     key: Option<&str>,
+    cloud: &CloudSetup,
     models: Vec<m::DeclaredModel>,
 ) -> Result<m::Upstream, SetupError> {
     // A proxy in front of the vendor may add the key.
-    let needs_key = preset == ModelPreset::Azure || (preset.needs_key() && url.is_none());
+    let is_azure = matches!(preset, ModelPreset::Azure | ModelPreset::Foundry);
+    let needs_key = !cloud.has_identity() && (is_azure || (preset.needs_key() && url.is_none()));
     // A node would replace an empty URL, as from an unset variable, by the vendor's and send the key there.
-    let url =
-        url.or(preset.default_url()).filter(|url| !url.is_empty()).ok_or(SetupError::MissingUrl(preset))?;
+    let url = cloud.url(preset, url)?.ok_or(SetupError::MissingUrl(preset))?;
     if preset == ModelPreset::Azure && models.is_empty() {
         return Err(SetupError::MissingDeployments);
     }
@@ -42,7 +53,7 @@ pub fn new_provider(
         }
         key => key.map(|key| preset.key_header(key)),
     };
-    let http = m::transport::Kind::Http(m::HttpTransport { url: url.to_owned() });
+    let http = m::transport::Kind::Http(m::HttpTransport { url });
     Ok(m::Upstream {
         transport: Some(m::Transport { kind: Some(http) }),
         headers: header
@@ -50,11 +61,8 @@ pub fn new_provider(
             .map(|one| m::HeaderSecret { name: one.name.clone(), value: Some(one.value.clone()) })
             .collect(),
         enabled: true,
-        models: Some(Box::new(m::ModelProvider {
-            preset: preset.name().to_owned(),
-            models,
-            ..Default::default()
-        })),
+        oauth: cloud.oauth()?,
+        models: Some(Box::new(m::ModelProvider { models, ..cloud.settings(preset) })),
         ..Default::default()
     })
 }
@@ -116,7 +124,7 @@ mod tests {
             (Compatible, own, Some("Bearer k"), Some(SetupError::MalformedKey)),
             (Azure, own, Some("k"), Some(SetupError::MissingDeployments)),
         ] {
-            assert_eq!(new_provider(preset, url, key, Vec::new()).err(), error);
+            assert_eq!(new_provider(preset, url, key, &CloudSetup::default(), Vec::new()).err(), error);
         }
     }
 }

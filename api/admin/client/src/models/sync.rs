@@ -83,10 +83,14 @@ impl Provider {
         let is_named = |model: &m::DeclaredModel| options.declare.iter().any(|one| one.name == model.name);
         let listed = self.listed(test);
         let mut models = Vec::new();
-        for model in self.declared() {
+        for (model, priced) in self.declared().iter().zip(&self.prices) {
             let reported = listed.into_iter().flatten().find(|info| info.id == provider_id(model));
             if !options.prune || listed.is_none() || reported.is_some() || is_named(model) {
-                models.push(with_limits(model.clone(), reported.unwrap_or(&pb::ModelInfo::default())));
+                let mut model = with_limits(model.clone(), reported.unwrap_or(&pb::ModelInfo::default()));
+                if model.price_model.is_empty() {
+                    model.price_model.clone_from(&priced.regional_price_model);
+                }
+                models.push(model);
             }
         }
         if options.all || self.declared().is_empty() {
@@ -196,7 +200,7 @@ mod tests {
             price: price.into(),
             context_tokens_max: 900,
             output_tokens_max: 90,
-            rates: None,
+            ..Default::default()
         }
     }
 
@@ -217,6 +221,7 @@ mod tests {
             revision: 1,
             may_change: true,
             prices: names.iter().map(|name| info(name, "p")).collect(),
+            nodes: Vec::new(),
         }
     }
 

@@ -5,7 +5,7 @@ use only1mcp_domain::price::{Meter, PriceLine, PriceVariant, TokenLimits};
 use serde_json::value::RawValue;
 
 use super::file::{Members, SkipReason};
-use super::variant::{conditional_meter, input_ranges, variants};
+use super::variant::{REGIONAL_FACTOR, conditional_meter, input_ranges, variants};
 
 /// The fields with a price per unit of a meter. Units: USD.
 const PRICES: [(&str, Meter); 7] = [
@@ -130,6 +130,7 @@ fn reason_to_skip(field: &str, raw: &RawValue, prices: &[(Meter, Exact)]) -> Opt
         all.is_some_and(|all| !all.is_empty() && all.iter().all(|one| prices.contains(one)))
     };
     match field {
+        REGIONAL_FACTOR if number(raw).is_ok() => return None,
         _ if field.contains("uplift_multiplier") => return Some(SkipReason::Factor),
         _ if !field.contains("cost") && !field.contains("pricing") => return None,
         _ if raw.get() == "null" => return Some(SkipReason::Null),

@@ -1,5 +1,6 @@
 //! Reads the prices of a price map that depend on a request's input size, service tier, speed or geography.
 
+use only1mcp_domain::model::REGIONAL;
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Meter, PriceVariant, ServiceMode};
 use serde_json::value::RawValue;
@@ -9,6 +10,8 @@ use super::model::{Skip, meter, number, object, paid_lines, whole_number};
 
 /// The service tiers that end the names of fields. The gateway does not forward batches.
 const SERVICE_TIERS: [&str; 4] = ["priority", "flex", "ultrafast", "balanced"];
+/// The surcharge of Vertex AI outside its global endpoint.
+pub(super) const REGIONAL_FACTOR: &str = "regional_endpoint_uplift_multiplier";
 
 /// Returns the variants of a model, in an order that does not depend on the file's.
 pub(super) fn variants(fields: &Members<'_>) -> Result<Vec<PriceVariant>, Skip> {
@@ -56,6 +59,7 @@ fn of_field(field: &str, raw: &RawValue) -> Result<Vec<PriceVariant>, SkipReason
         "provider_specific_entry" => {
             object(raw).into_iter().flat_map(|fields| fields.0).filter_map(of_factor).collect()
         }
+        REGIONAL_FACTOR => of_factor((REGIONAL.to_owned(), raw)).into_iter().collect(),
         _ => Vec::new(),
     })
 }

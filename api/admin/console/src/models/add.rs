@@ -9,7 +9,7 @@ use only1mcp_domain::limits::SLUG_BYTES_MAX;
 use only1mcp_domain::model::ModelPreset;
 use only1mcp_proto::{admin as pb, model as m};
 
-use super::provider;
+use super::{cloud, provider};
 use crate::context::Context;
 use crate::page::Page;
 use crate::rejection::Rejection;
@@ -20,7 +20,13 @@ use crate::widgets::ctl_command;
 
 pub(super) const PATH: &str = "models/-/new";
 /// The API's names of fields, and the form's.
-const FIELDS: [(&str, &str); 11] = [
+const FIELDS: [(&str, &str); 17] = [
+    ("models.region", "region"),
+    ("models.node_identity", "node_identity"),
+    ("models.role_arn", "role_arn"),
+    ("models.external_id", "external_id"),
+    ("oauth.client_id", "client_id"),
+    ("oauth.client_secret", "key"),
     ("id", "id"),
     ("transport.url", "url"),
     ("headers.authorization", "key"),
@@ -39,6 +45,10 @@ pub(super) fn preset_title(preset: ModelPreset) -> &'static str {
         ModelPreset::OpenAi => "OpenAI",
         ModelPreset::Anthropic => "Anthropic",
         ModelPreset::Azure => "Azure OpenAI",
+        ModelPreset::Foundry => "Microsoft Foundry",
+        ModelPreset::Bedrock => "Amazon Bedrock",
+        ModelPreset::BedrockMantle => "Amazon Bedrock (Mantle)",
+        ModelPreset::Vertex => "Google Vertex AI",
         ModelPreset::Vllm => "vLLM",
         ModelPreset::Ollama => "Ollama",
         ModelPreset::LlamaCpp => "llama.cpp",
@@ -68,7 +78,7 @@ fn fields(ctx: &Context, revision: u64, rejection: &Rejection) -> Markup {
         [("", "Choose…")].into_iter().chain(ModelPreset::ALL.map(|one| (one.name(), preset_title(one))));
     let url = Field::text("url", "Base URL")
         .code()
-        .hint("As the nodes reach it. Leave it empty for OpenAI's or Anthropic's own service.")
+        .hint("As the nodes reach it. Leave it empty for the public service of OpenAI, Anthropic, Bedrock or Vertex AI.")
         .value(&without_credentials(ctx.form.get("url")))
         .error(rejection.error("url"));
     let key = ctx.secret_field("key", "API key").error(rejection.error("key")).rich_hint(with_code(
@@ -81,14 +91,14 @@ fn fields(ctx: &Context, revision: u64, rejection: &Rejection) -> Markup {
         name = name.value(&id(ctx)).read_only(true);
     }
     let models = Field::text_area("models", "Models", 2).code().rich_hint(with_code(
-        "Optional; all that it lists by default. One on each line. For Azure, name each deployment: \
-         `my-deployment,price=azure/gpt-5`.",
+        "Optional; all that it lists by default. One on each line. Clouds list none, so name each model or \
+         deployment: `my-deployment,price=azure/gpt-5`.",
     ));
     html! {
         (rejection.callout)
         input type="hidden" name="revision" value=(revision);
         (filled(Field::select("preset", "Preset", presets), "preset").required())
-        (url) (key) (name) (filled(models, "models"))
+        (url) (key) (cloud::fields(ctx, rejection)) (name) (filled(models, "models"))
         div.actions {
             @if revision == 0 {
                 button.button.primary { "Add and test" }
@@ -146,12 +156,18 @@ fn read_form(ctx: &Context) -> Result<m::Upstream, Rejection> {
     let lines = ctx.form.get("models").lines().map(str::trim).filter(|line| !line.is_empty());
     let models = lines.map(parse_model).collect::<Result<Vec<_>, String>>();
     let models = models.map_err(|problem| Rejection::at("models", as_sentence(&problem)))?;
-    let record = new_provider(preset, given("url"), given("key"), models).map_err(|error| match error {
+    let (key, cloud) = cloud::read(ctx, preset, given("key"));
+    let record = new_provider(preset, given("url"), key, &cloud, models).map_err(|error| match error {
+        SetupError::MissingRegion(_) => Rejection::at("region", "Enter the region."),
+        SetupError::MissingProject => Rejection::at("project", "Enter the ID of the project."),
+        SetupError::MissingDirectory => Rejection::at("entra_tenant", "Enter the application's tenant ID."),
         SetupError::MissingUrl(_) => Rejection::at("url", "Enter the provider's base URL."),
         SetupError::MissingKey(_) | SetupError::EmptyKey => {
             Rejection::at("key", "Enter the provider's API key.")
         }
-        SetupError::MalformedKey => Rejection::at("key", as_sentence(&error.to_string())),
+        SetupError::MalformedKey | SetupError::MalformedServiceAccount => {
+            Rejection::at("key", as_sentence(&error.to_string()))
+        }
         SetupError::MissingDeployments => Rejection::at("models", format!("{error}. Enter at least one.")),
     })?;
     Ok(m::Upstream { tenant: ctx.tenant.clone(), id, ..record })

@@ -1,6 +1,7 @@
 //! Model providers with their models, prices and aliases, and the steps that add one.
 
 mod add;
+mod cloud;
 mod import;
 mod list;
 mod provider;

@@ -22,7 +22,7 @@ pub(crate) fn path(id: &str) -> String {
 }
 
 pub(super) async fn load(ctx: &Context) -> Result<Box<Provider>, ConsoleError> {
-    Ok(Box::new(Box::pin(ctx.admin.model_provider(&ctx.tenant, ctx.params.get("id"))).await?))
+    Ok(Box::new(Box::pin(ctx.admin.model_provider_with_health(&ctx.tenant, ctx.params.get("id"))).await?))
 }
 
 pub(super) fn unpriced(provider: &Provider) -> u64 {

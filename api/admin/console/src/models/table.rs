@@ -7,6 +7,7 @@ use only1mcp_proto::admin::prices_methods::PUT_PRICE;
 use only1mcp_text::visible;
 
 use crate::context::Context;
+use crate::upstreams::tone_and_label;
 
 /// A limit; 0 is unknown.
 pub(crate) fn tokens(max: u64) -> Markup {
@@ -16,6 +17,7 @@ pub(crate) fn tokens(max: u64) -> Markup {
 pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> Table {
     let mut table = Table::new(&format!("Models of {provider}"))
         .column("Model")
+        .column("Health")
         .column("Price per million tokens")
         .number("Context window")
         .number("Output limit")
@@ -33,6 +35,7 @@ pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> 
                 @if !row.enabled { " " (badge(Tone::Neutral, "Disabled")) }
                 @if row.model != format!("{provider}__{}", row.id) { bdi.subtext { (visible(&row.id)) } }
             },
+            health(row.health.as_deref(), row.health_detail.as_deref().unwrap_or_default()),
             price(row),
             tokens(row.context_tokens_max.unwrap_or_default()),
             tokens(row.output_tokens_max.unwrap_or_default()),
@@ -44,6 +47,11 @@ pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> 
         ]);
     }
     table.empty(Empty::new(icons::LuBrain, "No models yet", "Only declared models can be called."))
+}
+
+pub(super) fn health(status: Option<&str>, detail: &str) -> Markup {
+    let (tone, label) = status.map_or((Tone::Neutral, "Unknown"), tone_and_label);
+    html! { (badge(tone, label)) @if !detail.is_empty() { bdi.subtext { (visible(detail)) } } }
 }
 
 fn price(row: &ModelRow) -> Markup {

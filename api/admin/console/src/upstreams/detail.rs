@@ -132,7 +132,7 @@ pub(super) async fn page(
         div.columns {
             (settings::card(ctx, &subject))
             div.stack {
-                @if upstream.models.is_none() { (health::by_node(ctx, record)) }
+                (health::by_node(ctx, record))
                 @if let Some(traffic) = traffic { (traffic) }
                 (super::sandbox::card(upstream, record))
             }

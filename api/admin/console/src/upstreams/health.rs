@@ -8,7 +8,7 @@ use crate::context::Context;
 
 pub(crate) struct Health<'a> {
     is_enabled: bool,
-    is_model_provider: bool,
+    failing_model: Option<&'a pb::ModelHealth>,
     healthy: usize,
     failing_replica: Option<&'a pb::ReplicaHealth>,
     failing: Vec<&'a pb::UpstreamHealth>,
@@ -19,7 +19,9 @@ impl<'a> Health<'a> {
         let with = |status: &'static str| reports(record).filter(move |health| health.status == status);
         Self {
             is_enabled: record.upstream.as_ref().is_some_and(|upstream| upstream.enabled),
-            is_model_provider: record.upstream.as_ref().is_some_and(|upstream| upstream.models.is_some()),
+            failing_model: reports(record)
+                .flat_map(|health| &health.models)
+                .find(|model| model.status == "failing"),
             healthy: with("healthy").count(),
             failing_replica: reports(record)
                 .flat_map(|health| &health.replicas)
@@ -31,7 +33,7 @@ impl<'a> Health<'a> {
     fn status(&self) -> (Tone, &'static str) {
         match (self.healthy, self.failing.len()) {
             _ if !self.is_enabled => (Tone::Neutral, "Disabled"),
-            _ if self.is_model_provider => (Tone::Neutral, "Model provider"),
+            (_, 0) if self.failing_model.is_some() => (Tone::Warning, "Model failing"),
             (_, 0) if self.failing_replica.is_some() => (Tone::Warning, "Replica failing"),
             (0, 0) => (Tone::Neutral, "Idle"),
             (_, 0) => (Tone::Success, "Healthy"),
@@ -57,7 +59,12 @@ impl<'a> Health<'a> {
         let newest = self.failing.iter().max_by_key(|health| health.since_ms);
         let of_replica =
             || self.failing_replica.map(|replica| format!("{} {}.", replica.url, replica.detail));
-        newest.map(|newest| format!("It {}.", newest.detail)).or_else(of_replica).filter(|_| self.is_enabled)
+        let of_model = || self.failing_model.map(|model| format!("{} {}.", model.model, model.detail));
+        newest
+            .map(|newest| format!("It {}.", newest.detail))
+            .or_else(of_replica)
+            .or_else(of_model)
+            .filter(|_| self.is_enabled)
     }
 }
 
@@ -70,10 +77,11 @@ pub(super) fn tool_count(record: &pb::UpstreamRecord) -> Option<u32> {
     reports(record).filter_map(|health| health.tools).max()
 }
 
-fn tone_and_label(status: &str) -> (Tone, &'static str) {
+pub(crate) fn tone_and_label(status: &str) -> (Tone, &'static str) {
     match status {
         "healthy" => (Tone::Success, "Healthy"),
         "failing" => (Tone::Danger, "Failing"),
+        "rate_limited" => (Tone::Warning, "Rate limited"),
         _ => (Tone::Neutral, "Idle"),
     }
 }

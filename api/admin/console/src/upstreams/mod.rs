@@ -20,7 +20,7 @@ use only1mcp_proto::admin::{tools_methods, upstreams_methods as methods};
 use crate::route::Route;
 
 pub(crate) use detail::path;
-pub(crate) use health::Health;
+pub(crate) use health::{Health, tone_and_label};
 pub(crate) use tools::annotation_badges;
 pub(crate) use trial::review_test;
 

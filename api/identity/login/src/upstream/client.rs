@@ -48,7 +48,21 @@ impl From<String> for TokenFailure {
     }
 }
 
+impl OAuthClient {
+    /// A client without a secret, whose grant authenticates it.
+    pub(super) fn public(id: &str, token_url: &str) -> Self {
+        Self { id: id.to_owned(), token_url: token_url.to_owned(), ..Self::default() }
+    }
+}
+
 impl Token {
+    /// It is renewed after 90% of its lifetime.
+    pub(super) fn new(access: String, expires_in_s: Option<u64>, now: TimestampMs) -> Self {
+        let renew_at_ms =
+            expires_in_s.map_or(u64::MAX, |seconds| now.0.saturating_add(seconds.saturating_mul(900)));
+        Self { access, refresh: String::new(), renew_at_ms }
+    }
+
     pub(super) fn of_key(key: &str) -> Self {
         Self { access: key.to_owned(), refresh: String::new(), renew_at_ms: u64::MAX }
     }
@@ -153,15 +167,11 @@ impl ProtectedResource<'_> {
         if is_confidential {
             client.method = if tokens.auth == ClientAuth::Form { POST } else { BASIC }.to_owned();
         }
+        let access =
+            tokens.access_token.ok_or_else(|| "its authorization server gave no access token".to_owned())?;
         Ok(Token {
-            access: tokens
-                .access_token
-                .ok_or_else(|| "its authorization server gave no access token".to_owned())?,
             refresh: tokens.refresh_token.unwrap_or_default(),
-            // Renewed after 90% of its lifetime.
-            renew_at_ms: tokens
-                .expires_in_s
-                .map_or(u64::MAX, |seconds| now.0.saturating_add(seconds.saturating_mul(900))),
+            ..Token::new(access, tokens.expires_in_s, now)
         })
     }
 

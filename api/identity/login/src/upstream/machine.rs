@@ -3,6 +3,7 @@
 
 use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
+use only1mcp_domain::model::Flow;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -48,8 +49,10 @@ impl UpstreamTokens {
         request: &TokenRequest,
         method: &mut Option<String>,
     ) -> Result<Token, String> {
-        let (mut client, scope) =
-            (protected.given_client(&protected.discover("").await?), protected.oauth.scopes.join(" "));
+        if protected.upstream.uses_node_identity() || protected.oauth.flow == Flow::ServiceAccount {
+            return Box::pin(protected.cloud_token(self.port.state().1)).await;
+        }
+        let (mut client, scope) = (protected.given_client(&protected.discover("").await?), protected.scope());
         let caller = request.caller.as_ref().filter(|_| protected.upstream.is_personal());
         let subject = caller
             .map(|caller| {

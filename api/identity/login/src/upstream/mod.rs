@@ -1,8 +1,9 @@
-//! Tokens for upstreams. `machine.rs` gets those that need no person, `pages.rs` lets a person log in at an upstream, and
+//! Tokens for upstreams. `machine.rs` and `cloud.rs` get those that need no person, `pages.rs` lets a person log in at an upstream, and
 //! `person.rs` keeps that login fresh. `personal_key.rs` takes an API key instead. A client's own credentials are never
 //! passed on.
 
 mod client;
+mod cloud;
 mod discovery;
 mod identity;
 mod machine;

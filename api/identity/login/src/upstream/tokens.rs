@@ -1,7 +1,7 @@
 //! The entry point for upstream tokens, and the state that all flows share.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use http::header::{ACCEPT, USER_AGENT};
 use http::request::Builder;
@@ -29,6 +29,9 @@ const NOT_A_PERSON: &str = "it uses each caller's own account, which only caller
 
 /// The delay before a failed renewal is retried while the upstream still accepts the token.
 const RENEW_AFTER: Duration = Duration::from_secs(30);
+
+/// The settings of a model provider that uses the node's identity.
+static OF_NODE: LazyLock<OAuth> = LazyLock::new(|| OAuth::new(Flow::ClientCredentials));
 
 /// The holder of the lock obtains or refreshes the token for all waiters.
 type RenewalLock = Arc<tokio::sync::Mutex<Renewal>>;
@@ -71,7 +74,12 @@ impl Upstreams {
     }
 
     pub(super) fn protected<'u>(&'u self, upstream: &'u Upstream) -> Option<ProtectedResource<'u>> {
-        Some(ProtectedResource { all: self, upstream, oauth: upstream.handling.oauth.as_deref()? })
+        let oauth = upstream
+            .handling
+            .oauth
+            .as_deref()
+            .or_else(|| upstream.uses_node_identity().then(|| &*OF_NODE))?;
+        Some(ProtectedResource { all: self, upstream, oauth })
     }
 }
 
@@ -92,6 +100,14 @@ impl ProtectedResource<'_> {
         UpstreamBinding::of(self.upstream).fingerprint()
     }
 
+    /// Returns the configured scopes, or else that of a model provider's cloud.
+    pub(super) fn scope(&self) -> String {
+        let of_cloud = self.upstream.model_provider().and_then(|provider| provider.preset.token_scope());
+        of_cloud
+            .filter(|_| self.oauth.scopes.is_empty())
+            .map_or_else(|| self.oauth.scopes.join(" "), str::to_owned)
+    }
+
     /// The URLs of all replicas, without their queries, which may hold secrets.
     pub(super) fn urls(&self) -> impl Iterator<Item = Url> {
         self.upstream.urls().filter_map(|url| Url::parse(url.split('?').next()?).ok())
@@ -102,7 +118,8 @@ impl ProtectedResource<'_> {
         // A referenced secret changes without a change of the record.
         let client_key = self.upstream.handling.tls.as_ref().map_or("", |tls| &tls.client_key);
         let secrets = short(&[self.oauth.client_secret.as_str(), client_key].join("\n"));
-        let key = format!("{} {} {secrets} {caller:?}", self.binding(), self.upstream.updated_at.0);
+        let Upstream { tenant, id, updated_at, .. } = self.upstream;
+        let key = format!("{tenant} {id} {} {} {secrets} {caller:?}", self.binding(), updated_at.0);
         let mut renewals = self.all.renewals.lock();
         if renewals.len() >= RENEWALS_MAX {
             renewals.retain(|_, renewal| Arc::strong_count(renewal) > 1);
@@ -117,6 +134,11 @@ impl ProtectedResource<'_> {
         mut request: Request<Vec<u8>>,
         url: &Url,
     ) -> Result<Response<Vec<u8>>, String> {
+        // The node's environment has named the host.
+        if self.upstream.uses_node_identity() {
+            request.extensions_mut().insert(Requester::Operator);
+            return self.all.named.send(request).await;
+        }
         let servers = [&self.oauth.issuer, &self.oauth.token_url]
             .into_iter()
             .filter_map(|named| Url::parse(named).ok());
@@ -173,7 +195,7 @@ impl Logins {
                 (Flow::Login, Some(person)) => {
                     Box::pin(upstream_tokens.token_of_person(&protected, person, &request)).await
                 }
-                (Flow::TokenExchange, Some(_)) | (Flow::ClientCredentials, _) => {
+                (Flow::TokenExchange, Some(_)) | (Flow::ClientCredentials | Flow::ServiceAccount, _) => {
                     Box::pin(upstream_tokens.machine_token(&protected, &request)).await.map(Some)
                 }
                 (Flow::PersonalKey, Some(person)) => {

@@ -26,9 +26,12 @@ use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::offered_body::BodyReference;
 use crate::json::RpcError;
 use crate::metrics::{ModelUsage, Names};
-use crate::ports::{CallPolicy, CallerInfo, ClusterView, Forwarded, Refused};
+use crate::ports::{
+    CallPolicy, CallerInfo, Challenge, ClusterView, Forwarded, NoToken, Refused, TokenRequest,
+};
 use crate::shared::Shared;
 use crate::trace::Tracer;
+use crate::upstream::{ModelCircuit, ModelCircuits};
 
 /// The method of a model request between nodes. MCP forwards no request of a client with it.
 const FORWARDED_METHOD: &str = "MODEL";
@@ -92,6 +95,7 @@ impl Rejection {
 pub struct GatewayHandle {
     pub(crate) shared: Arc<Shared>,
     pub(crate) frontend: Arc<Frontend>,
+    pub(crate) models: Arc<ModelCircuits>,
 }
 
 impl GatewayHandle {
@@ -204,6 +208,35 @@ impl GatewayHandle {
     /// Creates a client with connections of its own, for an upstream whose secrets are resolved.
     pub fn client<B: RequestBody>(&self, upstream: &Upstream) -> Result<Outbound<B>, SettingsError> {
         self.shared.client.unshared_for(upstream)
+    }
+
+    /// Returns the token for a provider whose secrets are resolved. `rejected`: one that it has refused.
+    pub async fn provider_token(
+        &self,
+        upstream: Arc<Upstream>,
+        rejected: Option<String>,
+    ) -> Result<String, String> {
+        let challenge = rejected.map(|token| Challenge {
+            header: String::new(),
+            token: Some(token),
+            lacks_scope: false,
+            is_repeated: false,
+        });
+        match self
+            .shared
+            .upstream_access
+            .upstream_token(TokenRequest { upstream, caller: None, challenge })
+            .await
+        {
+            Ok(Some(token)) => Ok(token),
+            Err(NoToken::Failed(why)) => Err(why),
+            Ok(None) | Err(NoToken::LogIn(_)) => Err("it needs a person's login".to_owned()),
+        }
+    }
+
+    /// Returns what this node knows of the health of a provider's model.
+    pub fn model_circuit(&self, provider: &Upstream, name: &str) -> Arc<ModelCircuit> {
+        self.models.of(provider, name)
     }
 
     /// Returns a MAC of `text` that every node computes alike. `None` until the cluster is formed.

@@ -22,7 +22,8 @@ use crate::protocol::Version;
 use crate::session::{PREFERS_SESSIONLESS, Session, SessionStore};
 use crate::shared::Shared;
 use crate::upstream::{
-    Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, UpstreamError, UpstreamState,
+    Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, ModelCircuits, UpstreamError,
+    UpstreamState,
 };
 
 pub(super) type UpstreamKey = (TenantId, UpstreamId);
@@ -50,6 +51,7 @@ pub(crate) struct UpstreamPool {
     pub(super) shared_listings: SharedListings,
     pub(crate) connector: Connector,
     pub(crate) hosted: HostedProcesses,
+    pub(crate) models: Arc<ModelCircuits>,
     pub(super) config: Arc<Config>,
     pub(super) lifecycle: Arc<Lifecycle>,
     pub(super) deliveries: Deliveries,
@@ -65,6 +67,7 @@ impl UpstreamPool {
     pub(crate) fn new(shared: &Shared, placement: &Arc<Placement>, store: &Arc<SessionStore>) -> Arc<Self> {
         Arc::new(Self {
             table: Mutex::default(),
+            models: Arc::new(ModelCircuits::new(shared.cluster.clone())),
             deliveries: Deliveries::new(shared),
             shared_listings: SharedListings::default(),
             connector: Connector {

@@ -7,7 +7,7 @@ use tokio::time::Duration;
 
 use crate::peer_rpc;
 use crate::pool::UpstreamPool;
-use crate::upstream::{Health, ReplicaHealth, UpstreamHealth};
+use crate::upstream::{Health, ModelHealth, ReplicaHealth, UpstreamHealth};
 
 /// The method of the request between nodes. Its body is the tenant's id.
 pub(crate) const HEALTH: &str = "upstream-health";
@@ -19,6 +19,7 @@ struct Report {
     owner: String,
     upstream: String,
     health: Health,
+    /// 0 if unknown.
     since_ms: u64,
     calls_in_flight: usize,
     tools: Option<usize>,
@@ -26,6 +27,8 @@ struct Report {
     replicas: Vec<ReplicaHealth>,
     #[serde(default)]
     is_circuit_open: bool,
+    #[serde(default)]
+    models: Vec<ModelHealth>,
 }
 
 impl Report {
@@ -34,31 +37,38 @@ impl Report {
             tenant: TenantId::new(&self.owner).ok()?,
             upstream: UpstreamId::new(&self.upstream).ok()?,
             health: self.health,
-            since_ms: self.since_ms,
+            since_ms: Some(self.since_ms).filter(|ms| *ms > 0),
             calls_in_flight: self.calls_in_flight,
             tools: self.tools,
             replicas: self.replicas,
             is_circuit_open: self.is_circuit_open,
+            models: self.models,
             left_out: Vec::new(),
         })
     }
 }
 
 impl UpstreamPool {
+    /// Returns the health of every upstream that this node has used: MCP servers first, then model providers.
+    pub(crate) fn health(&self) -> Vec<UpstreamHealth> {
+        let now_ms = self.cluster.now_ms();
+        self.upstream_states().iter().map(|state| state.report(now_ms)).chain(self.models.reports()).collect()
+    }
+
     /// Returns this node's health of the tenant's and the shared upstreams.
     fn reports(&self, tenant: &str) -> Vec<Report> {
-        let now_ms = self.cluster.now_ms();
-        let mut states = self.upstream_states();
-        states.retain(|state| state.upstream.tenant.as_str() == tenant || state.upstream.tenant.is_system());
-        let reports = states.iter().map(|state| state.report(now_ms)).map(|health| Report {
+        let mut all = self.health();
+        all.retain(|health| health.tenant.as_str() == tenant || health.tenant.is_system());
+        let reports = all.into_iter().map(|health| Report {
             owner: health.tenant.to_string(),
             upstream: health.upstream.to_string(),
             health: health.health,
-            since_ms: health.since_ms,
+            since_ms: health.since_ms.unwrap_or_default(),
             calls_in_flight: health.calls_in_flight,
             tools: health.tools,
             replicas: health.replicas,
             is_circuit_open: health.is_circuit_open,
+            models: health.models,
         });
         reports.collect()
     }

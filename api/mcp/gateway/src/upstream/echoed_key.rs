@@ -7,7 +7,7 @@ use bytes::Bytes;
 use bytestring::ByteString;
 use http::{HeaderName, HeaderValue};
 use memchr::memmem::Finder;
-use only1mcp_domain::model::{HeaderSecret, Upstream};
+use only1mcp_domain::model::HeaderSecret;
 use only1mcp_domain::redact::REDACTED;
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
@@ -55,9 +55,9 @@ pub struct SentKey {
 }
 
 impl SentKey {
-    /// For an error of an upstream that was sent only its configured headers.
-    pub fn of_failure(upstream: &Upstream) -> Self {
-        Self { configured: configured_keys(&upstream.headers), has_failed: true, ..Self::default() }
+    /// For an error of an upstream that was sent these secrets.
+    pub fn of_failure(headers: &[HeaderSecret]) -> Self {
+        Self { configured: configured_keys(headers), has_failed: true, ..Self::default() }
     }
 
     pub(super) fn as_secret(&self) -> Option<(HeaderName, HeaderValue)> {

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::protocol::{ListKind, Listed};
-use crate::upstream::balance::{Circuit, ReplicaHealth, Replicas};
+use crate::upstream::balance::{Circuit, ModelHealth, ReplicaHealth, Replicas};
 use crate::upstream::list_store::ListStore;
 use crate::upstream::metadata_cache::Audiences;
 use crate::upstream::spare::Spare;
@@ -37,8 +37,8 @@ pub struct UpstreamHealth {
     pub tenant: TenantId,
     pub upstream: UpstreamId,
     pub health: Health,
-    /// Units: milliseconds since the Unix epoch.
-    pub since_ms: u64,
+    /// Units: milliseconds since the Unix epoch. `None` for a model provider.
+    pub since_ms: Option<u64>,
     pub calls_in_flight: usize,
     /// The number of tools in its last list. `None` before the first list.
     pub tools: Option<usize>,
@@ -47,6 +47,8 @@ pub struct UpstreamHealth {
     /// Empty for an upstream with one URL.
     pub replicas: Vec<ReplicaHealth>,
     pub is_circuit_open: bool,
+    /// Those of a provider's models that were called.
+    pub models: Vec<ModelHealth>,
 }
 
 struct HealthRecord {
@@ -230,10 +232,11 @@ impl UpstreamState {
             tenant: self.upstream.tenant.clone(),
             upstream: self.upstream.id.clone(),
             health: state.health.clone(),
-            since_ms: now_ms.saturating_sub(age_ms),
+            since_ms: Some(now_ms.saturating_sub(age_ms)),
             calls_in_flight: self.replicas.iter().map(|replica| replica.calls_in_flight()).sum(),
             replicas: self.replicas.report(),
             is_circuit_open: self.is_circuit_open(),
+            models: Vec::new(),
             tools: state.tools.as_ref().map(|tools| tools.len()),
             left_out: state.left_out.values().flatten().cloned().collect(),
         }

@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use super::ModelRequest;
 use super::tool_calls::CallLimit;
-use crate::json::quoted;
+use crate::Dialect;
+use crate::json::{Value, quoted};
 use crate::splice::{Edit, splice};
 
 /// The values that the provider gets. `None` keeps what the caller sent.
@@ -19,6 +20,8 @@ pub struct Rewrite<'a> {
     pub previous_response_id: Option<&'a str>,
     /// Always writes a chat limit as `max_tokens`, because some servers ignore `max_completion_tokens`.
     pub legacy_max_tokens: bool,
+    /// For Vertex AI, the version of Anthropic's API. It takes that in the body, and a message's model in the URL.
+    pub vertex_version: Option<&'a str>,
 }
 
 /// Where a field's value is written.
@@ -58,7 +61,11 @@ impl ModelRequest {
     /// Returns the pieces of the provider's body, which share the caller's bytes. A chat stream always asks for usage.
     pub fn rewrite(&self, rewrite: &Rewrite<'_>) -> Vec<Bytes> {
         let slots = &self.slots;
-        let mut edits = vec![slots.model.set(quoted(rewrite.model))];
+        let model = quoted(rewrite.model);
+        let version = rewrite.vertex_version.filter(|_| self.endpoint.dialect() == Dialect::Anthropic);
+        let mut edits = vec![
+            version.map_or_else(|| slots.model.set(&model), |version| self.vertex_edit(&model, version)),
+        ];
         if let Some(limit) = rewrite.output_limit.or(self.output_limit) {
             let legacy = slots.legacy_limit.as_ref().filter(|_| rewrite.legacy_max_tokens);
             let added = legacy.or(slots.preferred_limit.as_ref().filter(|_| slots.sent_limits.is_empty()));
@@ -78,5 +85,24 @@ impl ModelRequest {
         edits.extend(slots.item_ids.iter().cloned());
         edits.extend(slots.usage.iter().map(|(slot, json)| slot.set(json)));
         splice(&self.body, edits)
+    }
+
+    /// Replaces the member `model`.
+    fn vertex_edit(&self, model: &str, version: &str) -> Edit {
+        let members: Vec<_> = Value::root(&self.body).members().collect();
+        let has_version = members.iter().any(|(key, _)| key.is("anthropic_version"));
+        let version = (!has_version).then(|| format!(r#""anthropic_version":{}"#, quoted(version)));
+        let model = self.endpoint.counts().then(|| format!(r#""model":{model}"#));
+        let text = Vec::from_iter(model.into_iter().chain(version)).join(",");
+        let position = members.iter().position(|(key, _)| key.is("model")).unwrap_or_default();
+        let start = |at: usize| members.get(at).map(|(key, _)| key.span().start);
+        let end = |at: usize| members.get(at).map(|(_, value)| value.span().end);
+        // Without a replacement, one of the commas beside it goes too.
+        let (start, end) = match position.checked_sub(1) {
+            _ if !text.is_empty() => (start(position), end(position)),
+            Some(before) => (end(before), end(position)),
+            None => (start(position), start(position + 1)),
+        };
+        (start.unwrap_or_default()..end.unwrap_or_default(), text)
     }
 }

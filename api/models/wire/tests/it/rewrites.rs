@@ -89,3 +89,27 @@ fn extended_a_body_of_32_mb_is_rewritten() {
     let pieces = request(Responses, &members).rewrite(&Rewrite { model: "id", ..Rewrite::default() });
     assert_eq!(pieces.iter().map(|piece| piece.len()).collect::<Vec<_>>(), [9, 4, members.len() + 2]);
 }
+
+#[test]
+fn vertex_gets_a_version_in_place_of_the_model() {
+    use only1mcp_model_wire::{Endpoint, ModelRequest};
+    for (endpoint, sent, expected) in [
+        (
+            Endpoint::Messages,
+            r#"{"a":1, "model" : "x"}"#,
+            r#"{"a":1, "anthropic_version":"vertex-2023-10-16"}"#,
+        ),
+        (Endpoint::Messages, r#"{"model":"x", "anthropic_version":"v"}"#, r#"{"anthropic_version":"v"}"#),
+        (Endpoint::Messages, r#"{"anthropic_version":"v","model":"x"}"#, r#"{"anthropic_version":"v"}"#),
+        (
+            Endpoint::CountTokens,
+            r#"{"model":"x"}"#,
+            r#"{"model":"m","anthropic_version":"vertex-2023-10-16"}"#,
+        ),
+        (Endpoint::Responses, r#"{"model":"x"}"#, r#"{"model":"m"}"#),
+    ] {
+        let rewrite = Rewrite { model: "m", vertex_version: Some("vertex-2023-10-16"), ..Rewrite::default() };
+        let body = ModelRequest::parse(endpoint, sent.into()).unwrap().rewrite(&rewrite).concat();
+        assert_eq!(String::from_utf8(body).unwrap(), expected);
+    }
+}

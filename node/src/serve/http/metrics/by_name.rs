@@ -9,7 +9,8 @@ use only1mcp_domain::State;
 use only1mcp_domain::model::{JobId, TenantStatus};
 use only1mcp_domain::placement::TenantPlacement;
 use only1mcp_gateway::{
-    CallsByName, FIRST_TOKEN_BUCKETS_MS, Health, LATENCY_BUCKETS_MS, TOKEN_TYPES, UpstreamCalls,
+    CallsByName, FIRST_TOKEN_BUCKETS_MS, Health, LATENCY_BUCKETS_MS, ModelHealth, ModelStatus, TOKEN_TYPES,
+    UpstreamCalls,
 };
 use prometheus_client::encoding::EncodeMetric;
 use prometheus_client::metrics::MetricType;
@@ -99,6 +100,25 @@ impl Sources {
             .map(|(labels, _)| (labels, ConstGauge::new(1_u32)));
         let help = "1 while calls to an upstream fail fast, by owner";
         writer.series("upstream_circuit_open", help, MetricType::Gauge, open.take(FAILING_MAX))?;
+
+        let mut models: Vec<_> =
+            labeled().flat_map(|(labels, one)| one.models.iter().map(move |model| (labels, model))).collect();
+        models.retain(|(_, model)| model.status != ModelStatus::Unused);
+        // Those in trouble come first, so that the bound drops healthy ones.
+        models.sort_by_key(|(_, model)| std::cmp::Reverse(model.status));
+        let by_model = |value: fn(&ModelHealth) -> bool| {
+            models.iter().take(FAILING_MAX).map(move |([tenant, upstream], model)| {
+                (
+                    [*tenant, *upstream, ("model", model.model.as_str())],
+                    ConstGauge::new(u32::from(value(model))),
+                )
+            })
+        };
+        let help = "0 while the circuit of a provider's model is open, otherwise 1";
+        writer.series("model_up", help, MetricType::Gauge, by_model(|model| !model.is_circuit_open))?;
+        let help = "1 while a provider's model is avoided after a rate limit";
+        let limited = by_model(|model| model.status == ModelStatus::RateLimited);
+        writer.series("model_rate_limited", help, MetricType::Gauge, limited)?;
 
         let mut replicas = Vec::new();
         for (labels, one) in labeled() {

@@ -65,7 +65,7 @@ await checkBothSizes('models-add');
 assert.equal(await field('url').inputValue(), `${provider}/`);
 await submit({ key: 'hush-good-key' }, 'Save and test again');
 await page.getByText('The connection works. openai has 2 models, 0 with a price.').waitFor();
-assert.match(await words(row('openai__small-1b')), /small:1b Unpriced Unknown Unknown/);
+assert.match(await words(row('openai__small-1b')), /small:1b Idle Unpriced Unknown Unknown/);
 await checkBothSizes('models-provider');
 
 async function upload(content) {
@@ -102,7 +102,23 @@ await openMenu(page, 'Models');
 await press('link', 'Access: openai__small-1b');
 await row('writer').waitFor();
 await openMenu(page, 'Upstreams');
-assert.match(await words(row('openai')), /Model provider/);
+assert.match(await words(row('openai')), /Idle/);
+
+// A cloud needs no model list. The provider of an alias's target fails.
+await openMenu(page, 'Models');
+await press('link', 'Add provider');
+await field('preset').selectOption('vertex');
+await submit({ url: provider, key: '{}', models: 'claude' });
+assert.match(await errorAt('region'), /Enter the region/);
+await checkBothSizes('models-add-cloud');
+await field('preset').selectOption('bedrock');
+await submit({ region: 'us-east-1', key: 'hush-wrong-key' });
+assert.match(await words(main()), /The test failed\. The provider answered HTTP 401/);
+await atelier('model alias set pool bedrock__claude,weight=2 --wait');
+await fetch(at(1, '/v1/messages'), { method: 'POST', headers: { 'x-api-key': owner }, body: '{"model":"pool","messages":[]}' });
+await openMenu(page, 'Models');
+assert.match(await words(row('pool')), /priority 1, weight 2 Failing node-1: answered HTTP 401/);
+await checkBothSizes('models-health');
 for (const [query, path] of [['models', 'models'], ['add provider', 'models/-/new'], ['small-1b', 'models/openai']]) {
   await page.goto(`${site}/console/${TENANT}/search?q=${query}`);
   await main().locator(`a[href="/console/${TENANT}/${path}"]`).waitFor();

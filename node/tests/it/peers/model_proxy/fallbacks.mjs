@@ -19,6 +19,7 @@ script.push(fails(429), fails(400, 'invalid_encrypted_content'));
 const busy = await chat(both);
 assert.deepEqual([busy.status, busy.headers.get('retry-after'), asked()], [429, '7', 'aab']);
 for (const failure of [fails(429), fails(529), fails(401), fails(307), fails(400, 'invalid_encrypted_content')]) {
+  await put({ upstreams: [provider('a', { description: `${Math.random()}` })] });
   script.push(failure);
   assert.deepEqual([(await ok(chat(both))).model, asked()], ['b__m', 'ab']);
 }
@@ -57,6 +58,7 @@ for (const [max_tokens, stream, answer] of [
 // LiteLLM #22651, Higress #3841: a continuation went to another deployment.
 const stored = { id: 'resp_1', object: 'response', usage: { input_tokens: 1, output_tokens: 1 } };
 const respond = (more, options) => send('/v1/responses', { ...both, input: 'hi', ...more }, options);
+await put({ upstreams: [provider('a', { description: 'with a closed circuit' })] });
 script.push(fails(500), answers(200, stored));
 const { id } = JSON.parse((await ok(respond())).text);
 assert.match(id, /^resp_1_[0-9a-f]+-t_[0-9a-f]{32}$/);

@@ -40,6 +40,7 @@ pub async fn world(micro_usd: i128, change: impl FnOnce(&mut State)) -> World {
             price_model: "l1".to_owned(),
             context_tokens_max: 400_000,
             output_tokens_max: 64_000,
+            declared_at_ms: 0,
         };
         let mut upstream = state.upstreams.values().next().unwrap().clone();
         upstream.value.id = cloud();
