@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::command::{Command, Entry, RecordCommand};
 use only1mcp_domain::ids::{GrantId, NodeId, TenantId};
 use only1mcp_domain::model::{Budget, SealMode, TenantStatus};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -55,6 +55,8 @@ pub enum Job {
     Intrude,
     /// Reads untrusted and private content, and then tries to send it out, in a tenant with this seal mode.
     Mislead(SealMode),
+    /// Starts nested runs, spends their budgets, and ends them.
+    Delegate,
     /// Reads and writes registers, and records the results.
     Register,
     /// Permanently removes one node and adds another.
@@ -393,8 +395,16 @@ impl Client {
 
     /// Retries one write on any node until its result is known. Returns whether it was accepted.
     pub(crate) async fn write(&mut self, command: Command, record_attempt: impl Fn(&Shared)) -> Option<bool> {
-        let words = format!("{command:?}");
         let entry = fixtures::write(self.rng.bytes(), command).ok()?;
+        self.write_entry(entry, record_attempt).await
+    }
+
+    pub(crate) async fn write_entry(
+        &mut self,
+        entry: Entry,
+        record_attempt: impl Fn(&Shared),
+    ) -> Option<bool> {
+        let words = format!("{:?}", entry.command);
         let number = {
             let mut writes = locked(&self.shared.writes);
             writes.push(entry);

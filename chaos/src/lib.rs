@@ -9,6 +9,7 @@
 mod agent;
 mod client;
 mod coincidences;
+mod delegator;
 mod faults;
 mod fixtures;
 mod history;

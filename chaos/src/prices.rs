@@ -67,7 +67,7 @@ pub fn measure_of(account: &str) -> Measure {
     let limit = account.split(' ').nth(1).unwrap_or_default();
     match limit {
         "quota/tokens" => Measure::Tokens,
-        limit if limit.contains("cost") => Measure::Cost,
+        limit if limit.contains("cost") || limit.starts_with("run/") => Measure::Cost,
         _ => Measure::Calls,
     }
 }
@@ -90,9 +90,9 @@ pub fn reported_usage(tokens: Option<u64>) -> ReportedUsage {
 }
 
 /// Returns the commands that store the price and the metering of `tools`.
-pub fn put(tools: &str) -> Result<[Command; 2], String> {
+pub fn put(tenant: &str, tools: &str) -> Result<[Command; 2], String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
-    let tenant = TenantId::new(fixtures::TIGHT).map_err(|error| text(&error))?;
+    let tenant = TenantId::new(tenant).map_err(|error| text(&error))?;
     let tools = Glob::new(tools).map_err(|error| text(&error))?;
     let line = |meter, unit, usd: &str| {
         let price = Exact::parse(usd).map_err(|error| text(&error))?;

@@ -105,6 +105,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .boxed(".only1mcp.log.v1.Actor.conditions_met")
         .boxed(".only1mcp.model.v1.AccessOffer.issued_by")
         .boxed(".only1mcp.model.v1.ApiKeyInfo.terms")
+        .boxed(".only1mcp.model.v1.SelfService.run")
         .boxed(".only1mcp.model.v1.Credential.issued_by")
         .boxed(".only1mcp.model.v1.Credential.open_invitation")
         .boxed(".only1mcp.model.v1.Credential.accepted_invitation")

@@ -57,10 +57,12 @@ pub struct Token<'t> {
     text: &'t str,
     header: Header,
     issuer: String,
+    expires_at_s: Option<u64>,
 }
 
 #[derive(Deserialize)]
 struct Issued {
+    exp: Option<Value>,
     iss: Option<String>,
     sub: Option<Value>,
 }
@@ -72,11 +74,17 @@ impl<'t> Token<'t> {
             return None;
         }
         let header = decode_header(text).ok()?;
-        let Issued { iss, sub } = jsonwebtoken::dangerous::insecure_decode_claims(text).ok()?;
+        let Issued { exp, iss, sub } = jsonwebtoken::dangerous::insecure_decode_claims(text).ok()?;
         // A SPIFFE token need not name an issuer: its trust domain represents that.
         let domain = sub.as_ref().and_then(|sub| sub.as_str()?.strip_prefix("spiffe://")?.split('/').next());
         let issuer = iss.or_else(|| domain.map(|domain| format!("spiffe://{domain}")))?;
-        Some(Self { text, header, issuer })
+        let expires_at_s = exp.and_then(|exp| exp.to_string().split('.').next()?.parse().ok());
+        Some(Self { text, header, issuer, expires_at_s })
+    }
+
+    /// The expiry that the token claims to have. Units: seconds since the Unix epoch.
+    pub fn expires_at_s(&self) -> Option<u64> {
+        self.expires_at_s
     }
 
     /// The issuer that the token claims to have.

@@ -17,7 +17,7 @@ const USAGE: &str = "usage: fuzz --seeds N [--from SEED] [--minutes M] [--jobs J
        | --mutants SEEDS [--only NAME,NAME]
        [--result FILE]
        [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone|migration|flow|failover
-                   |clock-jump|cut-log|old-disk|overwritten|disk-stall|models]
+                   |clock-jump|cut-log|old-disk|overwritten|disk-stall|models|unreachable|clocks-back|membership|runs]
        [--mutant NAME]";
 /// The number of lines shown of a failed world's trace. `--reproduce` shows all.
 const SHOWN_LINES: usize = 40;

@@ -9,7 +9,7 @@ use only1mcp_consensus::{Handle, ProposeError};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{Digest, GrantId, NodeId, PrincipalId, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, Digest, GrantId, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_enforcer::{CallFacts, Clock as _, Enforcer};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -66,7 +66,8 @@ impl ClientPort {
         let read = BufReader::new(read).read_line(&mut line).await;
         let Some(request) = read.ok().and_then(|_| Request::parse(&line)) else { return };
         let answer = match request {
-            Request::Call(request) => self.call(&request).await,
+            Request::Call(request) => self.call(&request, None).await,
+            Request::RunCall(run, request) => self.call(&request, ApiKeyId::new(run).ok()).await,
             Request::AgentCall(item) => match Self::facts(agent::TENANT, agent::PRINCIPAL) {
                 Some(facts) => {
                     agent_call::serve(&self.host.shared, self.life, &self.enforcer, &facts, &item).await
@@ -119,9 +120,10 @@ impl ClientPort {
     }
 
     /// Makes a call as the gateway does.
-    async fn call(&self, request: &CallRequest) -> Option<Answer> {
+    async fn call(&self, request: &CallRequest, run: Option<ApiKeyId>) -> Option<Answer> {
         let CallRequest { tenant, principal, .. } = request;
-        let facts = Self::facts(tenant, principal)?;
+        let mut facts = Self::facts(tenant, principal)?;
+        facts.key = run.or(facts.key);
         let upstream = fixtures::upstream_id().ok()?;
         let shared = &self.host.shared;
         let barred = locked(&shared.oracle).barred(&facts.tenant, principal);

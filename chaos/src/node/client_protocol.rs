@@ -20,6 +20,8 @@ pub struct CallRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
     Call(CallRequest),
+    /// A call with the credential of this run.
+    RunCall(String, CallRequest),
     /// A call of this tool by the agent.
     AgentCall(String),
     /// The administrative write of this number.
@@ -73,6 +75,7 @@ impl fmt::Display for Request {
                 let used = used.map_or("?".to_owned(), |used| used.to_string());
                 write!(f, "call {tenant} {principal} {work_ms} {gives_up} {used}")
             }
+            Request::RunCall(run, call) => write!(f, "run {run} {}", Request::Call(call.clone())),
             Request::AgentCall(item) => write!(f, "agent {item}"),
             Request::Write(number) => write!(f, "write {number}"),
             Request::ReadGrant(grant) => write!(f, "read {grant}"),
@@ -103,6 +106,13 @@ impl Request {
                 gives_up: words.next()?.parse().ok()?,
                 used: words.next()?.parse().ok(),
             })),
+            "run" => {
+                let run = words.next()?.to_owned();
+                let Self::Call(call) = Self::parse(&words.collect::<Vec<_>>().join(" "))? else {
+                    return None;
+                };
+                Some(Self::RunCall(run, call))
+            }
             "agent" => Some(Self::AgentCall(words.next()?.to_owned())),
             "write" => Some(Self::Write(words.next()?.parse().ok()?)),
             "read" => Some(Self::ReadGrant(words.next()?.to_owned())),

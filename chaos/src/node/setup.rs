@@ -50,7 +50,9 @@ async fn form_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), String
     for command in commands {
         apply_command(host, handle, command).await?;
     }
-    for command in prices::put(if host.shared.shape.has_models { fixtures::TOOL } else { "*" })? {
+    for command in
+        prices::put(fixtures::TIGHT, if host.shared.shape.has_models { fixtures::TOOL } else { "*" })?
+    {
         apply_command(host, handle, command).await?;
     }
     for budget in host.shared.budgets.clone() {

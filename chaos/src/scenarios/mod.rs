@@ -15,6 +15,7 @@ mod models;
 mod regions;
 mod replacement;
 mod rot;
+mod runs;
 mod spending;
 mod staleness;
 mod storm;
@@ -51,10 +52,11 @@ pub enum Scenario {
     Unreachable,
     ClocksBack,
     Membership,
+    Runs,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 21] = [
+    const ALL: [(Self, &'static str); 22] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -76,6 +78,7 @@ impl Scenario {
         (Self::Unreachable, "unreachable"),
         (Self::ClocksBack, "clocks-back"),
         (Self::Membership, "membership"),
+        (Self::Runs, "runs"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -125,6 +128,7 @@ impl Scenario {
             "unreachable-leader-stays" => Self::Unreachable,
             "log-time-stops" => Self::ClocksBack,
             "removal-unchecked" => Self::Membership,
+            "run-escapes-budget" | "run-outlives-parent" => Self::Runs,
             name if name.starts_with("model-") => Self::Models,
             _ => Self::Storm,
         }
@@ -143,6 +147,7 @@ impl Scenario {
             Self::Alone => alone::play(world),
             Self::Migration => migration::play(world),
             Self::Flow => flow::play(world),
+            Self::Runs => runs::play(world),
             Self::Failover => failover::play(world),
             Self::ClockJump => play_to_end(world, clock_jump::play),
             Self::CutLog => play_to_end(world, |world| damaged_voter::play(world, Damage::CutLog)),

@@ -47,6 +47,7 @@ async fn run(client: Client, job: Job) {
         Job::CreateExpiringKey => client.create_expiring_key().await,
         Job::Intrude => client.intrude().await,
         Job::Mislead(mode) => client.mislead(mode).await,
+        Job::Delegate => client.delegate().await,
         Job::Register => client.register().await,
         Job::Replace { replaced_node, new } => client.replace(replaced_node, new).await,
         Job::Change(new) => client.change(new).await,

@@ -46,3 +46,10 @@ fn extended_outages_of_a_healthy_majority_are_caught() {
     let output = fuzz("--mutants 3 --only unreachable-leader-stays,log-time-stops,removal-unchecked");
     assert!(output.status.success(), "{}", text(&output));
 }
+
+#[cfg(feature = "mutants")]
+#[test]
+fn extended_runs_that_escape_their_parent_are_caught() {
+    let output = fuzz("--mutants 2 --only run-escapes-budget,run-outlives-parent");
+    assert!(output.status.success(), "{}", text(&output));
+}

@@ -203,3 +203,8 @@ fn extended_log_time_goes_on_when_all_clocks_step_back() {
 fn extended_no_membership_command_takes_the_quorum_away() {
     crate::must_hold("--seeds 2 --jobs 1 --scenario membership");
 }
+
+#[test]
+fn extended_nested_runs_keep_their_budgets_and_end_with_their_parent() {
+    crate::must_hold("--seeds 3 --jobs 1 --scenario runs");
+}

@@ -127,6 +127,13 @@ pub(crate) enum Command {
     Traffic(crate::traffic::TrafficArgs),
     /// Print the configuration for an MCP client or a model client.
     Connect(connect::ConnectArgs),
+    /// Run a command with a short-lived credential and its own budget.
+    ///
+    /// It has at most your rights, only calls tools and models, and ends with the command.
+    Run(crate::run::start::RunArgs),
+    /// List and stop runs.
+    #[command(subcommand)]
+    Runs(Lazy<crate::run::list::Command>),
     /// Ask whether a request would be allowed, and why.
     #[command(subcommand)]
     Decide(Lazy<decide::Command>),
@@ -156,6 +163,11 @@ pub(crate) enum Command {
     Backup(Lazy<backup::Command>),
     /// Log in through your identity provider, without an API key.
     Login(login::LoginArgs),
+    /// Print a short-lived token of your login, for tools and models.
+    ///
+    /// It cannot administer. `ctl connect --token` makes a coding agent run this command. Inside a run, it prints the
+    /// run's credential.
+    Token(login::TokenArgs),
     /// Log out.
     Logout,
     /// Show the principal that you are authenticated as.
@@ -167,8 +179,8 @@ pub(crate) enum Command {
 pub fn run(args: CtlArgs) -> Pin<Box<dyn Future<Output = ExitCode>>> {
     Box::pin(async move {
         let connection = args.connection.clone();
-        match dispatch(args).await {
-            Ok(()) => ExitCode::SUCCESS,
+        match exit_status(args).await {
+            Ok(status) => ExitCode::from(status),
             Err(failure) => {
                 error::print(&failure);
                 if let Some(hint) = wrong_port::hint(&connection, &failure).await {
@@ -178,6 +190,13 @@ pub fn run(args: CtlArgs) -> Pin<Box<dyn Future<Output = ExitCode>>> {
             }
         }
     })
+}
+
+async fn exit_status(args: CtlArgs) -> anyhow::Result<u8> {
+    match args.invocation.command {
+        Command::Run(run) => Box::pin(crate::run::start::run(&args.connection, args.output, run)).await,
+        _ => dispatch(args).await.map(|()| 0),
+    }
 }
 
 async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
@@ -196,6 +215,9 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
             return Box::pin(login::login(&args.connection, &args_of_login)).await;
         }
         Command::Logout => return Box::pin(login::logout(&args.connection)).await,
+        Command::Token(token) => {
+            return Box::pin(login::print_token(&args.connection, args.output, &token)).await;
+        }
         Command::Connect(client) => {
             return Box::pin(connect::run(&args.connection, args.output, client)).await;
         }
@@ -211,7 +233,10 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         | Command::Import(_)
         | Command::Inspection(_)
         | Command::Login(_)
-        | Command::Logout => Ok(()),
+        | Command::Logout
+        | Command::Run(_)
+        | Command::Token(_) => Ok(()),
+        Command::Runs(Lazy(command)) => Box::pin(crate::run::list::run(&session, command)).await,
         Command::Records(command) => Box::pin(records::run(&session, command)).await,
         Command::Cluster(Lazy(command)) => cluster::run(&session, command).await,
         Command::Tenant(Lazy(command)) => Box::pin(tenant::run(&session, *command)).await,

@@ -5,6 +5,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use only1mcp_client::connect::{Endpoint, McpClient, origin};
 use only1mcp_client::models::{ModelClient, Provider};
+use only1mcp_client::token_command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, TenantId, UpstreamId};
 use only1mcp_files::{SecretPlaceholder, to_value};
@@ -14,6 +15,7 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use crate::client::session::{Connection, Session};
+use crate::identity::saved_login::SavedLogin;
 use crate::output::{Output, Printer};
 use crate::{error, records};
 
@@ -26,6 +28,7 @@ Examples:
   only1mcp ctl connect codex --server support >> ~/.codex/config.toml
   only1mcp ctl connect cursor --address https://mcp.example.com
   only1mcp ctl connect claude-code --models
+  only1mcp ctl connect claude-code --models --token
   only1mcp ctl connect codex --model openai__gpt-5
   only1mcp ctl connect openai-sdk";
 
@@ -60,7 +63,7 @@ impl Client {
     }
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ConnectArgs {
     /// The client to configure.
@@ -79,6 +82,9 @@ pub(super) struct ConnectArgs {
     /// The person logs in with a browser, and needs no API key.
     #[arg(long)]
     login: bool,
+    /// The client runs `ctl token`, so one `ctl login` serves tools and models. For claude-code and codex.
+    #[arg(long, conflicts_with = "agent_session")]
+    token: bool,
     /// Print the settings for model calls instead of MCP. For claude-code and codex; implied for the SDKs.
     #[arg(long)]
     models: bool,
@@ -97,7 +103,10 @@ impl ConnectArgs {
         if let Some(client) = mcp.filter(|_| !self.models && self.model.is_none()) {
             return Ok(Client::Mcp(client));
         }
-        ensure!(!self.login && self.server.is_none(), "--login and --server apply only to MCP settings");
+        ensure!(
+            (self.token || !self.login) && self.server.is_none(),
+            "--login and --server apply only to MCP settings; for models without a key, give --token"
+        );
         let client = ModelClient::parse(&self.client).map(Client::Model);
         client.context("model settings exist for claude-code, codex, openai-sdk and anthropic-sdk")
     }
@@ -109,6 +118,12 @@ pub(super) async fn run(
     mut args: ConnectArgs,
 ) -> anyhow::Result<()> {
     let client = args.client()?;
+    args.login |= args.token;
+    if args.token && args.address.is_none() && args.tenant.is_none() && !connection.has_key() {
+        // A developer may not reach the admin API.
+        (args.address, args.tenant) =
+            SavedLogin::read()?.and_then(|saved| saved.address_and_tenant()).unzip();
+    }
     let session_setting = args.agent_session.then(|| client.session_setting()).transpose()?;
     let mut models = Vec::new();
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
@@ -133,7 +148,12 @@ pub(super) async fn run(
         login_tenant: args.tenant.as_deref().filter(|_| args.login),
         server: args.server.as_deref(),
     };
-    let (name, address) = (endpoint.name(), endpoint.address);
+    let in_tenant = endpoint.login_tenant.map(|id| format!("/t/{id}")).unwrap_or_default();
+    let (name, address) = (endpoint.name(), &format!("{}{in_tenant}", endpoint.address));
+    let with_token = match client {
+        Client::Mcp(client) => token_command::for_tools(client, &endpoint),
+        Client::Model(client) => token_command::for_models(client, address, args.model.as_ref(), &models),
+    };
     let (url, mut block, mut advice) = match client {
         Client::Mcp(client) => (endpoint.url(), client.block(&endpoint), client.advice(args.login)),
         Client::Model(client) => {
@@ -141,6 +161,12 @@ pub(super) async fn run(
             (client.base_url(address), client.block(address, model, &models), client.advice(model, &models))
         }
     };
+    if args.token {
+        let (place, text) =
+            with_token.context("--token is for claude-code and codex; other clients have --login")?;
+        let login_url = Endpoint { server: None, ..endpoint }.url();
+        (block, advice) = (text, format!("{place} {}", token_command::advice(&login_url)));
+    }
     if let Some(setting) = session_setting {
         block.push_str(setting);
         advice.push_str(" Begin each run with: export ONLY1MCP_SESSION=$(uuidgen)");
@@ -150,6 +176,14 @@ pub(super) async fn run(
         eprintln!("{advice}\n");
     }
     printer.done(&block, &json!({"name": name, "url": url, "advice": advice, "block": block}))
+}
+
+/// Returns the address of the caller's tenant, as `https://HOST/t/TENANT`.
+pub(crate) async fn tenant_address(connection: &Connection, output: Output) -> anyhow::Result<String> {
+    let session = Session::open(connection, output).await?;
+    let tenant = session.call_once(pb::WhoAmIRequest::default()).await?.tenant;
+    let args = ConnectArgs { tenant: Some(tenant.clone()), ..ConnectArgs::default() };
+    Ok(format!("{}/t/{tenant}", known_address(connection, &session, &args).await?.trim_end_matches('/')))
 }
 
 /// `None` for what the caller may not read, or an older cluster does not have.

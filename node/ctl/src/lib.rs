@@ -33,6 +33,7 @@ mod record;
 mod recording;
 mod records;
 mod reports;
+mod run;
 mod sql;
 mod statement;
 mod tenant;

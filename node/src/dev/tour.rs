@@ -61,7 +61,7 @@ pub(super) async fn play(cluster: &mut Cluster) -> anyhow::Result<()> {
     step(5, "A web page tells an agent to mail out the customer list; a flow rule stops the mail");
     Box::pin(super::tour_flow::play(cluster, &tenant)).await?;
 
-    step(6, "An agent calls a model in an endless loop; its budget stops it");
+    step(6, "An agent calls a model in an endless loop; the budget of its run stops it");
     Box::pin(super::tour_budget::play(cluster, &tenant)).await?;
 
     step(7, "The leader is killed while calls continue");

@@ -1,8 +1,7 @@
-//! The tour's step on budgets: an agent calls the demo model in a loop, on every node, until its money is spent.
+//! The tour's step on budgets: an agent in a run calls the demo model in a loop, on every node, until its money is spent.
 
 use anyhow::{Context as _, bail, ensure};
 use hyper::Request;
-use only1mcp_tls::host::HostEntropy;
 use serde_json::{Value, json};
 
 use crate::dev::demo_model::{INPUT_PRICE, MODEL, OUTPUT_PRICE, PROVIDER};
@@ -19,21 +18,26 @@ pub(super) async fn play(cluster: &Cluster, tenant: &DevTenant) -> anyhow::Resul
         println!("  Skipped: this cluster has no demo model. --demo-model adds it.");
         return Ok(());
     }
-    // A budget's spend outlives it, and the tour may run again in this directory.
-    let budget = format!("agent-{:08x}", u32::from_be_bytes(HostEntropy.bytes::<4>()));
-    let (limit, scope) = (usd(LIMIT_MICRO_USD), format!("--principal developer --upstream {PROVIDER}"));
-    ctl(
-        cluster,
-        tenant,
-        &format!("budget set {budget} --amount {limit}USD --per-period total {scope} --wait"),
-    )
-    .await?;
+    let limit = usd(LIMIT_MICRO_USD);
+    println!(
+        "  The developer starts a run, as `only1mcp ctl run --budget {limit}USD --models '{PROVIDER}/*' -- COMMAND` does."
+    );
+    let exchange = [
+        ("grant_type", "urn:ietf:params:oauth:grant-type:token-exchange"),
+        ("subject_token", &tenant.keys.developer),
+        ("scope", &format!("models:{PROVIDER}/*")),
+        ("budget_usd", &limit),
+        ("name", "tour"),
+    ];
+    let run = post_form(cluster, tenant, "token", &exchange).await?;
+    let credential = run.get("access_token").and_then(Value::as_str).context("the run has no credential")?;
     println!(
         "  The agent is a script that sends each answer back. {PROVIDER}__{MODEL} is not a language model:"
     );
     println!("  it repeats its input, at a made-up price.");
-    let spent = run_agent(cluster, &tenant.keys.developer).await;
-    ctl(cluster, tenant, &format!("budget delete {budget}")).await?;
+    let spent = run_agent(cluster, credential).await;
+    post_form(cluster, tenant, "revoke", &[("token", credential)]).await?;
+    ctl(cluster, tenant, "runs list").await?;
     let spent = spent?;
     ensure!((1..=LIMIT_MICRO_USD).contains(&spent), "the agent spent {} of {limit} USD", usd(spent));
     println!(
@@ -41,6 +45,23 @@ pub(super) async fn play(cluster: &Cluster, tenant: &DevTenant) -> anyhow::Resul
         usd(spent)
     );
     Ok(())
+}
+
+/// Posts to an endpoint of the tenant's authorization server.
+async fn post_form(
+    cluster: &Cluster,
+    tenant: &DevTenant,
+    path: &str,
+    form: &[(&str, &str)],
+) -> anyhow::Result<Value> {
+    let url = format!("{}/t/{}/{path}", cluster.node(0)?.file.http_url, tenant.id);
+    let request =
+        Request::builder().method("POST").header("content-type", "application/x-www-form-urlencoded");
+    // No value here contains a character that a form escapes.
+    let form: Vec<String> = form.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let response = mcp_client::send(&url, request, form.join("&")).await?;
+    ensure!(response.status().is_success(), "{url} answers {}: {}", response.status(), response.body());
+    Ok(serde_json::from_str(response.body())?)
 }
 
 /// Returns what the answered calls cost by the usage that they report. Units: micro-USD.

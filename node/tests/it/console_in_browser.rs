@@ -39,6 +39,10 @@ async fn extended_an_empty_tenant_is_set_up_within_the_step_goals() {
 async fn extended_task_pages_have_the_effect_that_they_report() {
     let cluster = Cluster::start_at(16_200, &["--nodes", "1"], &[]).await;
     lift_all_quotas(&cluster).await;
-    run(&cluster, "console", &["sso", "drafts", "lists", "servers", "tools", "notify", "explain", "budget"])
-        .await;
+    run(
+        &cluster,
+        "console",
+        &["sso", "drafts", "lists", "servers", "tools", "notify", "explain", "budget", "runs"],
+    )
+    .await;
 }

@@ -37,6 +37,7 @@ mod catching_up;
 mod certificates;
 mod clocks;
 mod cluster;
+mod coding_agents;
 mod command_line;
 mod command_reports;
 mod console;

@@ -48,6 +48,7 @@ async fn extended_model_apis_with_a_scripted_provider() {
             "clients",
             "tools",
             "sessions",
+            "runs",
             "stale",
             "nodes",
         ],
@@ -58,4 +59,9 @@ async fn extended_model_apis_with_a_scripted_provider() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_a_pool_serves_fifty_agents_within_its_quotas() {
     scripts::run(&Cluster::start(46).await, "model_proxy", &["pool_load"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_runs_serve_concurrent_calls_at_depth_three() {
+    scripts::run(&Cluster::start_at(12_500, &[], &[]).await, "model_proxy", &["run_load"]).await;
 }

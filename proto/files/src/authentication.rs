@@ -17,7 +17,7 @@ pub(crate) const SESSION: [(&str, &str); 6] = [
 pub(crate) const MFA: [(&str, &str); 3] =
     [("required_for_roles", "mfa_roles"), ("providers", "mfa_methods"), ("backup_codes", "backup_codes")];
 
-const FIELDS: [&str; 9] = [
+const FIELDS: [&str; 10] = [
     "address",
     "providers",
     "session",
@@ -27,10 +27,11 @@ const FIELDS: [&str; 9] = [
     "logo",
     "own_keys_max",
     "own_key_lifetime",
+    "runs_disabled",
 ];
 
 pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
-    let Some([address, providers, session, mfa, colour, documents, logo, keys_max, key_lifetime]) =
+    let Some([address, providers, session, mfa, colour, documents, logo, keys_max, key_lifetime, no_runs]) =
         take(reader, node, FIELDS)
     else {
         return;
@@ -57,6 +58,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
         ("logo", logo),
         ("own_keys_max", keys_max),
         ("own_key_lifetime", key_lifetime),
+        ("runs_disabled", no_runs),
     ];
     fields.extend(same.into_iter().filter_map(|(name, node)| Some((name, node?))));
     if let Some(policy) = kind("login_policy").filter(|_| !fields.is_empty()) {

@@ -68,6 +68,7 @@ fn authentication() -> Value {
             "logo": {"type": "string"},
             "own_keys_max": {"type": "integer"},
             "own_key_lifetime": {"type": "string"},
+            "runs_disabled": {"type": "boolean"},
         },
         "additionalProperties": false,
     })

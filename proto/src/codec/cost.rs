@@ -32,8 +32,9 @@ messages! {
         agent_session, kind: enumeration, item, upstream: text, provider, model, model_answered,
         metering: optional_text, lines: message_list, discounts: message_list, held: usd, at_hold, estimated,
         delivered, composite, budget_models, month as month_ms: number, tags, key: optional_text,
+        runs: text_list,
     } + service: ServiceMode { tier as service_tier, speed, geography }
-    CostOwner <=> log::CostOwner { cost_center, team, key: optional_text }
+    CostOwner <=> log::CostOwner { cost_center, team, key: optional_text, runs: text_list }
     ModelReport <=> log::ModelReport { prompt: optional_message, unknown_fields }
     PromptSize <=> log::PromptSize { id: raw, tokens, cached_until as cached_until_ms: number }
     PricedLine <=> log::PricedLine {

@@ -111,6 +111,10 @@ codecs! {
     optional_money[] Option<i128> => Option<Bytes>,
         |value| value.map(parts::write_money),
         |what, wire| wire.map(|bytes| parts::money(what, &bytes)).transpose();
+    // The admin API's JSON needs amounts with presence.
+    present_money[] i128 => Option<Bytes>,
+        |value| Some(parts::write_money(*value)),
+        |what, wire| parts::money(what, &wire.unwrap_or_default());
     // Zero is omitted, so that values from before the field existed keep their bytes.
     money_or_zero[] i128 => Bytes,
         |value| if *value == 0 { Bytes::new() } else { parts::write_money(*value) },

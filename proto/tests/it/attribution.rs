@@ -14,7 +14,8 @@ use crate::random::Gen;
 #[test]
 fn owner_of_a_call_keeps_its_bytes() {
     let mut g = Gen::full();
-    let owner = Some(CostOwner { cost_center: "4711".into(), team: "search".into(), key: None }.into());
+    let owner =
+        Some(CostOwner { cost_center: "4711".into(), team: "search".into(), ..CostOwner::default() }.into());
     let cost = Some(Box::new(Cost { team: "search".into(), ..g.cost() }));
     let records = [
         Record::Admission(Box::new(Admission { owner, ..g.admission() })),
@@ -49,16 +50,21 @@ fn agent_session_of_a_call_keeps_its_bytes() {
 }
 
 #[test]
-fn key_and_prompt_size_of_a_call_keep_their_bytes() {
+fn key_runs_and_prompt_size_of_a_call_keep_their_bytes() {
+    assert_call_is_stored("record.key_and_prompt.v1.hex", Vec::new());
+    assert_call_is_stored("record.runs.v1.hex", vec![ApiKeyId::new("k2").unwrap()]);
+}
+
+fn assert_call_is_stored(file: &str, runs: Vec<ApiKeyId>) {
     let (mut g, key) = (Gen::full(), ApiKeyId::new("k1").ok());
-    let owner = Some(CostOwner { key: key.clone(), ..CostOwner::default() }.into());
-    let cost = Some(Box::new(Cost { key, ..g.cost() }));
+    let owner = Some(CostOwner { key: key.clone(), runs: runs.clone(), ..CostOwner::default() }.into());
+    let cost = Some(Box::new(Cost { key, runs, ..g.cost() }));
     let prompt = Some(PromptSize { id: PromptId([7; 16]), tokens: 150_000, cached_until: TimestampMs(9) });
     let model = Some(Box::new(ModelReport { prompt, unknown_fields: vec!["turbo".into()] }));
     let records = [
         Record::Admission(Box::new(Admission { owner, ..g.admission() })),
         Record::Completion(Completion { cost, model, ..g.completion() }),
     ];
-    let stored = golden("record.key_and_prompt.v1.hex", &encode_records(&records));
+    let stored = golden(file, &encode_records(&records));
     assert_eq!(decode_records(&stored).unwrap(), records);
 }

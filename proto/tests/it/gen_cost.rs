@@ -202,6 +202,7 @@ impl Gen {
             delivered: false,
             composite: false,
             budget_models: Vec::new(),
+            runs: Vec::new(),
             service: Default::default(),
             month: self.time(),
             tags: Tags::new(),

@@ -277,7 +277,7 @@ fn plain_records_keep_their_bytes() {
         "attribution" => vec![6],
         "closed_month" => vec![15],
         "credential" => vec![10, 11],
-        "login_policy" => vec![13],
+        "login_policy" => vec![13, 16],
         "model_alias" => vec![4],
         "provider" => vec![15, 37, 39],
         "schedule" => vec![22],

@@ -16,6 +16,7 @@ use crate::change::Change;
 use crate::data_event::{self, with_data};
 use crate::kinds::exposure;
 use crate::member::not_found;
+use crate::people::run;
 use crate::validate::{Check, ensure, invalid, list_of};
 use crate::{
     activity_event as event, approvals, cost, delivered_tokens, grant_usage, key_event, ledger, open_calls,
@@ -220,6 +221,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
                 approvals::use_up(change, admission);
                 grant_usage::record_call(change, admission);
             }
+            run::count_admission(change, admission);
             let event = event::admission(change, node, admission, standing);
             if !revoked_in_flight {
                 exposure::record(change, admission);
@@ -229,6 +231,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
         }
         Record::Completion(completion) => {
             let posted = ledger::charge(change, node, completion);
+            run::count_completion(change, completion);
             let over = cost::count_usage(change, completion);
             let event = event::completion(change, node, completion, &over);
             let event = with_data(event, completion.data.as_deref());
@@ -263,7 +266,10 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
         Record::Refusal(refusal) if refusal.kind == ItemKind::ApiKey => {
             key_event::refused(change, node, refusal)
         }
-        Record::Refusal(refusal) => event::refusal(change, node, refusal),
+        Record::Refusal(refusal) => {
+            run::count_refusal(change, refusal);
+            event::refusal(change, node, refusal)
+        }
         Record::SessionOpened(session) => event::session(change, node, session, true),
         Record::SessionClosed(session) => event::session(change, node, session, false),
         Record::Unauthenticated(failures) => event::unauthenticated(change, node, failures),
@@ -273,7 +279,10 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             event::audit_read(change, node, read)
         }
         Record::KeyUsed { key, at } => {
-            let Some(event) = record_key_use(change, node, key, *at) else { return silent };
+            // A login is not idle while one of its runs works.
+            let root = change.state.root_key(key).clone();
+            let resumed = (root != *key).then(|| record_key_use(change, node, &root, *at)).flatten();
+            let Some(event) = record_key_use(change, node, key, *at).or(resumed) else { return silent };
             event
         }
     };

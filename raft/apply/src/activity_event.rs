@@ -11,11 +11,11 @@ use only1mcp_domain::agent::AGENT_DETAIL;
 use only1mcp_domain::agent_session::{AGENT_SESSION_DETAIL, STORED_BYTES_MAX};
 use only1mcp_domain::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{NodeId, SYSTEM_TENANT, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, NodeId, SYSTEM_TENANT, TenantId};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{CallPart, SlotPart};
+use only1mcp_domain::model::{CallPart, RUN_CHAIN_DETAIL, SlotPart};
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::time::TimestampMs;
 
@@ -24,7 +24,7 @@ use crate::change::Change;
 use crate::describe::seal_mode;
 use crate::event_text::{EventText, bounded, decimal};
 use crate::kinds::exposure;
-use crate::people::run_as;
+use crate::people::{run, run_as};
 
 /// Whether a call is still authorized when its admission is applied.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -71,6 +71,7 @@ pub(super) fn admission<'a>(
     ]);
     details.extend(agent_detail(change, &admission.caller).map(owned));
     details.extend(agent_session_detail(change, &admission.caller).map(owned));
+    details.extend(run_detail(change, admission.caller.key.as_ref()).map(owned));
     let RulesMet { approvals, observed, provider_tools, .. } = &admission.rules;
     if !provider_tools.is_empty() {
         // Not truncated, so that long names cannot hide a tool.
@@ -359,6 +360,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
     details.extend(findings(&refusal.findings));
     details.extend(agent_detail(change, &refusal.caller));
     details.extend(agent_session_detail(change, &refusal.caller));
+    details.extend(run_detail(change, refusal.caller.key.as_ref()));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }
@@ -499,6 +501,10 @@ pub(super) fn detail(name: &str, value: impl Into<String>) -> (String, String) {
 pub(super) fn agent_detail(change: &Change<'_>, caller: &Caller) -> Option<(String, String)> {
     let agent = caller.agent.as_ref().filter(|_| change.state.records_agents())?;
     Some(detail(AGENT_DETAIL, agent.as_str()))
+}
+
+pub(super) fn run_detail(change: &Change<'_>, key: Option<&ApiKeyId>) -> Option<(String, String)> {
+    run::chain_of(change.state, key).map(|chain| detail(RUN_CHAIN_DETAIL, chain))
 }
 
 /// Whether events and cost records keep this session. Older members do not read the field.

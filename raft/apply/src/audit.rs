@@ -405,6 +405,11 @@ fn target_of(command: &Command) -> Target {
         of(ConfigurationChange, action, system, resource, id)
     };
     match command {
+        Command::Record(only1mcp_domain::command::RecordCommand::CreateApiKey(key))
+            if key.run().is_some() =>
+        {
+            of(LoginSuccess, "run.start", &key.tenant, "api_key", &key.id)
+        }
         Command::Record(command) => records::visit_command(command, TargetVisitor),
         // Each change has an event of its own.
         Command::Change(_) => cluster("records.change", "cluster", &"records"),

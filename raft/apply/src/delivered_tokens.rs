@@ -7,7 +7,9 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::tokens::{DELIVERED_ACTION, DeliveredTokens, ITEM_DETAIL_PREFIX};
 
 use crate::activity::check_item;
-use crate::activity_event::{agent_detail, agent_session_detail, amount, detail, event_by_caller};
+use crate::activity_event::{
+    agent_detail, agent_session_detail, amount, detail, event_by_caller, run_detail,
+};
 use crate::audit::cut;
 use crate::change::Change;
 use crate::validate::{Check, ensure, list_of};
@@ -40,6 +42,7 @@ pub(super) fn apply(
             .chain(project)
             .chain(agent_detail(change, caller))
             .chain(agent_session_detail(change, caller))
+            .chain(run_detail(change, caller.key.as_ref()))
             .chain(items)
             .collect(),
         ..event_by_caller(change, node, (caller, &settlement.tenant), settlement.observed_at)
@@ -49,6 +52,7 @@ pub(super) fn apply(
     if let Some(cost) = &mut marked.cost {
         cost.delivered = true;
     }
+    crate::people::run::count_completion(change, &marked);
     cost::record_call(change, node, &marked, &posted, sealed.index);
     ledger::report_postings(change, node, settlement, &posted);
     (sealed.index, sealed.hash)

@@ -42,7 +42,7 @@ pub(super) fn report_postings(
         let beyond = if every { posted.beyond.max(posted.overrun) } else { posted.overrun };
         // Nothing was held for an undeclared model, even if this call happened to cost less than its hold.
         let is_money_budget = || {
-            matches!(posted.account.limit, LimitId::Budget(_))
+            posted.account.limit.is_budget()
                 && only1mcp_domain::ledger::limit_of_account(change.state, &posted.account)
                     .is_some_and(|limit| limit.measure == Measure::Cost)
         };

@@ -81,7 +81,8 @@ fn key_covers(state: &State, caller: &Caller, item: &str, class: ItemClass) -> b
                 .tools
                 .iter()
                 .any(|glob| class.accepts_scope(glob) && Matching::of(state).allows(glob, item));
-        tool && in_scope(&key.projects, caller.project.as_ref())
+        tool && key.run().is_none_or(|run| run.allows(class, item))
+            && in_scope(&key.projects, caller.project.as_ref())
     })
 }
 

@@ -16,6 +16,12 @@ pub fn of_state(state: &State) -> Vec<Usage> {
     let mut all = of_cluster(state);
     all.extend(of_records(state));
     all.extend(state.tenants.values().flat_map(|record| of_tenant(state, &record.value)));
+    all.extend(
+        state
+            .tenants
+            .keys()
+            .map(|id| counted("runs", Some(id), state.runs_in(id), limits::RUNS_PER_TENANT_MAX)),
+    );
     all.extend(of_rate_quotas(state));
     all.extend(of_principals(state));
     all.extend(of_upstreams_and_alerts(state));
@@ -109,10 +115,16 @@ fn of_principals(state: &State) -> Vec<Usage> {
     highest.add_counts("grants_per_principal", limits::grants_per_principal_max(level), grants);
 
     // Logins count too, but the oldest ones make room for new ones, so a full set of them is normal.
-    let keys = state.api_keys.values().map(|record| &record.value);
-    let keys = keys.filter(|key| key.login.is_none() && !is_past(key.revoked_at) && counts(key.expires_at));
-    let keys = keys.map(|key| (&key.tenant, key.principal.as_str()));
-    highest.add_counts("keys_per_principal", limits::KEYS_PER_PRINCIPAL_MAX, keys);
+    for (bound, max, of_runs) in [
+        ("keys_per_principal", limits::KEYS_PER_PRINCIPAL_MAX, false),
+        ("runs_per_principal", limits::RUNS_PER_PRINCIPAL_MAX, true),
+    ] {
+        let keys =
+            state.api_keys.values().map(|record| &record.value).filter(|key| key.run().is_some() == of_runs);
+        let keys =
+            keys.filter(|key| key.login.is_none() && !is_past(key.revoked_at) && counts(key.expires_at));
+        highest.add_counts(bound, max, keys.map(|key| (&key.tenant, key.principal.as_str())));
+    }
 
     let approvals = state.plain.approvals.values().map(|record| &record.value);
     let approvals = approvals.map(|approval| (&approval.tenant, approval.principal.as_str()));

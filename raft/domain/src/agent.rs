@@ -83,7 +83,7 @@ impl fmt::Display for AgentId {
 impl ApiKey {
     /// The agent of every request with this key. Without one, each token may name its own.
     pub fn agent(&self) -> Option<&AgentId> {
-        self.login.as_ref()?.agent.as_ref()
+        self.login.as_ref().map_or_else(|| self.run()?.agent.as_ref(), |login| login.agent.as_ref())
     }
 }
 

@@ -16,6 +16,7 @@ mod privacy;
 mod raised;
 mod recording;
 mod reviews;
+mod runs;
 mod sql;
 
 pub use checkers::*;
@@ -33,6 +34,7 @@ pub use privacy::*;
 pub use raised::*;
 pub use recording::*;
 pub use reviews::*;
+pub use runs::*;
 pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.

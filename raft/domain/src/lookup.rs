@@ -34,10 +34,16 @@ pub struct Lookup {
     pub temporary_keys_by: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
     /// Links of users to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
-    /// Active logins and run-as keys, by expiry time.
+    /// Active logins, runs and run-as keys, by expiry time.
     pub keys_by_end: OrdSet<(TimestampMs, ApiKeyId)>,
     /// The run-as keys among them.
     pub run_as: OrdSet<ApiKeyId>,
+    /// Runs are not in `keys_of`, so they neither count nor are listed as keys.
+    pub runs_by_parent: OrdMap<ApiKeyId, OrdSet<ApiKeyId>>,
+    pub(crate) runs_of: OrdMap<(TenantId, PrincipalId), OrdSet<(TimestampMs, ApiKeyId)>>,
+    pub(crate) runs_in: OrdMap<TenantId, usize>,
+    /// By the time at which they have ended.
+    pub ended_runs: OrdSet<(TimestampMs, ApiKeyId)>,
     /// Credentials and SCIM users by the keyed hashes of their names.
     pub(crate) named: OrdSet<(TenantId, String, RecordId)>,
     /// (tenant, SCIM group, member).

@@ -67,10 +67,14 @@ pub enum Mutant {
     UnreachableLeaderStays,
     /// A voter is removed although the others have no majority without it.
     RemovalUnchecked,
+    /// A call counts against its own run only, and not against the run's ancestors.
+    RunEscapesBudget,
+    /// A run goes on when its parent ends.
+    RunOutlivesParent,
 }
 
 impl Mutant {
-    pub const ALL: [(Self, &'static str); 30] = [
+    pub const ALL: [(Self, &'static str); 32] = [
         (Self::NoVoteGate, "no-vote-gate"),
         (Self::TtlReclaim, "ttl-reclaim"),
         (Self::RefundAtRestart, "refund-at-restart"),
@@ -101,6 +105,8 @@ impl Mutant {
         (Self::LogTimeStops, "log-time-stops"),
         (Self::UnreachableLeaderStays, "unreachable-leader-stays"),
         (Self::RemovalUnchecked, "removal-unchecked"),
+        (Self::RunEscapesBudget, "run-escapes-budget"),
+        (Self::RunOutlivesParent, "run-outlives-parent"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {

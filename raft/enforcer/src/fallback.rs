@@ -20,6 +20,7 @@ impl NotAdmitted {
             | LimitId::GrantRequests(_)
             | LimitId::GrantCost(_) => true,
             LimitId::Budget(_)
+            | LimitId::Run(_)
             | LimitId::QuotaRequests
             | LimitId::QuotaTokens
             | LimitId::QuotaConcurrency

@@ -323,7 +323,7 @@ pub(crate) fn cost_bytes(cost: &Cost) -> usize {
         + cost.model.len()
         + cost.model_answered.len()
         + cost.agent_session.len()
-        + (7 + cost.budget_models.len()) * NAME_BYTES_MAX;
+        + (7 + cost.budget_models.len() + cost.runs.len()) * NAME_BYTES_MAX;
     (cost.lines.len() + cost.discounts.len() + 1) * LINE_BYTES + names + tags_bytes(&cost.tags)
 }
 

@@ -380,6 +380,7 @@ mod tests {
             delivered: false,
             composite: false,
             budget_models: Vec::new(),
+            runs: Vec::new(),
             service: Default::default(),
             month: TimestampMs(u64::MAX),
             agent: None,

@@ -8,7 +8,7 @@ use only1mcp_domain::activity::{ItemKind, Refusal, trail};
 use only1mcp_domain::decide::{Denial, Reason, split_item};
 use only1mcp_domain::ids::DecisionId;
 use only1mcp_domain::inspection::Finding;
-use only1mcp_domain::ledger::{AccountKey, limit_of_account};
+use only1mcp_domain::ledger::{AccountKey, LimitId, limit_of_account};
 use only1mcp_domain::limits::{
     EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_CONTENT, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE,
     FEATURE_LEVEL_PROTECTION,
@@ -78,7 +78,10 @@ impl Enforcer {
         let (mut refused, mut refusal) = self.describe_refusal(facts, kind, item, reason, denial.as_ref());
         refusal.limit.clone_from(&limit);
         refused.decision = self.write_durably(refusal).await;
-        if never_fits {
+        let is_of_run = limit.as_ref().is_some_and(|(account, _)| matches!(account.limit, LimitId::Run(_)));
+        if is_of_run && reason == Reason::BudgetExceeded {
+            refused.message = refused.message.replace(reason.ask(), "start a run with a higher budget");
+        } else if never_fits {
             refused.message =
                 refused.message.replace(reason.ask(), "send a smaller request, or ask for a higher limit");
         }

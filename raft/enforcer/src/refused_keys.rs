@@ -59,7 +59,9 @@ fn recognize(view: &View, presented: &str) -> Option<(TenantId, PrincipalId, Api
         let decoy = view.state.decoy_key(presented)?;
         return Some((decoy.tenant.clone(), decoy.actor()?, id, Reason::DecoyKey));
     };
-    let is_revoked = key.revoked_at.is_some_and(|at| at <= view.now())
+    // An agent that calls after the end of its run is no sign of a leak.
+    let is_revoked = key.run().is_none()
+        && key.revoked_at.is_some_and(|at| at <= view.now())
         && secret::verify(&view.state.cluster.as_ref()?.key_hash_key, secret, &key.mac);
     is_revoked.then(|| (key.tenant.clone(), key.principal.clone(), id, Reason::KeyRevoked))
 }

@@ -2,6 +2,7 @@
 // All markup comes from the server; nothing here builds HTML from data.
 
 const LIVE_ROWS_MAX = 500;
+const REFRESH_INTERVAL_MS = 3000;
 /** Follows each notice of progress that comes before a response's content. */
 const NOTICE_END = '<!--progress-->';
 
@@ -141,6 +142,20 @@ function follow(body) {
   };
 }
 
+/**
+ * Replaces the region with its current content, unless the person is using it. This does not keep the session alive.
+ * @param {HTMLElement} region
+ */
+async function refresh(region) {
+  const isInUse = () => region.querySelector('dialog[open], :focus') !== null;
+  if (!document.hidden && !isInUse()) {
+    const response = await fetch(location.href, { headers: { 'x-fragment': 'true' }, redirect: 'error' }).catch(() => null);
+    const current = response?.ok ? parse(await response.text()).querySelector('[data-refresh]') : null;
+    if (current && !isInUse()) region.replaceChildren(...Array.from(current.childNodes));
+  }
+  setTimeout(refresh, REFRESH_INTERVAL_MS, region);
+}
+
 /** @param {HTMLDialogElement} palette */
 function setUpSearch(palette) {
   const input = /** @type {HTMLInputElement} */ (palette.querySelector('[type=search]'));
@@ -270,3 +285,4 @@ all('[data-live]').forEach(follow);
 document.querySelector('.sidebar [aria-current]')?.scrollIntoView({ block: 'nearest' });
 const palette = dialog('palette');
 if (palette) setUpSearch(palette);
+all('[data-refresh]').forEach((region) => setTimeout(refresh, REFRESH_INTERVAL_MS, region));

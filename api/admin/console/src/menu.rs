@@ -100,7 +100,7 @@ pub(crate) static GROUPS: [(&str, &[Entry]); 8] = [
                 icons::LuHand,
                 "approval rules approvers rate limiting ratelimit throttle policy policies",
             ),
-            entry("keys", "API keys", icons::LuKeyRound, "tokens credentials revoke rotate"),
+            entry("keys", "API keys", icons::LuKeyRound, "tokens credentials revoke rotate runs"),
             entry("access", "Access explorer", icons::LuScanSearch, "explain why who can"),
         ],
     ),

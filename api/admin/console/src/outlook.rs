@@ -78,6 +78,7 @@ pub(crate) fn cell(outlook: &pb::Outlook) -> Markup {
 fn limit_name(limit: &Limit) -> String {
     match limit.limit.parse::<LimitId>() {
         Ok(LimitId::Budget(id)) => format!("Budget “{id}”"),
+        Ok(LimitId::Run(id)) => format!("The budget of run “{id}”"),
         Ok(LimitId::QuotaRequests) => "The request quota".to_owned(),
         Ok(LimitId::QuotaTokens) => "The token quota".to_owned(),
         Ok(LimitId::QuotaConcurrency) => "The quota of concurrent calls".to_owned(),

@@ -109,7 +109,7 @@ pub(crate) async fn get(
 ) -> Result<pb::GetApprovalResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(call, message.consistency).await?;
-    let visibility = Visibility::of(core, call, &view, &tenant)?;
+    let visibility = Visibility::of_named(core, call, &view, &tenant)?;
     let approval = visibility.find(&wire::id("id", &message.id)?)?;
     let (arguments, arguments_status) = match open_arguments(core, &visibility, approval) {
         Ok(arguments) => (arguments, "open".to_owned()),

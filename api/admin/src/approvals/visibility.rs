@@ -36,14 +36,33 @@ impl<'a> Visibility<'a> {
         view: &'a View,
         tenant: &'a TenantId,
     ) -> Result<Self, AdminError> {
-        let key = call.identity.key.as_ref().and_then(|id| Some(&view.state.api_keys.get(id)?.value));
-        let reads_all = core.may(call, view, tenant, &READS_ALL);
-        let mut visibility = Self { core, call, view, tenant, is_member: false, reads_all, key };
-        visibility.is_member = view.policy.may_ask(&visibility.request(), &[]).is_ok();
+        let visibility = Self::unchecked(core, call, view, tenant);
         if !visibility.is_member {
             core.authorize_need(call, view, tenant, &READS_ALL)?;
         }
         Ok(visibility)
+    }
+
+    /// Like [`Visibility::of`], for one approval whose id the caller has. A run may then wait for that of its call.
+    pub(super) fn of_named(
+        core: &'a Core,
+        call: &'a AdminCall,
+        view: &'a View,
+        tenant: &'a TenantId,
+    ) -> Result<Self, AdminError> {
+        let visibility = Self::unchecked(core, call, view, tenant);
+        if visibility.is_run() { Ok(visibility) } else { Self::of(core, call, view, tenant) }
+    }
+
+    fn unchecked(core: &'a Core, call: &'a AdminCall, view: &'a View, tenant: &'a TenantId) -> Self {
+        let key = call.identity.key.as_ref().and_then(|id| Some(&view.state.api_keys.get(id)?.value));
+        let reads_all = core.may(call, view, tenant, &READS_ALL);
+        let visibility = Self { core, call, view, tenant, is_member: false, reads_all, key };
+        Self { is_member: view.policy.may_ask(&visibility.request(), &[]).is_ok(), ..visibility }
+    }
+
+    fn is_run(&self) -> bool {
+        self.key.is_some_and(|key| key.run().is_some() && key.tenant == *self.tenant)
     }
 
     fn request(&self) -> Request<'_> {
@@ -91,6 +110,7 @@ impl<'a> Visibility<'a> {
         approval.ends_at > self.view.now
             && (self.reads_all
                 || self.has_asked(approval)
+                || (self.is_run() && approval.principal == self.call.identity.principal)
                 || self.is_relay(approval)
                 || self.may_approve(approval).is_ok())
     }

@@ -106,6 +106,7 @@ impl RowFilter {
             "impersonator" => (Field::Impersonator, None),
             "session_id" => (Field::Session, None),
             "details.agent_session" => (Field::AgentSession, None),
+            "details.run_chain" => (Field::RunChain, None),
             "actor" => (Field::Actor, Some(any(may_match_node))),
             "item" => (Field::Item, Some(any(may_match_call_id))),
             "resource_kind" => (Field::RequestType, Some(holds(&patterns, "call"))),

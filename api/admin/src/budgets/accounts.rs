@@ -144,7 +144,9 @@ fn earlier_usage(view: &View, key: &AccountKey, account: &Account) -> Option<&'s
 fn former_measure(key: &AccountKey, account: &Account) -> Option<Measure> {
     match key.limit {
         LimitId::Budget(_) => account.measure,
-        LimitId::TenantCost | LimitId::RoleCost(_) | LimitId::GrantCost(_) => Some(Measure::Cost),
+        LimitId::TenantCost | LimitId::RoleCost(_) | LimitId::GrantCost(_) | LimitId::Run(_) => {
+            Some(Measure::Cost)
+        }
         LimitId::QuotaTokens => Some(Measure::Tokens),
         LimitId::QuotaRequests
         | LimitId::QuotaConcurrency

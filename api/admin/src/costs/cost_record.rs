@@ -63,6 +63,7 @@ fn to_wire(core: &Core, posting: Posting<'_>, amount: PicoUsd) -> Result<pb::Cos
     message.agent = cost.agent.as_ref().map(ToString::to_string).unwrap_or_default();
     message.agent_session = session_key(&record.tenant, cost);
     session::reveal(core, &record.tenant, &mut message.agent_session);
+    message.run_chain = only1mcp_domain::model::run_chain(&cost.runs);
     message.service_tier.clone_from(&cost.service.tier);
     message.speed.clone_from(&cost.service.speed);
     message.geography.clone_from(&cost.service.geography);

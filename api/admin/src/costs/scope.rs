@@ -133,6 +133,8 @@ pub(super) fn dimension(by: i32, tag: &str) -> Result<Option<Dimension<'_>>, Adm
         By::RequestType => Dimension::Attribute(Attribute::RequestType),
         By::Agent => Dimension::Attribute(Attribute::Agent),
         By::Session => Dimension::Attribute(Attribute::Session),
+        By::Run => Dimension::Attribute(Attribute::Run),
+        By::RunChain => Dimension::Attribute(Attribute::RunChain),
         By::Team => Dimension::Attribute(Attribute::Team),
     }))
 }

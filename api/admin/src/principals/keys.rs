@@ -217,6 +217,7 @@ pub(crate) async fn list(
     {
         filters.push(&narrowed);
     }
+    filters.extend(message.runs.then_some("runs"));
     let words = secret::without_secret(&message.search);
     let (search, order) = (Search::parse(words)?, OrderBy::parse(&message.order_by, &KeyOrder::ALL)?);
     if order.is_some() || !search.is_empty() {
@@ -227,6 +228,7 @@ pub(crate) async fn list(
     let matches = |record: &Versioned<ApiKey>| {
         let key = &record.value;
         key.tenant == tenant
+            && (key.run().is_some() == message.runs || !key_id.is_empty())
             && (message.principal.is_empty() || key.principal.as_str() == message.principal)
             && (message.expires_before_ms == 0
                 || key.expires_at.is_some_and(|at| at.0 < message.expires_before_ms))
@@ -234,7 +236,8 @@ pub(crate) async fn list(
             && (message.statuses.is_empty() || message.statuses.iter().any(|name| name == status(key, now)))
             && is_found(core, &list.view, key, &search)
     };
-    let keys = candidates(&list.view.state, &tenant, &message.principal, key_id);
+    let keys =
+        candidates(&list.view.state, &tenant, if message.runs { "" } else { &message.principal }, key_id);
     let (rows, next_page_token, total) = if let Some(order) = order {
         let all: Vec<&Versioned<ApiKey>> = keys.values().collect();
         let found = scan(all, |record| {
@@ -284,9 +287,11 @@ fn candidates(
 }
 
 pub(crate) fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
-    // The cluster itself revokes logins and run-as keys that have expired.
-    let ran_out =
-        |at| (key.login.is_some() || key.run_as.is_some()) && key.expires_at.is_some_and(|end| end <= at);
+    // The cluster itself revokes logins, runs and run-as keys that have expired.
+    let ran_out = |at| {
+        (key.login.is_some() || key.run_as.is_some() || key.run().is_some())
+            && key.expires_at.is_some_and(|end| end <= at)
+    };
     match key.revoked_at {
         Some(at) if ran_out(at) => "expired",
         Some(at) if at <= now => "revoked",

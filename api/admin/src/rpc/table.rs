@@ -147,7 +147,7 @@ services! {
     Approvals in approvals_methods {
         // Rules and offers define who is authorized (`approvals/visibility.rs`).
         unary LIST_APPROVALS: Member => approvals::read::list;
-        unary GET_APPROVAL: Member => approvals::read::get;
+        unary GET_APPROVAL: Authenticated => approvals::read::get;
         unary DECIDE_APPROVAL: Member => approvals::decide::decide, write(DecideApprovalRequest);
         unary END_APPROVAL: Member => approvals::decide::end, write(EndApprovalRequest);
         unary LIST_OFFERS: Member => approvals::ask::offers;

@@ -31,10 +31,15 @@ pub(crate) async fn list(
     let Identity { tenant, principal, .. } = &call.identity;
     let view = core.read(call, message.consistency, tenant).await?;
     let only = scoped_key(call, &view);
-    let mut keys: Vec<_> =
-        view.state.lookup.keys_of(tenant, principal).filter_map(|id| view.state.api_keys.get(id)).collect();
+    let ids: Vec<ApiKeyId> = match message.runs {
+        true => view.state.runs_of(tenant, principal).into_iter().map(|(_, id)| id).collect(),
+        false => view.state.lookup.keys_of(tenant, principal).cloned().collect(),
+    };
+    let mut keys: Vec<_> = ids.iter().filter_map(|id| view.state.api_keys.get(id)).collect();
     let is_seen = |key: &ApiKey, only: &ApiKeyId| {
-        key.id == *only || (key.self_service.is_some() && key.made_with().any(|id| id == only))
+        key.id == *only
+            || key.run().is_some_and(|run| run.ancestors.contains(only))
+            || (key.self_service.is_some() && key.made_with().any(|id| id == only))
     };
     keys.retain(|record| only.is_none_or(|only| is_seen(&record.value, only)));
     keys.sort_by_key(|record| Reverse(record.value.created_at));

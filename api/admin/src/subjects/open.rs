@@ -36,9 +36,10 @@ impl Context {
     }
 }
 
-/// Returns a key with its label and the reason of its impersonation decrypted.
-pub(crate) fn open_key(core: &Core, state: &State, key: &ApiKey) -> ApiKey {
-    let mut key = key.clone();
+/// Returns a key with its label and the reason of its impersonation decrypted, and a run with its descendants' usage.
+pub(crate) fn open_key(core: &Core, state: &State, stored: &ApiKey) -> ApiKey {
+    let mut key = stored.clone();
+    key.run_mut().into_iter().for_each(|run| run.usage = state.run_usage(stored));
     if key.login.is_none() {
         key.label = core.ports.personal.reveal(state, &key.tenant, &key.label);
     }

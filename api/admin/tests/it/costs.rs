@@ -70,6 +70,7 @@ pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> 
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: Vec::new(),
         service: Default::default(),
         month: TimestampMs(START),
         agent: None,

@@ -143,6 +143,7 @@ pub fn cost(record: &pb::CostRecord) -> Value {
         "team": record.team,
         "agent": record.agent,
         "agent_session": record.agent_session,
+        "run_chain": record.run_chain,
         "tags": record.tags,
         "usage": usage,
         "cost_usd": record.cost,

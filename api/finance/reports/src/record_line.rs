@@ -56,6 +56,7 @@ struct Record<'a> {
     geography: &'a str,
     call_time: String,
     correction: &'a str,
+    run_chain: &'a str,
 }
 
 #[derive(Serialize)]
@@ -144,6 +145,7 @@ impl<'a> Record<'a> {
             basis: &record.basis,
             agent: &call.agent,
             agent_session: &call.agent_session,
+            run_chain: &call.run_chain,
             service_tier: &call.service_tier,
             speed: &call.speed,
             geography: &call.geography,
@@ -156,7 +158,7 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 33] {
+    fn columns(&self) -> [(&'static str, &str); 34] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -191,6 +193,7 @@ impl<'a> Record<'a> {
             ("geography", self.geography),
             ("call_time", &self.call_time),
             ("correction", self.correction),
+            ("run_chain", self.run_chain),
         ]
     }
 }
@@ -274,6 +277,7 @@ mod tests {
             service_tier: text("flex"),
             speed: text("fast"),
             geography: text("us"),
+            run_chain: text("r1/r2"),
         }
     }
 
@@ -289,7 +293,7 @@ mod tests {
         write_csv(&mut out, &correction).unwrap();
         let expected = concat!(
             ",correction,,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,demo,maker,big,,,,,,-4,no,,,",
-            "'+search,,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.000Z,\n",
+            "'+search,,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.000Z,,r1/r2\n",
         );
         let line = String::from_utf8(out).unwrap();
         assert!(line.ends_with(expected), "{line}");
@@ -312,12 +316,12 @@ mod tests {
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
             r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search","basis":"hold","agent":"bot","#,
             r#""agent_session":"ann/s1","service_tier":"flex","speed":"fast","geography":"us","#,
-            r#""call_time":"1970-01-01T00:00:00.001Z","correction":""}"#,
+            r#""call_time":"1970-01-01T00:00:00.001Z","correction":"","run_chain":"r1/r2"}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
             "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team,basis,agent,",
-            "agent_session,model_answered,service_tier,speed,geography,call_time,correction\n",
+            "agent_session,model_answered,service_tier,speed,geography,call_time,correction,run_chain\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.001Z,\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search,hold,bot,ann/s1,big-2,flex,fast,us,1970-01-01T00:00:00.001Z,,r1/r2\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

@@ -27,20 +27,7 @@ impl Logins {
         token: &Token<'_>,
         source: Option<IpAddr>,
     ) -> Result<(PrincipalId, ApiKeyId, Option<AgentId>), TokenError> {
-        let (state, now) = self.foreign.port.state();
-        let trusted: Vec<&Provider> =
-            state.login_providers(tenant).filter(|one| one.protocol() == Protocol::Tokens).collect();
-        let mut nearest = TokenError::Untrusted;
-        for provider in trusted {
-            match self.foreign.tokens.bearer(provider, token, now).await {
-                Ok((person, agent)) => {
-                    let (principal, key) = self.foreign.log_in_with_bearer(provider, &person, source).await?;
-                    return Ok((principal, key, agent));
-                }
-                Err(why) => nearest = nearest.max(why),
-            }
-        }
-        Err(nearest)
+        self.foreign.find_login(tenant, token, source).await
     }
 }
 
@@ -61,6 +48,29 @@ impl ForeignTokens {
             tokens: shared.tokens.clone(),
             store: store.clone(),
         })
+    }
+
+    /// See [`Logins::by_foreign_token`].
+    pub(crate) async fn find_login(
+        &self,
+        tenant: &TenantId,
+        token: &Token<'_>,
+        source: Option<IpAddr>,
+    ) -> Result<(PrincipalId, ApiKeyId, Option<AgentId>), TokenError> {
+        let (state, now) = self.port.state();
+        let trusted: Vec<&Provider> =
+            state.login_providers(tenant).filter(|one| one.protocol() == Protocol::Tokens).collect();
+        let mut nearest = TokenError::Untrusted;
+        for provider in trusted {
+            match self.tokens.bearer(provider, token, now).await {
+                Ok((person, agent)) => {
+                    let (principal, key) = self.log_in_with_bearer(provider, &person, source).await?;
+                    return Ok((principal, key, agent));
+                }
+                Err(why) => nearest = nearest.max(why),
+            }
+        }
+        Err(nearest)
     }
 
     async fn log_in_with_bearer(

@@ -81,6 +81,11 @@ impl HttpRequest {
         self.parameters.get(name).and_then(Option::as_deref).unwrap_or_default()
     }
 
+    /// Returns the name of a parameter that has conflicting values.
+    pub(crate) fn conflict(&self) -> Option<&str> {
+        self.parameters.iter().find(|(_, value)| value.is_none()).map(|(name, _)| name.as_str())
+    }
+
     /// Returns the id and the secret of HTTP Basic, which are encoded like a form. Source: RFC 6749, 2.3.1.
     fn basic(&self) -> Option<[String; 2]> {
         let value = self.headers.get(AUTHORIZATION)?.to_str().ok()?;

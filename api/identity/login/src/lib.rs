@@ -40,6 +40,8 @@ mod port;
 mod provider_session;
 mod register;
 mod routes;
+mod run;
+mod run_scope;
 mod scim;
 mod site;
 mod store;

@@ -64,8 +64,8 @@ impl Logins {
         let shared = Shared { port, ways, providers, own, tokens };
         let store = LoginStore::new(&shared);
         let upstream_tokens = UpstreamTokens::new(&shared, &store);
-        let token_issuer = TokenIssuer::new(&shared, &store);
         let foreign = ForeignTokens::new(&shared, &store);
+        let token_issuer = TokenIssuer::new(&shared, &store, &foreign);
         let flow = BrowserFlow::new(&shared, &store, &upstream_tokens);
         Self { store, flow, token_issuer, foreign, upstream_tokens }
     }
@@ -74,6 +74,11 @@ impl Logins {
     pub fn with_console(self, site: ConsoleSite) -> Self {
         self.flow.console.get_or_init(|| site);
         self
+    }
+
+    /// Waits briefly for a key that another node may have just committed.
+    pub async fn wait_for_key(&self, presented: &str) {
+        self.store.wait_for_key(presented).await;
     }
 
     pub fn console(&self) -> ConsoleLogins {

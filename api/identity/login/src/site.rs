@@ -21,6 +21,7 @@ use crate::branding::display_name;
 use crate::cipher::Cipher;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
+use crate::run::TOKEN_EXCHANGE_GRANT;
 use crate::store::LoginStore;
 
 /// The tenant of a request, and the state at the time of its arrival.
@@ -160,7 +161,7 @@ pub(crate) async fn metadata(
         "jwks_uri": at("jwks.json"),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
-        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", JWT_BEARER_GRANT],
+        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", JWT_BEARER_GRANT, TOKEN_EXCHANGE_GRANT],
         "authorization_grant_profiles_supported": ["urn:ietf:params:oauth:grant-profile:id-jag"],
         "scopes_supported": ["offline_access"],
         "code_challenge_methods_supported": ["S256"],

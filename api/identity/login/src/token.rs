@@ -21,12 +21,14 @@ use crate::answer::{Answer, json_text, later, ok, refuse};
 use crate::auth_request::{registered_agent, short};
 use crate::cipher::Purpose;
 use crate::complete_login::named;
+use crate::foreign::ForeignTokens;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
 use crate::people;
 use crate::port::{LoginPort, ProposalError};
 use crate::provider_session::ProviderSession;
 use crate::routes::Shared;
+use crate::run::TOKEN_EXCHANGE_GRANT;
 use crate::site::Site;
 use crate::store::LoginStore;
 
@@ -94,6 +96,10 @@ pub(crate) async fn token(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
+    // Runs need no login provider.
+    if request.get("grant_type") == TOKEN_EXCHANGE_GRANT {
+        return Box::pin(token_issuer.start_run(&tenant, &request)).await;
+    }
     let site = token_issuer.store.site(&tenant, &request)?;
     let used = match request.get("grant_type") {
         "authorization_code" => from_code(&site, &request)?,
@@ -106,7 +112,7 @@ pub(crate) async fn token(
         _ => {
             return Err(refuse(
                 "unsupported_grant_type",
-                "use a code, a refresh token or client credentials",
+                "use a code, a refresh token, client credentials or a token exchange",
             ));
         }
     };
@@ -140,16 +146,18 @@ pub(crate) struct TokenIssuer {
     pub(crate) own: Arc<OwnTokens>,
     pub(crate) tokens: Arc<Tokens>,
     pub(crate) store: Arc<LoginStore>,
+    pub(crate) foreign: Arc<ForeignTokens>,
 }
 
 impl TokenIssuer {
-    pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
+    pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>, foreign: &Arc<ForeignTokens>) -> Arc<Self> {
         Arc::new(Self {
             port: shared.port.clone(),
             providers: shared.providers.clone(),
             own: shared.own.clone(),
             tokens: shared.tokens.clone(),
             store: store.clone(),
+            foreign: foreign.clone(),
         })
     }
 
@@ -162,7 +170,11 @@ impl TokenIssuer {
         // The login ended if the token was an old one, or the provider refused.
         let site = self.store.site(tenant, request)?;
         let (key, _) = site.login(&used.key).ok_or_else(|| RenewalError::Ended.answer())?;
-        self.issue_tokens(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
+        // A login for administration can ask for a token that only calls tools and models. Source: RFC 8707, 2.2.
+        let is_narrowed = used.resource.ends_with(ADMINISTRATION) && !request.get("resource").is_empty();
+        let narrowed = site.resource(request.get("resource")).filter(|_| is_narrowed);
+        let resource = narrowed.unwrap_or_else(|| used.resource.clone());
+        self.issue_tokens(&site, key, resource, Refresh { renewals: used.renewals + 1, index, ..used })
     }
 
     /// Rechecks the person at the provider, and commits the renewal that follows `renewals` others. Returns its log index.
@@ -266,10 +278,16 @@ impl TokenIssuer {
         access.map(|access| (access, left / 1_000)).ok_or_else(|| later("no token can be signed"))
     }
 
-    fn issue_tokens(&self, site: &Site, key: &ApiKey, next: Refresh) -> Result<Answer, Answer> {
+    fn issue_tokens(
+        &self,
+        site: &Site,
+        key: &ApiKey,
+        resource: String,
+        next: Refresh,
+    ) -> Result<Answer, Answer> {
         // A login from before feature level 31 has no agent of its own.
         let agent = Some(registered_agent(&next.client_id));
-        let (access, seconds) = self.sign(site, key, next.resource.clone(), next.index, agent)?;
+        let (access, seconds) = self.sign(site, key, resource, next.index, agent)?;
         let refresh = site.cipher.seal(Purpose::Refresh, &next);
         let refresh = refresh.ok_or_else(|| later("the random number generator failed"))?;
         let response = json!({
@@ -315,12 +333,15 @@ impl TokenIssuer {
     }
 }
 
-/// Revokes a token, which ends its login. Source: RFC 7009.
+/// Revokes a token, which ends its login or run. Source: RFC 7009.
 pub(crate) async fn revoke(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
+    if only1mcp_domain::secret::parse_key(request.get("token")).is_some() {
+        return Box::pin(token_issuer.end_run(&tenant, &request)).await;
+    }
     let site = token_issuer.store.site(&tenant, &request)?;
     let given: Option<Refresh> = site.cipher.open(Purpose::Refresh, request.get("token"));
     let access =

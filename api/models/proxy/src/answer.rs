@@ -200,7 +200,7 @@ impl Attempt<'_> {
             is_late_error.then(|| StatusCode::from_u16(late_error_status(&body)?).ok()).flatten();
         let meant = late_status.unwrap_or(status);
         if is_error {
-            self.record_error_status(meant, &headers, &body);
+            self.record_error_status(status, meant, &headers, &body);
         } else {
             self.record_answer();
         }
@@ -302,14 +302,15 @@ impl<E: Into<Refusal>> From<Failure<E>> for Interruption {
 }
 
 fn fallback_after_answer(status: StatusCode, body: &[u8]) -> Fallback {
+    let has_code = |code: &str| String::from_utf8_lossy(body).contains(&format!("\"{code}\""));
     match status.as_u16() {
+        // The account has no credit left, which no retry changes.
+        429 if has_code("insufficient_quota") => Fallback::Unsuitable,
         408 | 424 | 429 | 500.. => Fallback::Unavailable,
         402..=404 => Fallback::Unsuitable,
         400 if blames_account(body) => Fallback::Unsuitable,
         // Encrypted reasoning works only where it was issued, which may have been a fallback.
-        400 if String::from_utf8_lossy(body).contains("\"invalid_encrypted_content\"") => {
-            Fallback::Unsuitable
-        }
+        400 if has_code("invalid_encrypted_content") => Fallback::Unsuitable,
         _ => Fallback::Never,
     }
 }

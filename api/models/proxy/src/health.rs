@@ -50,8 +50,15 @@ impl Attempt<'_> {
         }
     }
 
-    pub(crate) fn record_error_status(&self, status: StatusCode, headers: &HeaderMap, body: &[u8]) {
-        let kind = match status.as_u16() {
+    /// `meant` is the status that an error under a successful `status` stands for.
+    pub(crate) fn record_error_status(
+        &self,
+        status: StatusCode,
+        meant: StatusCode,
+        headers: &HeaderMap,
+        body: &[u8],
+    ) {
+        let kind = match meant.as_u16() {
             429 => ModelFailure::RateLimited,
             404 if self.conversation.previous.is_some() => return,
             402..=404 | 408 | 424 | 500.. => ModelFailure::Error,
@@ -59,7 +66,8 @@ impl Attempt<'_> {
             _ => return,
         };
         let pause = requested_pause(headers, self.exchange.service.gateway.cluster().now_ms());
-        self.record(kind, format!("answered HTTP {}", status.as_u16()), pause);
+        let late = if status.is_success() { " with an error" } else { "" };
+        self.record(kind, format!("answered HTTP {}{late}", status.as_u16()), pause);
     }
 
     pub(crate) fn record_interruption(&self, why: &Interruption) {

@@ -229,7 +229,7 @@ impl Relay<'_> {
         let kind = self.reader.event(&event);
         if kind == EventKind::Error {
             if let Some(status) = late_error_status(&event.data()).and_then(|status| status.try_into().ok()) {
-                self.attempt.record_error_status(status, &HeaderMap::new(), &[]);
+                self.attempt.record_error_status(http::StatusCode::OK, status, &HeaderMap::new(), &[]);
             }
         } else if !had_output && (self.reader.has_output() || kind == EventKind::Last) {
             self.attempt.record_answer();

@@ -35,7 +35,8 @@ pub fn model_list(dialect: Dialect, models: &[ListedModel<'_>]) -> Bytes {
     let data: Vec<_> = models.iter().map(|model| entry(dialect, *model)).collect();
     let [first, last] = [models.first(), models.last()].map(|model| model.map(|model| model.id));
     let list = match dialect {
-        Dialect::OpenAi => json!({"object": "list", "data": data}),
+        // Codex adds `models` to its own catalog, and reports an error without it.
+        Dialect::OpenAi => json!({"object": "list", "data": data, "models": []}),
         Dialect::Anthropic => json!({"data": data, "has_more": false, "first_id": first, "last_id": last}),
     };
     list.to_string().into()

@@ -3,6 +3,7 @@
 use clap::{ArgGroup, Args};
 use only1mcp_client::audit::{Event, Story};
 use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
+use only1mcp_domain::model::RUN_CHAIN_DETAIL;
 use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin::AuditFilter;
 use only1mcp_text::period::TimeRange;
@@ -80,12 +81,14 @@ pub(crate) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()
         ("OUTCOME", "outcome"),
         ("REASON", "reason"),
     ];
-    if story.events.values().any(|(_, event)| !event.detail(AGENT_SESSION_DETAIL).is_empty()) {
-        columns.push(("SESSION", AGENT_SESSION_DETAIL));
-    }
+    let is_used =
+        |(_, name): &(&str, &str)| story.events.values().any(|(_, event)| !event.detail(name).is_empty());
+    columns.extend(OPTIONAL_COLUMNS.into_iter().filter(is_used));
     let rows = story.events.values().map(|(part, event)| row(part, event)).collect::<anyhow::Result<_>>()?;
     session.list_with_names(&story.tenant, &columns, rows).await
 }
+
+const OPTIONAL_COLUMNS: [(&str, &str); 2] = [("SESSION", AGENT_SESSION_DETAIL), ("RUN", RUN_CHAIN_DETAIL)];
 
 fn row(part: &str, event: &Event) -> anyhow::Result<Value> {
     let mut row = to_json(&event.record)?;
@@ -94,8 +97,9 @@ fn row(part: &str, event: &Event) -> anyhow::Result<Value> {
         Some(visible(event.detail("why"))).filter(|why| !why.is_empty() && event.content.reason.is_empty());
     if let Some(fields) = row.as_object_mut() {
         fields.insert("part".to_owned(), part.into());
-        let id = event.content.detail(AGENT_SESSION_DETAIL);
-        fields.extend(id.map(|id| (AGENT_SESSION_DETAIL.to_owned(), id.into())));
+        for (_, name) in OPTIONAL_COLUMNS {
+            fields.extend(event.content.detail(name).map(|value| (name.to_owned(), value.into())));
+        }
         fields.extend(why.map(|why| ("reason".to_owned(), why.into())));
     }
     Ok(row)

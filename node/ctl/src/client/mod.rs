@@ -1,6 +1,7 @@
 //! The client of the admin API: connection, failover between nodes, and writes.
 
 mod failover;
+pub(crate) mod gateway;
 pub(crate) mod long_operation;
 pub(crate) mod outbound;
 mod progress;

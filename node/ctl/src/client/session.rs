@@ -193,12 +193,19 @@ impl Connection {
         if named.is_empty() { vec![ENDPOINT.to_owned()] } else { named }
     }
 
+    pub(crate) fn has_key(&self) -> bool {
+        self.key_file.is_some() || self.key.as_ref().is_some_and(|key| !key.trim().is_empty())
+    }
+
+    pub(crate) fn given_key(&self) -> anyhow::Result<Option<String>> {
+        let given = self.key.as_deref().map(str::trim).filter(|key| !key.is_empty()).map(str::to_owned);
+        Ok(self.key_file.as_deref().map(read_key).transpose()?.or(given))
+    }
+
     async fn bearer(&self) -> anyhow::Result<Option<MetadataValue<Ascii>>> {
-        let given = self.key.as_ref().filter(|key| !key.trim().is_empty());
-        let key = match (given, &self.key_file) {
-            (_, Some(file)) => read_key(file)?,
-            (Some(key), None) => key.clone(),
-            (None, None) => match crate::identity::login::token(self).await {
+        let key = match self.given_key()? {
+            Some(key) => key,
+            None => match crate::identity::login::token(self).await {
                 Ok(Some(token)) if self.cert.is_none() => token,
                 Ok(_) => return Ok(None),
                 Err(_) if self.cert.is_some() => return Ok(None),

@@ -46,7 +46,7 @@ impl Policy {
             "lint" | "rehearse" | "test" => Self::Announce,
             "approve" | "ask" | "break-glass" | "call" | "configure" | "create" | "create-key" | "edit"
             | "enable" | "hold" | "import" | "invite" | "keep" | "open" | "recall" | "reconcile"
-            | "refuse" | "run" | "run-as" | "set" | "start" | "sync" | "tool-enable" | "unlock"
+            | "refuse" | "run" | "run-as" | "set" | "start" | "stop" | "sync" | "tool-enable" | "unlock"
             | "update" => Self::Announce,
             _ => Self::Refuse,
         }

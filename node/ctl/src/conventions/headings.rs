@@ -3,7 +3,7 @@
 use clap::Command;
 
 const HEADINGS: [(&str, &[&str]); 9] = [
-    ("Getting started", &["login", "logout", "whoami", "connect", "tools", "call"]),
+    ("Getting started", &["login", "logout", "whoami", "connect", "token", "run", "runs", "tools", "call"]),
     ("Records of any kind", &["apply", "diff", "get", "edit", "delete", "export", "import", "schema"]),
     (
         "Tenants, identities, MCP servers and models",

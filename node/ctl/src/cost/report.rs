@@ -47,7 +47,7 @@ posted, when its call ended. A period that is not over, or in which a node may s
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
     /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, kind, day,
-    /// month, request-type, agent, session, basis, or tag:KEY. Separate several with commas.
+    /// month, request-type, agent, session, run, run-chain, basis, or tag:KEY. Separate several with commas.
     #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension, value_delimiter = ',')]
     by: Vec<Dim>,
     #[command(flatten)]

@@ -87,6 +87,7 @@ pub(super) async fn show(session: &Session, key: &KeyArgs) -> anyhow::Result<()>
         Err(status) => return Err(status.into()),
     };
     let Some(found) = found else {
+        reject_run(session, key).await?;
         anyhow::bail!(
             "no key or login {id} is exposed (NOT_FOUND)\n  hint: `ctl flow list` shows those that are; `--tenant` searches \
              another tenant"
@@ -101,9 +102,24 @@ pub(super) async fn show(session: &Session, key: &KeyArgs) -> anyhow::Result<()>
 }
 
 pub(super) async fn clear(session: &Session, key: &KeyArgs, write: WriteArgs) -> anyhow::Result<()> {
+    reject_run(session, key).await?;
     let id = without_secret(&key.id);
     let request =
         pb::DeleteRecordRequest { options: write.options(), name: record_name(KIND, &key.tenant, id) };
     let result = session.send(request).await?.result;
     session.report_write(&format!("the exposure of key {id} is cleared"), result, json!({"key_id": id}))
+}
+
+/// A run has no exposure of its own. A caller who may not list keys is not told.
+async fn reject_run(session: &Session, key: &KeyArgs) -> anyhow::Result<()> {
+    let id = without_secret(&key.id);
+    let request =
+        pb::ListKeysRequest { tenant: key.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
+    let found = only1mcp_client::runs::tree(session.list_all(request).await.unwrap_or_default());
+    match found.first().and_then(|row| row.run.ancestors.first()) {
+        Some(root) => {
+            anyhow::bail!("{id} is a run, which shares the exposure of its login or key: give {root} instead")
+        }
+        None => Ok(()),
+    }
 }

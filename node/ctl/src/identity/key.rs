@@ -96,7 +96,7 @@ pub(crate) enum Command {
 
 /// Takes the id out of a whole key, so that its secret is neither sent nor printed. It never fails, because clap would
 /// repeat the value.
-fn key_id(text: &str) -> Result<String, std::convert::Infallible> {
+pub(crate) fn key_id(text: &str) -> Result<String, std::convert::Infallible> {
     Ok(only1mcp_domain::secret::without_secret(text).to_owned())
 }
 
@@ -301,7 +301,7 @@ async fn list(
     statuses: &[String],
 ) -> anyhow::Result<()> {
     let keys = if principal.is_empty() && sees_only_own_keys(session, &tenant).await {
-        let request = pb::ListOwnKeysRequest { consistency: session.consistency() };
+        let request = pb::ListOwnKeysRequest { consistency: session.consistency(), runs: false };
         session.call(request).await?.records
     } else {
         all(session, &tenant, &principal).await?
@@ -326,7 +326,7 @@ async fn list(
     session.list_with_names(&tenant, &columns, records).await
 }
 
-async fn sees_only_own_keys(session: &Session, tenant: &str) -> bool {
+pub(crate) async fn sees_only_own_keys(session: &Session, tenant: &str) -> bool {
     let caller = session.call_once(pb::WhoAmIRequest::default()).await;
     let caller = caller.ok();
     let methods = caller

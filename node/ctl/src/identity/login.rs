@@ -1,35 +1,30 @@
-//! `ctl login` and `ctl logout`: administers in the name of a person who logs in at its company's provider. The tokens
-//! stay in a file that this person alone can read.
-
-use std::path::{Path, PathBuf};
+//! `ctl login`, `ctl logout` and `ctl token`: acts in the name of a person who logs in at their company's provider.
 
 use anyhow::{Context as _, bail, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::Args;
-use http::header::CONTENT_TYPE;
-use http::{Method, Request, Response, StatusCode};
-use http_body_util::Full;
-use only1mcp_outbound::oauth::{TokenClient, TokenError, TokenErrorKind, Tokens};
-use only1mcp_outbound::{Connector, Outbound};
-use only1mcp_storage::atomic_file::{AtomicFile, Temporary};
-use only1mcp_tls::host::HostClock;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Duration, timeout};
 use url::Url;
 
+use super::saved_login::{Audience, SavedLogin, lock, place};
+use crate::client::gateway::{ANSWER, ANSWER_BYTES_MAX, Gateway, issuer_of, text_of};
 use crate::client::session::Connection;
+use crate::output::{Output, Printer, line};
 
-const ANSWER: Duration = Duration::from_secs(20);
-const ANSWER_BYTES_MAX: usize = 256 << 10;
 /// How long the person may take.
 const PERSON: Duration = Duration::from_secs(600);
-/// A token that expires sooner is renewed.
-const RENEW_MS: u64 = 60_000;
+
+#[derive(Args, Debug)]
+pub struct TokenArgs {
+    /// Print it as HTTP headers in JSON, as the header helper of an MCP client does.
+    #[arg(long)]
+    headers: bool,
+}
 
 #[derive(Args, Debug)]
 pub struct LoginArgs {
@@ -41,113 +36,10 @@ pub struct LoginArgs {
     no_browser: bool,
 }
 
-/// The login state that is saved between commands.
-#[derive(Serialize, Deserialize)]
-struct SavedLogin {
-    /// The admin addresses that it is for. No other server gets the token.
-    endpoints: Vec<String>,
-    issuer: String,
-    client_id: String,
-    access_token: String,
-    refresh_token: String,
-    /// Units: milliseconds since the Unix epoch.
-    good_until: u64,
-}
-
-/// The file that stores the tokens; `None` if the user has no configuration directory.
-fn place() -> Option<PathBuf> {
-    let directory = |name: &str| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
-    let config = directory("XDG_CONFIG_HOME").or_else(|| Some(directory("HOME")?.join(".config")))?;
-    Some(config.join("only1mcp").join("login.json"))
-}
-
-impl SavedLogin {
-    fn read() -> anyhow::Result<Option<Self>> {
-        let Some(path) = place().filter(|path| path.exists()) else { return Ok(None) };
-        let text = std::fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let saved = serde_json::from_slice(&text);
-        saved.map(Some).with_context(|| format!("{} is damaged: delete it and log in again", path.display()))
-    }
-
-    fn write(&self) -> anyhow::Result<()> {
-        use std::os::unix::fs::DirBuilderExt as _;
-        let path =
-            place().context("neither HOME nor XDG_CONFIG_HOME is set, so the login cannot be saved")?;
-        let directory = path.parent().unwrap_or(Path::new("."));
-        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-        AtomicFile::private(&path)
-            .replace(Temporary::Unique, &serde_json::to_vec_pretty(self)?)
-            .with_context(|| format!("cannot write {}", path.display()))
-    }
-
-    /// Takes over the answer to a request for tokens.
-    fn renewed(self, tokens: Tokens) -> anyhow::Result<Self> {
-        let lifetime_ms = tokens.expires_in_s.unwrap_or_default().saturating_mul(1_000);
-        let good_until = HostClock.now_ms().saturating_add(lifetime_ms);
-        let access_token = tokens.access_token.context("no access_token came")?;
-        let refresh_token = tokens.refresh_token.context("no refresh_token came")?;
-        Ok(Self { access_token, refresh_token, good_until, ..self })
-    }
-}
-
-/// Sends requests to the gateway, which is known by the system's authorities or by `--ca`.
-struct Gateway(Connector);
-
-impl Gateway {
-    fn new(connection: &Connection) -> anyhow::Result<Self> {
-        Ok(Self(connection.http_client()?.connector().clone()))
-    }
-
-    /// Returns the answer, which must be JSON.
-    /// Errors: the gateway's own words, if it refuses.
-    async fn ask(&self, url: &str, kind: &str, body: Option<String>) -> anyhow::Result<Value> {
-        let method = if body.is_some() { Method::POST } else { Method::GET };
-        let request = Request::builder().method(method).uri(url).header(CONTENT_TYPE, kind);
-        let request = request.body(body.unwrap_or_default().into_bytes())?;
-        let answer = self.send(request).await.map_err(anyhow::Error::msg)?;
-        let (status, body) = (answer.status(), answer.into_body());
-        let response: Value = serde_json::from_slice(&body).unwrap_or_default();
-        if status == StatusCode::OK || status == StatusCode::CREATED {
-            return Ok(response);
-        }
-        match text_of(&response, "error_description").or(text_of(&response, "error")) {
-            Some(why) => bail!("{why}"),
-            None => bail!("{url} answers {status}: is it the address that MCP clients use?"),
-        }
-    }
-
-    async fn send(&self, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, String> {
-        // The gateway may close an idle connection just as the browser returns, and a code can be redeemed only once.
-        // So each request has its own client.
-        let (client, url): (Outbound, _) = (Outbound::with(self.0.clone()), request.uri().clone());
-        let answer = Box::pin(client.fetch(request.map(Full::from), ANSWER, ANSWER_BYTES_MAX)).await;
-        Ok(answer.map_err(|error| format!("cannot reach {url}: {error}"))?.map(Vec::from))
-    }
-
-    async fn token(&self, issuer: &str, client: &str, grant: &[(&str, &str)]) -> Result<Tokens, TokenError> {
-        let url = format!("{issuer}/token");
-        Box::pin(TokenClient::new(&url, client, "").request(grant, |request| self.send(request))).await
-    }
-}
-
-fn text_of<'t>(response: &'t Value, name: &str) -> Option<&'t str> {
-    response.get(name).and_then(Value::as_str)
-}
-
 fn random() -> anyhow::Result<String> {
     let mut bytes = [0u8; 32];
     aws_lc_rs::rand::fill(&mut bytes).ok().context("cannot get random bytes from the operating system")?;
     Ok(URL_SAFE_NO_PAD.encode(bytes))
-}
-
-/// Returns the tenant's authorization server for the address of its MCP endpoint.
-fn issuer_of(url: &str) -> anyhow::Result<String> {
-    let issuer = url.trim_end_matches('/');
-    let issuer = issuer.strip_suffix("/mcp").unwrap_or(issuer);
-    let parsed = Url::parse(issuer).with_context(|| format!("{url} is not a valid URL"))?;
-    let names_tenant = parsed.path_segments().is_some_and(|mut parts| parts.next() == Some("t"));
-    ensure!(names_tenant, "{url} names no tenant: give it as https://HOST/t/TENANT/mcp");
-    Ok(issuer.to_owned())
 }
 
 pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::Result<()> {
@@ -188,15 +80,11 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         ("code_verifier", &verifier),
     ];
     let response = gateway.token(&issuer, &client_id, &form).await?;
-    let saved = SavedLogin {
-        endpoints: connection.endpoints(),
-        issuer,
-        client_id,
-        access_token: String::new(),
-        refresh_token: String::new(),
-        good_until: 0,
-    };
-    saved.renewed(response)?.write()?;
+    let ca = connection.ca.as_deref().map(std::path::absolute).transpose()?;
+    let mut saved =
+        SavedLogin { endpoints: connection.endpoints(), issuer, client_id, ca, ..SavedLogin::default() };
+    let _lock = lock()?;
+    saved.save(response, Audience::Administration)?;
     println!(
         "You are logged in. `only1mcp ctl` uses this login where no key is given; `ctl logout` revokes it."
     );
@@ -247,9 +135,8 @@ async fn read_address(stream: &mut TcpStream) -> anyhow::Result<Url> {
 pub(crate) async fn logout(connection: &Connection) -> anyhow::Result<()> {
     let Some(saved) = SavedLogin::read()? else { bail!("nobody is logged in") };
     let form = [("token", saved.refresh_token.as_str()), ("client_id", saved.client_id.as_str())];
-    let form = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-    let url = format!("{}/revoke", saved.issuer);
-    Gateway::new(connection)?.ask(&url, "application/x-www-form-urlencoded", Some(form)).await?;
+    saved.gateway(connection)?.post(&format!("{}/revoke", saved.issuer), &form).await?;
+    let _lock = lock()?;
     if let Some(path) = place() {
         std::fs::remove_file(path)?;
     }
@@ -257,7 +144,7 @@ pub(crate) async fn logout(connection: &Connection) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the token of the logged-in user, if there is one.
+/// Returns the logged-in person's token for administration, if there is a login.
 pub(crate) async fn token(connection: &Connection) -> anyhow::Result<Option<String>> {
     let Some(saved) = SavedLogin::read()? else { return Ok(None) };
     if let Some(other) = connection.endpoints().iter().find(|endpoint| !saved.endpoints.contains(endpoint)) {
@@ -267,37 +154,26 @@ pub(crate) async fn token(connection: &Connection) -> anyhow::Result<Option<Stri
             saved.issuer
         );
     }
-    if HostClock.now_ms().saturating_add(RENEW_MS) < saved.good_until {
-        return Ok(Some(saved.access_token));
-    }
-    let form = [("grant_type", "refresh_token"), ("refresh_token", saved.refresh_token.as_str())];
-    let tokens = match Gateway::new(connection)?.token(&saved.issuer, &saved.client_id, &form).await {
-        Err(error) if error.kind == TokenErrorKind::Unavailable => {
-            bail!("your login cannot be renewed at the moment ({error}): try again")
-        }
-        result => result.with_context(|| format!("run `only1mcp ctl login {}/mcp`", saved.issuer))?,
-    };
-    let saved = saved.renewed(tokens)?;
-    saved.write()?;
-    Ok(Some(saved.access_token))
+    saved.token(connection, Audience::Administration).await.map(Some)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::issuer_of;
-
-    #[test]
-    fn address_of_clients_leads_to_the_tenant() {
-        for given in [
-            "https://mcp.example.com/t/acme/mcp",
-            "https://mcp.example.com/t/acme/mcp/",
-            "https://mcp.example.com/t/acme",
-        ] {
-            assert_eq!(issuer_of(given).unwrap(), "https://mcp.example.com/t/acme");
+/// Inside a run it prints the run's credential, so that a client that is set up for the login stays within the run.
+pub(crate) async fn print_token(
+    connection: &Connection,
+    output: Output,
+    args: &TokenArgs,
+) -> anyhow::Result<()> {
+    let token = match crate::run::enclosing_credential()? {
+        Some(token) => token,
+        None => {
+            let saved = SavedLogin::read()?;
+            let saved =
+                saved.context("nobody is logged in: run `only1mcp ctl login https://HOST/t/TENANT/mcp`")?;
+            saved.token(connection, Audience::Calls).await?
         }
-        assert!(
-            issuer_of("https://mcp.example.com/mcp").unwrap_err().to_string().contains("names no tenant")
-        );
-        assert!(issuer_of("mcp.example.com").is_err());
+    };
+    if args.headers {
+        return line(&json!({"Authorization": format!("Bearer {token}")}).to_string());
     }
+    Printer::new(output).done(&token, &json!({"token": token}))
 }

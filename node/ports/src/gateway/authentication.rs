@@ -77,7 +77,16 @@ impl GatewayPort {
 impl Authentication for GatewayPort {
     fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason> {
         let (tenant, principal, key) = self.enforcer.authenticate(presented_key, source)?;
-        Ok(Identity { tenant, principal, key, agent: None })
+        let agent = self.enforcer.view().state.run(&key).and_then(|run| run.agent.clone());
+        Ok(Identity { tenant, principal, key, agent })
+    }
+
+    fn catch_up_for<'a>(&'a self, presented_key: &'a str) -> Option<BoxFuture<'a, ()>> {
+        let (id, _) = only1mcp_domain::secret::parse_key(presented_key)?;
+        if self.enforcer.view().state.api_keys.contains_key(&id) {
+            return None;
+        }
+        Some(Box::pin(self.logins.wait_for_key(presented_key)))
     }
 
     fn authenticate_token<'a>(

@@ -93,6 +93,7 @@ fn every_kind_has_the_same_verbs() {
             | "ctl compliance report"
             | "ctl flow"
             | "ctl model"
+            | "ctl runs"
             | "ctl secret"
             | "ctl statement" => continue,
             "ctl tenant" | "ctl compliance incident" => &["delete"],

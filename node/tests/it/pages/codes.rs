@@ -46,6 +46,9 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "PIP_",
         "SSL_",
         "UV_",
+        "ANTHROPIC_",
+        "CLAUDE_",
+        "CODEX_",
     ];
     let variables =
         ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "_ENV_PROXY", "_CA_BUNDLE", "_CA_CERTS"];

@@ -53,9 +53,11 @@ async fn set_price_outranks_the_imported_one(site: &mut Site) {
     assert_eq!(counts(&site.ctl(&import).await), json!([0, 0, 1, 0]));
     assert_eq!(site.call("bob", MODEL).await, "2");
 
-    let partial =
-        site.cluster.ctl_text("price set contract --model openai/big --line output=1 --tenant acme").await;
-    assert!(partial.contains("no price for uncached_input"), "{partial}");
+    let partial = site
+        .cluster
+        .ctl_text("price set contract --model openai/big --line uncached_input=1 --tenant acme")
+        .await;
+    assert!(partial.contains("no price for output"), "{partial}");
     site.ctl("price set contract --model openai/big --line output=0.50/1k --free uncached_input --wait")
         .await;
     site.publish("0.003", &[]);

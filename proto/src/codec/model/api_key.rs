@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::model::{ApiKey, Glob, JoinToken, Login, RunAs, SelfService, TokenRule};
+use only1mcp_domain::model::{
+    ApiKey, Glob, JoinToken, Login, Run, RunAs, RunScope, RunUsage, SelfService, TokenRule,
+};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -46,7 +48,16 @@ codecs! {
 messages! {
     TokenRule <=> model::TokenRule { issuer, audience, claims: claims, jwks }
     RunAs <=> model::RunAs { tenant: text, principal: text, reason }
-    SelfService <=> model::SelfService { provider: optional_text, parent: optional_text }
+    SelfService <=> model::SelfService { provider: optional_text, parent: optional_text, run: boxed_message }
+    Run <=> model::Run {
+        ancestors: text_list, budget_pico_usd: optional_money, scopes: message_list, roles: text_list,
+        second_factor, agent: optional_text, usage: message,
+    }
+    RunScope <=> model::RunScope { tools: text_list, models: text_list }
+    RunUsage <=> model::RunUsage {
+        cost_pico_usd: present_money, model_calls, tool_calls, refusals, priced_calls, settled_calls,
+        unpriced_calls,
+    }
 }
 
 impl From<&Login> for model::Login {

@@ -37,7 +37,7 @@ pub(crate) fn follow_owners(
     let tenants: BTreeSet<_> = widened.iter().map(|(tenant, _)| *tenant).collect();
     let all = state.api_keys.values().take_while(|_| !tenants.is_empty()).map(|record| &record.value);
     let keys: BTreeMap<&ApiKeyId, (&ApiKey, &Issuer)> = all
-        .filter(|key| tenants.contains(&key.tenant))
+        .filter(|key| tenants.contains(&key.tenant) && key.run().is_none())
         .chain(written.iter().flat_map(|(tenant, owner)| state.keys_of(tenant, owner)))
         .filter(|key| state.may_be_valid(key))
         .filter_map(|key| Some((&key.id, (key, key.issuer()?))))

@@ -20,7 +20,7 @@ use crate::kinds::principal::find;
 use crate::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::kinds::token_rule::{check_token_rule, describe_token_rule};
 use crate::kinds::{attribution, exposure};
-use crate::people::{ending, own_key, run_as};
+use crate::people::{ending, own_key, run, run_as};
 use crate::records::{self, Kind, WriteMode};
 use crate::validate::{Check, at_most, distinct, ensure, invalid, key_label, list};
 
@@ -54,7 +54,8 @@ impl Kind for ApiKey {
             .optional("reason", self.run_as.as_ref().map(|by| &by.reason))
             .optional_number("renewable_until_ms", at(self.renewable_until()))
             .optional("issued_by", self.issuer().map(issuer_name))
-            .some_texts("withheld_grants", self.withheld_grants());
+            .some_texts("withheld_grants", self.withheld_grants())
+            .object("run", self.run().map_or_else(Object::new, run::describe));
         match &self.self_service {
             Some(own) => fields.flag("self_service", true).optional("parent", own.parent.as_ref()).bounded(),
             None => fields.bounded(),
@@ -62,6 +63,9 @@ impl Kind for ApiKey {
     }
 
     fn since_level(&self) -> u32 {
+        if self.run().is_some() {
+            return limits::FEATURE_LEVEL_TRANSPARENCY;
+        }
         if self.terms.is_some() {
             return limits::FEATURE_LEVEL_AUTHORITY;
         }
@@ -101,6 +105,9 @@ impl Kind for ApiKey {
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         ensure(self.login.is_none(), "login", "is not made by an administrator")?;
+        if let Some(asked) = self.run() {
+            return run::accept(change, self, asked);
+        }
         let key = if self.self_service.is_some() {
             own_key::accept(change, self)?
         } else {
@@ -122,6 +129,9 @@ impl Kind for ApiKey {
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
+        if self.run().is_some() {
+            return Ok(run::as_event(change.state, self, report, EventKind::LoginSuccess));
+        }
         if let Some(parent) = self.self_service.as_ref().and_then(|own| own.parent.as_ref()) {
             attribution::inherit(change, parent, self);
             exposure::inherit(change, parent, self);
@@ -221,6 +231,7 @@ pub(crate) fn revoke(
         Some(login) => report.detail("provider", login.provider.as_str()),
         None => report,
     };
+    let report = run::as_event(change.state, &old, report, EventKind::LogoutUser);
     let report = own_key::end_with_parent(change, &new, report);
     ending::follow_logout(change, &old);
     change.put(new);

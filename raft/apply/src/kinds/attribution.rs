@@ -46,7 +46,7 @@ fn check_target(attribution: &Attribution, state: &State, target: AttributionTar
             let key =
                 state.api_keys.get(&id).map(|key| &key.value).filter(|key| key.tenant == attribution.tenant);
             let key = key.ok_or_else(|| not_found("api key", id.as_str()))?;
-            let is_lasting = key.login.is_none() && key.run_as.is_none();
+            let is_lasting = key.login.is_none() && key.run_as.is_none() && key.run().is_none();
             ensure(is_lasting, "id", "names a login or a run-as key; attribute its principal instead")
         }
         // A project needs no record.

@@ -32,6 +32,7 @@ pub(crate) fn has_grown(state: &State, admission: &Admission) -> bool {
 pub(crate) fn record(change: &mut Change<'_>, admission: &Admission) {
     let (flow, caller, now) = (admission.rules.flow, &admission.caller, change.now());
     let Some(key) = caller.key.as_ref().filter(|_| !flow.sources().is_empty()) else { return };
+    let key = &change.state.root_key(key).clone();
     let stored = change.state.plain.exposures.get(&(caller.tenant.clone(), RecordId::from(key)));
     let mut calls = stored.map(|record| record.value.calls.clone()).unwrap_or_default();
     calls.retain(|call| call.expires_at > change.state.return_limit());

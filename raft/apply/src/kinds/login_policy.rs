@@ -19,6 +19,9 @@ impl Kind for LoginPolicy {
     type Options = ();
 
     fn since_level(&self) -> u32 {
+        if self.runs_disabled {
+            return limits::FEATURE_LEVEL_TRANSPARENCY;
+        }
         let is_earlier = self.logo.is_empty() && self.own_keys_max == 0 && self.own_key_lifetime_ms == 0;
         if is_earlier { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_CONSOLE }
     }
@@ -41,6 +44,7 @@ impl Kind for LoginPolicy {
             .optional_number("logo_bytes", if_set(self.logo.len() as u64))
             .optional_number("own_keys_max", if_set(self.own_keys_max.into()))
             .optional_number("own_key_lifetime_ms", if_set(self.own_key_lifetime_ms))
+            .set_flag("runs_disabled", self.runs_disabled)
             .bounded()
     }
 

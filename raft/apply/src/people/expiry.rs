@@ -1,4 +1,4 @@
-//! Expires logins and run-as keys at the same log index on every node, each with an event.
+//! Expires logins, runs and run-as keys at the same log index on every node, each with an event.
 
 use only1mcp_domain::agent::AGENT_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventActor, EventKind, EventResource};
@@ -7,7 +7,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, Protocol, Provider};
 use only1mcp_domain::state::State;
 
-use crate::activity_event::{detail, event_by_node};
+use crate::activity_event::{detail, event_by_node, run_detail};
 use crate::change::Change;
 use crate::people::run_as;
 
@@ -38,7 +38,7 @@ pub(crate) fn expire_due(change: &mut Change<'_>) {
     }
 }
 
-fn end(change: &mut Change<'_>, id: &ApiKeyId, reason: Option<&str>) {
+pub(super) fn end(change: &mut Change<'_>, id: &ApiKeyId, reason: Option<&str>) {
     let Some(key) = change.state.api_keys.get(id).map(|record| record.value.clone()) else { return };
     let now = change.now();
     let reason = reason.unwrap_or(match &key.login {
@@ -63,6 +63,7 @@ fn end(change: &mut Change<'_>, id: &ApiKeyId, reason: Option<&str>) {
             .iter()
             .map(|login| detail("provider", login.provider.as_str()))
             .chain(key.agent().map(|agent| detail(AGENT_DETAIL, agent.as_str())))
+            .chain(run_detail(change, Some(id)))
             .collect(),
         ..event_by_node(change, change.node(), now)
     };

@@ -12,5 +12,6 @@ pub(super) mod own_key;
 pub(super) mod person;
 pub(super) mod proof;
 pub(super) mod provision;
+pub(super) mod run;
 pub(super) mod run_as;
 pub(super) mod withdrawal;

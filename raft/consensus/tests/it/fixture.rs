@@ -154,6 +154,7 @@ async fn assert_present(handle: &Handle) {
     }
     if level >= 36 {
         crate::fixture_homes::assert_present(handle);
+        crate::fixture_runs::assert_present(handle);
     }
 }
 
@@ -504,6 +505,7 @@ async fn write(to: &Path) {
     crate::fixture_sessions::add(&mut world).await;
     crate::fixture_held_calls::add(&mut world).await;
     crate::fixture_homes::add(&mut world).await;
+    crate::fixture_runs::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();

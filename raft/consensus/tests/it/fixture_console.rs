@@ -24,7 +24,7 @@ pub async fn add(world: &mut World) {
         id: id.clone(),
         created_at: state.log_time,
         expires_at: Some(state.log_time.plus_ms(3_600_000)),
-        self_service: Some(Box::new(SelfService { provider: None, parent: None })),
+        self_service: Some(Box::<SelfService>::default()),
         ..state.api_keys[&parent].value.clone()
     };
     world.command(1, Command::Record(RecordCommand::CreateApiKey(key)), Via::ApiKey).await;

@@ -38,6 +38,7 @@ mod fixture_models;
 mod fixture_policy;
 mod fixture_protection;
 mod fixture_redating;
+mod fixture_runs;
 mod fixture_sessions;
 mod fixture_sinks;
 mod fixture_succession;

@@ -63,6 +63,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: Vec::new(),
         service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),

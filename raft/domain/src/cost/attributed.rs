@@ -54,6 +54,8 @@ pub struct Cost {
     pub team: String,
     /// See [`crate::State::first_key`]. Feature level 36.
     pub key: Option<ApiKeyId>,
+    /// See [`crate::State::runs_of_call`]. Feature level 36.
+    pub runs: Vec<ApiKeyId>,
     /// Feature level 31.
     pub agent: Option<AgentId>,
     /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
@@ -126,6 +128,7 @@ impl Cost {
             principal: admission.caller.principal.clone(),
             project: admission.caller.project.clone(),
             key: owner.and_then(|owner| owner.key.clone()),
+            runs: owner.map(|owner| owner.runs.clone()).unwrap_or_default(),
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
             agent: admission.caller.agent.clone(),
@@ -195,6 +198,7 @@ impl Cost {
             && self.cost_center.len() <= LABEL_BYTES_MAX
             && self.team.len() <= LABEL_BYTES_MAX
             && self.discounts.len() <= 3
+            && self.runs.len() <= crate::limits::RUN_DEPTH_MAX
             && self.service.is_valid()
             && self.budget_models.len() <= 2
             && self.budget_models.iter().all(|model| model.len() <= NAME_BYTES_MAX)

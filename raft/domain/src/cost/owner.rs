@@ -12,6 +12,8 @@ pub struct CostOwner {
     pub team: String,
     /// See [`State::first_key`]. Feature level 36.
     pub key: Option<ApiKeyId>,
+    /// See [`State::runs_of_call`]. Feature level 36.
+    pub runs: Vec<ApiKeyId>,
 }
 
 /// A caller, as far as attribution depends on it.
@@ -36,15 +38,18 @@ impl CostOwner {
         attributes: impl FnOnce() -> Option<Tags>,
     ) -> Self {
         let key = spender.key.filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
-        let mut owner =
-            Self { key: key.and_then(|key| state.first_key(payer, key)).cloned(), ..Self::default() };
+        let mut owner = Self {
+            key: key.and_then(|key| state.first_key(payer, key)).cloned(),
+            runs: state.runs_of_call(key),
+            ..Self::default()
+        };
         let find = |target: AttributionTarget<'_>| -> Option<&Attribution> {
             Some(&state.plain.attributions.get(&target.key(payer)?)?.value)
         };
         // A caller from another tenant may have the same id as one of the payer's own. INVARIANT: P7
         if spender.tenant == payer && !state.plain.attributions.is_empty() {
             let targets = [
-                spender.key.map(|key| AttributionTarget::Key(key.as_str())),
+                spender.key.map(|key| AttributionTarget::Key(state.root_key(key).as_str())),
                 spender.project.map(|project| AttributionTarget::Project(project.as_str())),
                 Some(AttributionTarget::Principal(spender.principal.as_str())),
             ];

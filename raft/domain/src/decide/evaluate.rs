@@ -209,7 +209,7 @@ fn check_scope(
     request: &Request<'_>,
     class: ItemClass,
     facts: &Facts<'_>,
-) -> Result<(), Reason> {
+) -> Result<(), DenialDetail> {
     let project = key.projects.is_empty()
         || (facts.call.unknown.project && facts.call.lenient)
         || facts.project.is_some_and(|p| key.projects.contains(p));
@@ -219,7 +219,17 @@ fn check_scope(
             .item()
             .is_some_and(|item| key.tools.iter().any(|glob| class.accepts_scope(glob) && glob.allows(item)));
     let administers = key.self_service.is_some() && matches!(request.action, Action::Administer(_));
-    if project && tool && !administers { Ok(()) } else { Err(Reason::KeyScope) }
+    if !project || !tool || administers {
+        let clause =
+            key.run().filter(|_| administers).map(|_| "a run only calls tools and models".to_owned());
+        return Err(DenialDetail { clause, ..Reason::KeyScope.into() });
+    }
+    if key.run().zip(request.action.item()).is_some_and(|(run, item)| !run.allows(class, item)) {
+        let kind = if class == ItemClass::Model { "models" } else { "tools" };
+        let clause = Some(format!("it is not among the {kind} of the run {}", key.id));
+        return Err(DenialDetail { clause, ..Reason::KeyScope.into() });
+    }
+    Ok(())
 }
 
 /// The path that allows the request.

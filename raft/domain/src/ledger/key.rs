@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::ids::{BudgetId, GrantId, IdError, RoleId, RuleId, TenantId};
+use crate::ids::{ApiKeyId, BudgetId, GrantId, IdError, RoleId, RuleId, TenantId};
 use crate::model::PeriodKind;
 use crate::time::TimestampMs;
 use crate::{hex, limits};
@@ -40,9 +40,16 @@ pub enum LimitId {
     /// home node may continue elsewhere or after a restart, beyond the limit, until the token expires. Sessions that
     /// were opened before the limit was set exceed it too.
     QuotaConnections,
+    /// The budget of a run. Feature level 36.
+    Run(ApiKeyId),
 }
 
 impl LimitId {
+    /// Whether it is an administrator's budget or that of a run.
+    pub fn is_budget(&self) -> bool {
+        matches!(self, Self::Budget(_) | Self::Run(_))
+    }
+
     /// Whether the limit counts what is in use, not what was used. The end of a call or session gives back all that it
     /// held. Nothing is ever posted, and the one period never ends.
     pub fn counts_permits(&self) -> bool {
@@ -69,6 +76,7 @@ impl LimitId {
             Self::RuleRate(id) => ["rule-rate/", id.as_str()],
             Self::QuotaConcurrency => ["quota/", "concurrent"],
             Self::QuotaConnections => ["quota/", "connections"],
+            Self::Run(id) => ["run/", id.as_str()],
         }
     }
 }
@@ -106,6 +114,7 @@ impl FromStr for LimitId {
             ("grant-requests", id) => Self::GrantRequests(GrantId::new(id)?),
             ("grant-cost", id) => Self::GrantCost(GrantId::new(id)?),
             ("rule-rate", id) => Self::RuleRate(RuleId::new(id)?),
+            ("run", id) => Self::Run(ApiKeyId::new(id)?),
             _ => return Err(unknown()),
         })
     }
@@ -231,6 +240,7 @@ mod tests {
             LimitId::RuleRate(RuleId::new("t").unwrap()),
             LimitId::QuotaConcurrency,
             LimitId::QuotaConnections,
+            LimitId::Run(ApiKeyId::new("k1").unwrap()),
         ];
         for id in all {
             assert_eq!(id.to_string().parse::<LimitId>().unwrap(), id);

@@ -1,7 +1,7 @@
 //! Opens accounts at their first use, within bounds, and finds those that are old enough to be forgotten.
 
 use crate::ids::{NodeId, TenantId};
-use crate::ledger::{Account, AccountKey, Ledger, Period};
+use crate::ledger::{Account, AccountKey, Ledger, LimitId, Period};
 use crate::limits;
 use crate::model::PeriodKind;
 use crate::time::{HOUR_MS, TimestampMs};
@@ -106,7 +106,8 @@ impl Ledger {
 
     /// Whether there is capacity for one more account with this key. INVARIANT: P7
     pub fn has_capacity(&self, key: &AccountKey, feature_level: u32) -> bool {
-        has_capacity(self.accounts.len(), self.count_in(&key.tenant), !key.subject.is_empty(), feature_level)
+        let each = !key.subject.is_empty() || matches!(key.limit, LimitId::Run(_));
+        has_capacity(self.accounts.len(), self.count_in(&key.tenant), each, feature_level)
     }
 
     /// Returns the number of a tenant's accounts.
@@ -146,7 +147,6 @@ fn each_forgettable_from(key: &AccountKey, end: TimestampMs) -> Option<Timestamp
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::LimitId;
 
     fn key(tenant: &str, subject: &str, start: u64) -> AccountKey {
         AccountKey {

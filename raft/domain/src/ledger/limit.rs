@@ -93,6 +93,9 @@ pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId, subjec
         LimitId::RoleCost(id) => Limit::of_cost(role(id)?),
         LimitId::GrantRequests(id) => Limit::of_requests(grant(id)?),
         LimitId::GrantCost(id) => Limit::of_cost(grant(id)?),
+        LimitId::Run(id) => {
+            Some(Limit::hard(Measure::Cost, state.run(id)?.budget_pico_usd?, PeriodKind::Total))
+        }
         LimitId::RuleRate(id) => {
             let rule = &state.restrictions.get(&(tenant.clone(), id.clone()))?.value;
             rule.rate_limit.map(Limit::of_rate)

@@ -65,6 +65,14 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
     }
     touch(home, LimitId::GrantRequests(call.path.grant.clone()), principal.clone());
     touch(home, LimitId::GrantCost(call.path.grant.clone()), principal.clone());
+    for run in &call.owner.runs {
+        #[cfg(feature = "mutants")]
+        if crate::mutants::is(crate::mutants::Mutant::RunEscapesBudget) && call.owner.runs.last() != Some(run)
+        {
+            continue;
+        }
+        touch(home, LimitId::Run(run.clone()), Arc::from(""));
+    }
     for rule in state.lookup.rated(call.tenant) {
         let key = (call.tenant.clone(), rule.clone());
         if state.restrictions.get(&key).is_some_and(|record| record.value.tools.restricts(call.item)) {
@@ -92,8 +100,12 @@ pub fn budgets_of_cost<'s>(
     let is_of_holder = at >= state.held_since(&cost.caller_tenant, &cost.principal);
     let is_member = is_of_holder && cost.caller_tenant == *tenant;
     let groups = if is_member { state.groups_of(tenant, &cost.principal) } else { Vec::new() };
-    let owner =
-        CostOwner { cost_center: cost.cost_center.clone(), team: cost.team.clone(), key: cost.key.clone() };
+    let owner = CostOwner {
+        cost_center: cost.cost_center.clone(),
+        team: cost.team.clone(),
+        key: cost.key.clone(),
+        runs: cost.runs.clone(),
+    };
     let call = CallUse {
         tenant,
         caller_tenant: &cost.caller_tenant,

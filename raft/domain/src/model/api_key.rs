@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{Glob, Issuer, KeptRights, KeyTerms, KindGroup, KindInfo, Login, ReplayImpact};
+use crate::model::{Glob, Issuer, KeptRights, KeyTerms, KindGroup, KindInfo, Login, ReplayImpact, Run};
 use crate::records::{CountBound, Keyed, Record, sum, texts};
 use crate::time::TimestampMs;
 
@@ -49,15 +49,19 @@ pub struct SelfService {
     pub provider: Option<RecordId>,
     /// By this key. The new key ends no later than it.
     pub parent: Option<ApiKeyId>,
+    /// Set if the key is a run. Its parent may then be a login or another run.
+    pub run: Option<Box<Run>>,
 }
 
 impl ApiKey {
-    /// When a login or run-as key expires unless it is used again; `None` for other keys and revoked ones.
+    /// When a login, run or run-as key expires unless it is used again; `None` for other keys and revoked ones.
     pub fn ends_at(&self) -> Option<TimestampMs> {
         if self.revoked_at.is_some() {
             return None;
         }
-        let Some(login) = &self.login else { return self.run_as.as_ref().and(self.expires_at) };
+        let Some(login) = &self.login else {
+            return self.expires_at.filter(|_| self.run_as.is_some() || self.run().is_some());
+        };
         let used_at =
             self.last_used_at.map_or(self.created_at, |at| at.plus_ms(limits::KEY_USE_PRECISION_MS));
         let idle_ms = if login.waits { limits::LOGIN_STEPS_MS } else { login.idle_ms };
@@ -71,15 +75,19 @@ impl ApiKey {
 
     /// Whether the key was made with fewer rights than its owner has, as for a program.
     pub fn is_scoped(&self) -> bool {
-        self.is_for_tools_only()
-            || !self.projects.is_empty()
-            || self.login.as_ref().is_some_and(|login| !login.roles.is_empty())
+        self.is_for_tools_only() || !self.projects.is_empty() || !self.only_roles().is_empty()
+    }
+
+    /// The only granted roles that count for the key. Empty: all.
+    pub fn only_roles(&self) -> &[RoleId] {
+        let of_login = self.login.as_ref().map(|login| &*login.roles);
+        of_login.or_else(|| self.run().map(|run| &*run.roles)).unwrap_or_default()
     }
 
     /// Whether one of the owner's grants counts in full for requests with this key.
     pub fn counts_grant(&self, grant: &GrantId, role: &RoleId) -> bool {
-        self.login.as_ref().is_none_or(|login| login.roles.is_empty() || login.roles.contains(role))
-            && !self.withheld_grants().contains(grant)
+        let roles = self.only_roles();
+        (roles.is_empty() || roles.contains(role)) && !self.withheld_grants().contains(grant)
     }
 
     pub fn withheld_grants(&self) -> &[GrantId] {
@@ -102,9 +110,13 @@ impl ApiKey {
         self.terms.as_ref()?.issued_by.as_ref()
     }
 
-    /// The id under which budgets count this key, its predecessors and its successors. `None` for a login or a run-as key.
+    /// The id under which budgets count this key, its predecessors and its successors. `None` for a login, its runs, and a
+    /// run-as key.
     pub fn first_id(&self) -> Option<&ApiKeyId> {
         let inherited = self.terms.as_ref().and_then(|terms| terms.first_key.as_ref());
+        if self.run().is_some() {
+            return inherited;
+        }
         (self.login.is_none() && self.run_as.is_none()).then(|| inherited.unwrap_or(&self.id))
     }
 
@@ -217,6 +229,7 @@ impl Record for ApiKey {
                 .as_ref()
                 .map_or(0, |by| texts([by.tenant.as_str(), by.principal.as_str(), &by.reason])),
             self.self_service.as_ref().map_or(0, |own| sum([texts(&own.provider), texts(&own.parent)])),
+            self.run().map_or(0, Run::size_bytes),
             self.terms.as_ref().map_or(0, |terms| terms.size_bytes()),
         ])
     }
@@ -225,7 +238,8 @@ impl Record for ApiKey {
         // A revoked login stays until it expires, because the caller's tokens could otherwise recreate it.
         let end =
             if self.login.is_some() { self.expires_at.or(self.revoked_at) } else { self.invalid_from() };
-        end.map(Lifetime::Until)
+        // Runs are deleted much sooner than other records.
+        end.filter(|_| self.run().is_none()).map(Lifetime::Until)
     }
 
     fn index(lookup: &mut crate::lookup::Lookup, old: Option<&Self>, new: Option<&Self>) {
@@ -240,13 +254,17 @@ impl Record for ApiKey {
         };
         if let Some(old) = old {
             lookup.keys_of.remove(&place(old));
+            super::run::index(lookup, old, false);
             temporary(old).map(|place| lookup.temporary_keys_by.remove(&place));
             old.ends_at().map(|at| lookup.keys_by_end.remove(&(at, old.id.clone())));
             lookup.run_as.remove(&old.id);
             by_issuer(old).map(|place| lookup.keys_by_issuer.remove(&place));
         }
         if let Some(new) = new {
-            lookup.keys_of.insert(place(new));
+            if new.run().is_none() {
+                lookup.keys_of.insert(place(new));
+            }
+            super::run::index(lookup, new, true);
             temporary(new).map(|place| lookup.temporary_keys_by.insert(place));
             new.ends_at().map(|at| lookup.keys_by_end.insert((at, new.id.clone())));
             if new.run_as.is_some() && new.revoked_at.is_none() {

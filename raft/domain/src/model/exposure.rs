@@ -40,8 +40,11 @@ impl State {
         key: &ApiKeyId,
     ) -> impl Iterator<Item = &'s ExposingCall> + use<'s> {
         let (exposures, now) = (&self.plain.exposures, self.log_time);
-        let found =
-            if exposures.is_empty() { None } else { exposures.get(&(tenant.clone(), RecordId::from(key))) };
+        let found = if exposures.is_empty() {
+            None
+        } else {
+            exposures.get(&(tenant.clone(), RecordId::from(self.root_key(key))))
+        };
         found.into_iter().flat_map(|record| &record.value.calls).filter(move |call| call.expires_at > now)
     }
 

@@ -94,5 +94,6 @@ impl ApiKey {
     /// Whether callers with this key have passed MFA.
     pub fn shows_second_factor(&self) -> bool {
         self.login.as_ref().is_some_and(|login| login.second_factor)
+            || self.run().is_some_and(|run| run.second_factor)
     }
 }

@@ -38,6 +38,8 @@ pub struct LoginPolicy {
     pub own_keys_max: u32,
     /// The longest lifetime of a self-service key.
     pub own_key_lifetime_ms: u64,
+    /// Nobody can start a run. Feature level 36.
+    pub runs_disabled: bool,
 }
 
 impl fmt::Debug for LoginPolicy {
@@ -66,6 +68,7 @@ impl LoginPolicy {
             logo: String::new(),
             own_keys_max: 0,
             own_key_lifetime_ms: 0,
+            runs_disabled: false,
         }
     }
 }

@@ -66,6 +66,7 @@ mod review;
 mod rewind;
 mod role;
 mod rule;
+mod run;
 mod sandbox;
 mod schedule;
 mod scim_group;
@@ -170,6 +171,7 @@ pub use review::{
 pub use rewind::{HistoryUnavailable, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
+pub use run::{RUN_CHAIN_DETAIL, Run, RunScope, RunUsage, run_chain};
 pub use sandbox::{HomeMode, LandlockAbi, Sandbox, SandboxMode};
 pub use schedule::{Delivery, Frequency, ReportKind, RunRequest, RunResult, Schedule, ScheduleState};
 pub use scim_group::ScimGroup;

@@ -76,6 +76,7 @@ impl State {
             origin: SelfService {
                 provider: used.provider().cloned(),
                 parent: parent.map(|key| key.id.clone()),
+                run: None,
             },
         })
     }

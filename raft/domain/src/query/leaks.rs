@@ -45,7 +45,8 @@ impl State {
     /// `spared` and its password, with which the leak is being contained.
     pub fn products(&self, key: &ApiKeyId, since: TimestampMs, spared: Option<&ApiKeyId>) -> Products<'_> {
         let mut children: BTreeMap<&ApiKeyId, Vec<&ApiKey>> = BTreeMap::new();
-        for child in self.api_keys.values().map(|record| &record.value) {
+        // Runs end with their root in any case.
+        for child in self.api_keys.values().map(|record| &record.value).filter(|key| key.run().is_none()) {
             child.made_with().for_each(|parent| children.entry(parent).or_default().push(child));
         }
         let mut made = descendants(&children, children.get_key_value(key).map(|(id, _)| *id));

@@ -36,9 +36,10 @@ enum Kind {
     Approval,
     SecondName,
     SharedUpstream,
+    Run,
 }
 
-const KINDS: [Kind; 11] = [
+const KINDS: [Kind; 12] = [
     Kind::Grant,
     Kind::Role,
     Kind::Principal,
@@ -50,6 +51,7 @@ const KINDS: [Kind; 11] = [
     Kind::Approval,
     Kind::SecondName,
     Kind::SharedUpstream,
+    Kind::Run,
 ];
 
 /// Nobody may use the model `large`, and the upstream `wiki` is shared.
@@ -110,6 +112,7 @@ fn command(rng: &mut Rng, world: &World, kind: Kind, person: &str) -> Command {
             rng.pick(&["small", "small=large", "big=large", "big=large-latest", "tiny"]),
         ]),
         Kind::SharedUpstream => put(upstream("acme", rng.pick(&["wiki", "notes"]))),
+        Kind::Run => create(crate::runs::asked(world, person, &new, Run::default())),
     }
 }
 
@@ -155,7 +158,9 @@ fn unfair_to_issued_key(before: &State, after: &State) -> Option<String> {
     };
     for old in before.api_keys.values().map(|key| &key.value).filter(|key| key.check(now).is_ok()) {
         let (new, owner) = (&after.api_keys[&old.id].value, old.principal.as_str());
-        let Some(issuer) = new.issuer().filter(|_| new.check(now).is_ok()) else { continue };
+        let Some(issuer) = new.issuer().filter(|_| new.check(now).is_ok() && new.run().is_none()) else {
+            continue;
+        };
         // Enabling the owner gives its keys back what they had.
         let record = (old.tenant.clone(), old.principal.clone());
         if before.principals[&record] != after.principals[&record] {
@@ -172,6 +177,34 @@ fn unfair_to_issued_key(before: &State, after: &State) -> Option<String> {
             && let Some((was, _)) = pairs().find(|(was, is)| !was.held_by(old).is_subset(&is.held_by(new)))
         {
             return Some(format!("less to the issued key {} in {:?}", new.id, was.1));
+        }
+    }
+    None
+}
+
+/// Returns what a run may do although its parent may not, by the product's own decisions.
+fn beyond_parent(world: &World) -> Option<String> {
+    let (state, policy) = (&world.state, CompiledPolicy::build(&world.state));
+    let permissions = [Permission::RoleAssign, Permission::UserModify, Permission::AuditExport];
+    for key in state.api_keys.values().map(|key| &key.value) {
+        let Some(parent) = key.run().and_then(|run| run.ancestors.last()) else { continue };
+        let may = |id, action, office| {
+            let (tenant, context) = (&key.tenant, context(world, false, office));
+            let request = Request {
+                tenant,
+                caller_tenant: tenant,
+                principal: &key.principal,
+                key: Some(id),
+                action,
+                context,
+            };
+            policy.decide(&request).is_allow()
+        };
+        let call = Action::Execute("files__read");
+        let calls_more =
+            [false, true].into_iter().any(|office| may(&key.id, call, office) && !may(parent, call, office));
+        if calls_more || permissions.iter().any(|one| may(&key.id, Action::Administer(one), true)) {
+            return Some(format!("more than {parent} has to the run {}", key.id));
         }
     }
     None
@@ -264,6 +297,9 @@ fn run(rng: &mut Rng, mut world: World, mut accepted: impl FnMut(Kind, Option<St
                 let excess = excess((&before, &world.state), (&actor, context), (kind, person));
                 accepted(kind, excess.map(|what| format!("{actor:?} gave {what} by {command:?}")));
             }
+        }
+        if let Some(what) = beyond_parent(&world) {
+            accepted(Kind::Run, Some(format!("{command:?} gave {what}")));
         }
         if let Some(what) = unfair_to_issued_key(&before, &world.state).filter(|_| is_recent) {
             accepted(Kind::Key, Some(format!("{command:?} gave {what}")));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::Outcome;
-use only1mcp_domain::activity::{Admission, Record, RulesMet};
+use only1mcp_domain::activity::{Admission, Caller, Record, RulesMet};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::decide::{
     Action, CallContext, CompiledPolicy, Context, Decision, Evidence, Reason, Request,
@@ -95,8 +95,13 @@ fn decide(world: &World, item: &str) -> Result<Evidence, Reason> {
 
 /// Applies the admission of a call, and returns whether it stands.
 fn admit(world: &mut World, item: &str, evidence: &Evidence) -> bool {
+    admit_with("key-dev", world, item, evidence)
+}
+
+fn admit_with(key: &str, world: &mut World, item: &str, evidence: &Evidence) -> bool {
     let incarnation = world.open(1);
     let admitted = Admission {
+        caller: Caller { key: Some(key_id(key)), ..caller("acme", "dev") },
         item: item.to_owned(),
         rules: RulesMet { flow: evidence.flow, ..RulesMet::default() },
         observed_at: TimestampMs(world.now_ms),
@@ -134,6 +139,23 @@ fn outward_call_is_refused_only_after_both_reads() {
         assert!(decide(&world, CRM).is_ok() && decide(&world, "files__other").is_ok());
         assert!(exposure(&world, "key-ann").is_empty());
         world.assert_mirrored();
+    }
+}
+
+#[test]
+fn runs_share_what_their_parents_and_children_have_read() {
+    let mut world = world();
+    set_level(&mut world, FEATURE_LEVEL_MAX);
+    call(&mut world, WEB);
+    let [crm, mail] = [CRM, MAIL].map(|item| decide(&world, item).unwrap());
+    for (parent, id) in [("key-dev", "a"), ("a", "ab")] {
+        crate::runs::start(&mut world, parent, id, Default::default()).unwrap();
+    }
+    assert!(admit_with("ab", &mut world, MAIL, &mail) && admit_with("ab", &mut world, CRM, &crm));
+    crate::runs::start(&mut world, "key-dev", "later", Default::default()).unwrap();
+    for key in ["key-dev", "a", "ab", "later"] {
+        assert_eq!(exposure(&world, key), FlowLabels::SOURCES, "{key}");
+        assert!(!admit_with(key, &mut world, MAIL, &mail), "{key}");
     }
 }
 

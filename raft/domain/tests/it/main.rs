@@ -109,6 +109,7 @@ mod residency;
 mod retention;
 mod reviews;
 mod run_as;
+mod runs;
 mod schedules;
 mod scim;
 mod second_names;

@@ -43,7 +43,7 @@ fn rotate(person: &str, old: &str) -> Command {
     Command::RotateApiKey { old: key_id(old), new: key("acme", person, "new"), overlap_until: TimestampMs(0) }
 }
 
-fn is_allowed(world: &World, person: &str, key: &str, action: Action<'_>) -> bool {
+pub fn is_allowed(world: &World, person: &str, key: &str, action: Action<'_>) -> bool {
     let (tenant, principal, key) = (tenant_id("acme"), principal_id(person), key_id(key));
     let context = Context {
         now: world.state.log_time,

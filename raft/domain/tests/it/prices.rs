@@ -304,6 +304,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: Vec::new(),
         service: Default::default(),
         month: MONTH,
         agent: None,

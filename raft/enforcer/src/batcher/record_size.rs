@@ -47,7 +47,10 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + findings_bytes(&a.rules.findings)
                     + a.rules.data.as_deref().map_or(0, data_bytes)
                     + a.owner.as_ref().map_or(0, |owner| {
-                        owner.cost_center.len() + owner.team.len() + limits::NAME_BYTES_MAX + 24
+                        owner.cost_center.len()
+                            + owner.team.len()
+                            + (1 + owner.runs.len()) * limits::NAME_BYTES_MAX
+                            + 24
                     })
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)

@@ -1,9 +1,11 @@
 //! Requests allowances from the cluster: slices of accounts, and the exact needs of a call that slices could not cover.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::ids::{CallId, TenantId};
-use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Waiter, limit_of_account};
+use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, LimitId, Waiter, limit_of_account};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant};
@@ -47,7 +49,7 @@ impl AllowanceTable {
             // lasts.
             (slice.used, slice.asked_at) = (true, now.at);
             let renew_at = TimestampMs(slice.end.0.saturating_sub(limits::PERIOD_AHEAD_MS_MAX));
-            self.due.insert((renew_at, need.account.clone()));
+            schedule(&mut self.due, renew_at, &need.account);
         }
         let want = slice.want;
         if self.free(now.state, &need.account) >= want / 4
@@ -77,7 +79,7 @@ impl AllowanceTable {
         }
         slice.want = slice.want.clamp(least, most.max(least));
         slice.asked_at = now;
-        self.due.insert((slice.end, need.account.clone()));
+        schedule(&mut self.due, slice.end, &need.account);
         self.asked.insert(need.account.clone());
         AskPart { account: need.account.clone(), end: need.end, need: need.amount, want: slice.want }
     }
@@ -160,4 +162,10 @@ pub(super) fn ask(call: CallId, direct: bool, until: TimestampMs, parts: Vec<Ask
     (!parts.is_empty()).then(|| {
         Record::Ask(Box::new(Ask { call, direct, until, parts, low_priority: false, replaces: false }))
     })
+}
+
+/// The period of a run never ends, so its slice is due at once, and again until the run is deleted.
+fn schedule(due: &mut BTreeSet<(TimestampMs, AccountKey)>, at: TimestampMs, account: &AccountKey) {
+    let is_run = matches!(account.limit, LimitId::Run(_));
+    due.insert((if is_run { TimestampMs(0) } else { at }, account.clone()));
 }

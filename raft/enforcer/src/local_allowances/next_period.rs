@@ -1,9 +1,9 @@
 //! Requests the next period's slices in advance, so that a node partitioned by then still has an allowance and the
-//! first calls of a period do not wait for the log. Drops the slices of periods that are over.
+//! first calls of a period do not wait for the log. Drops the slices of periods that are over, and of deleted runs.
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::CallId;
-use only1mcp_domain::ledger::{AccountKey, Limit, Period, limit_of_account};
+use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, Period, limit_of_account};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 
@@ -13,6 +13,11 @@ use super::unneeded::is_large;
 
 /// Slices that one round renews or drops. There is a round a second, which spreads the work at the end of an hour.
 pub(super) const DUE_PER_ROUND_MAX: usize = 4_096;
+
+/// Returns when to look again whether a run was deleted. Times are rounded, so that each run is queued once.
+fn next_check(now: TimestampMs) -> TimestampMs {
+    TimestampMs(now.0 - now.0 % limits::ENDED_RUN_AGE_MS).plus_ms(limits::ENDED_RUN_AGE_MS)
+}
 
 impl AllowanceTable {
     /// Asks once for each account that calls here used in its current period.
@@ -26,6 +31,13 @@ impl AllowanceTable {
         for _ in 0..DUE_PER_ROUND_MAX {
             let Some((account, slice)) = self.take_due(state.log_time) else { break };
             let Some(slice) = slice else { continue };
+            if matches!(account.limit, LimitId::Run(_)) {
+                match limit_of_account(state, &account) {
+                    Some(_) => drop(self.due.insert((next_check(state.log_time), account))),
+                    None => drop(self.slices.remove(&account)),
+                }
+                continue;
+            }
             if slice.end <= state.log_time {
                 self.slices.remove(&account);
                 ended.push((account, slice.end));

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::model::Permission;
+use only1mcp_domain::model::RUN_CHAIN_DETAIL;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::schema::{Column, Row as _, Table, Type, columns};
@@ -34,6 +35,7 @@ pub struct CallRow {
     session: String,
     agent: String,
     agent_session: Option<String>,
+    run_chain: String,
     pub completion: Option<Completion>,
 }
 
@@ -54,6 +56,7 @@ impl CallRow {
             session: event.session_id.clone(),
             agent: event.field("agent").into_owned(),
             agent_session: event.detail(AGENT_SESSION_DETAIL).map(str::to_owned),
+            run_chain: detail(RUN_CHAIN_DETAIL).to_owned(),
             completion: None,
         }
     }
@@ -120,6 +123,8 @@ columns! { row: CallRow;
     agent_id: Text, "The agent that acted for the caller." => row.agent.as_str();
     agent_session: Text, "The agent session, as USER_ID/ID."
         => row.agent_session.as_ref().map(|id| format!("{}/{id}", row.user));
+    run_id: Text, "The outermost run that the call counts against." => row.run_chain.split('/').next();
+    run_chain: Text, "The ids of all its runs, outermost first, joined by /." => row.run_chain.as_str();
 }
 
 /// Source: specification, the report `access_review`.

@@ -54,11 +54,9 @@ impl<'a> Contribution<'a> {
     pub(crate) fn add_to(&self, layer: Layer, rows: &mut Rows) -> Result<(), TotalsError> {
         match layer {
             Layer::Single => self.add_single(rows),
-            Layer::Joint => self.add_joint(rows, None),
-            Layer::Sessions => {
-                let session = Attribute::Session.key(&self.posting.record.tenant, self.posting.call());
-                self.add_joint(rows, Some(&session))
-            }
+            Layer::Joint => self.add_joint(rows, &[]),
+            Layer::Sessions => self.add_joint(rows, &[Attribute::Session]),
+            Layer::Runs => self.add_joint(rows, &Attribute::UNBOUNDED),
             Layer::Billing => self.add_billing(rows),
         }
     }
@@ -90,7 +88,9 @@ impl<'a> Contribution<'a> {
         Ok(())
     }
 
-    fn add_joint(&self, rows: &mut Rows, session: Option<&str>) -> Result<(), TotalsError> {
+    fn add_joint(&self, rows: &mut Rows, more: &[Attribute]) -> Result<(), TotalsError> {
+        let more: Vec<_> =
+            more.iter().map(|one| one.key(&self.posting.record.tenant, self.posting.call())).collect();
         for (class, sums) in &self.amounts {
             let tags =
                 self.posting.call().into_iter().flat_map(|cost| cost.tags.values()).map(String::as_str);
@@ -98,7 +98,7 @@ impl<'a> Contribution<'a> {
                 .into_iter()
                 .chain(self.attributes.iter().map(|key| &**key))
                 .chain(tags)
-                .chain(session);
+                .chain(more.iter().map(|key| &**key));
             let class = rows.class(class);
             rows.add_joint(class, values, sums)?;
         }

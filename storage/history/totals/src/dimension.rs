@@ -6,7 +6,7 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::Cost;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::Period;
-use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::model::{PeriodKind, run_chain};
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::posting::Posting;
@@ -33,6 +33,15 @@ pub enum Dimension<'a> {
 impl Dimension<'_> {
     pub fn is_session(self) -> bool {
         matches!(self, Self::Attribute(Attribute::Session))
+    }
+
+    pub(crate) fn is_run(self) -> bool {
+        matches!(self, Self::Attribute(Attribute::Run | Attribute::RunChain))
+    }
+
+    /// Whether it has so many values that only some totals include it.
+    pub(crate) fn is_unbounded(self) -> bool {
+        self.is_session() || self.is_run()
     }
 
     /// Returns a text that no other dimension has.
@@ -79,10 +88,13 @@ pub enum Attribute {
     Team,
     Agent,
     Session,
+    /// The outermost run.
+    Run,
+    RunChain,
 }
 
 impl Attribute {
-    /// Those that all totals have. Sessions are unbounded in number, so they have totals of their own.
+    /// Those that all totals have. The others are unbounded in number, so they have totals of their own.
     pub const ALL: [Self; 10] = [
         Self::Principal,
         Self::Project,
@@ -95,6 +107,7 @@ impl Attribute {
         Self::Team,
         Self::Agent,
     ];
+    pub(crate) const UNBOUNDED: [Self; 3] = [Self::Session, Self::Run, Self::RunChain];
 
     /// Returns the attribute's name, which is also that of its table in stored totals.
     pub fn name(self) -> &'static str {
@@ -110,6 +123,8 @@ impl Attribute {
             Self::Team => "team",
             Self::Agent => "agent",
             Self::Session => "session",
+            Self::Run => "run",
+            Self::RunChain => "run_chain",
         }
     }
 
@@ -129,6 +144,8 @@ impl Attribute {
             Self::Team => cost.team.as_str().into(),
             Self::Agent => cost.agent.as_ref().map_or("", |agent| agent.as_str()).into(),
             Self::Session => session_key(payer, cost).into(),
+            Self::Run => cost.runs.first().map_or("", |run| run.as_str()).into(),
+            Self::RunChain => run_chain(&cost.runs).into(),
         }
     }
 }

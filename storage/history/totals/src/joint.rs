@@ -11,12 +11,16 @@ use crate::part::{Class, EXPIRED_BASIS, Layer, Part, Row, Selected};
 use crate::sums::{Sums, TotalsError};
 
 /// Its rows have the codes of the kind, the basis, [`Attribute::ALL`] and the tags that the class names.
-/// In [`Layer::Sessions`], that of the session follows.
+/// In [`Layer::Sessions`], that of the session follows, and in [`Layer::Runs`] all of [`Attribute::UNBOUNDED`].
 pub(crate) const JOINT_TABLE: &str = "joint";
 
 /// Returns the smallest layer that has all dimensions.
 pub(crate) fn layer(by: &[Dimension<'_>], filter: &[Condition<'_>]) -> Layer {
-    if by.iter().any(|by| by.is_session()) || filter.iter().any(|one| one.dimension.is_session()) {
+    let mut named = by.iter().chain(filter.iter().map(|one| &one.dimension));
+    if named.clone().any(|one| one.is_run()) {
+        return Layer::Runs;
+    }
+    if named.any(|one| one.is_session()) {
         return Layer::Sessions;
     }
     only_condition(by, filter).map_or(Layer::Joint, |_| Layer::Single)
@@ -27,7 +31,7 @@ pub(crate) fn layer(by: &[Dimension<'_>], filter: &[Condition<'_>]) -> Layer {
 pub(crate) fn only_condition<'a>(by: &[Dimension<'a>], filter: &[Condition<'a>]) -> Option<Condition<'a>> {
     let is_fixed = |by: &Dimension<'_>| matches!(by, Dimension::None | Dimension::Period { .. });
     let [only] = filter else { return None };
-    (by.iter().all(is_fixed) && !is_fixed(&only.dimension) && !only.dimension.is_session()).then_some(*only)
+    (by.iter().all(is_fixed) && !is_fixed(&only.dimension) && !only.dimension.is_unbounded()).then_some(*only)
 }
 
 /// Where the rows of a part have the value of a dimension.
@@ -39,7 +43,8 @@ enum Column<'a> {
     /// A position in [`Attribute::ALL`].
     Attribute(usize),
     Tag(&'a str),
-    Session,
+    /// A position in [`Attribute::UNBOUNDED`].
+    Unbounded(usize),
 }
 
 impl<'a> Column<'a> {
@@ -52,10 +57,10 @@ impl<'a> Column<'a> {
             Dimension::Period { zones, zone, kind } => {
                 Self::Fixed(Calendar::default().key(zones, zone, kind, at)?)
             }
-            Dimension::Attribute(Attribute::Session) => Self::Session,
             Dimension::Attribute(attribute) => {
-                let position = Attribute::ALL.iter().position(|known| *known == attribute);
-                Self::Attribute(position.ok_or(TotalsError::Malformed)?)
+                let position = |among: &[Attribute]| among.iter().position(|known| *known == attribute);
+                let unbounded = position(&Attribute::UNBOUNDED).map(Self::Unbounded);
+                position(&Attribute::ALL).map(Self::Attribute).or(unbounded).ok_or(TotalsError::Malformed)?
             }
             Dimension::Tag(tag) => Self::Tag(tag),
         })
@@ -74,11 +79,11 @@ impl<'a> Column<'a> {
             Self::Kind => 0,
             Self::Basis if !class.has_basis(expired) => return Some(EXPIRED_BASIS.code()),
             Self::Basis => 1,
-            Self::Attribute(_) | Self::Tag(_) | Self::Session if !class.is_attributed(expired) => {
+            Self::Attribute(_) | Self::Tag(_) | Self::Unbounded(_) if !class.is_attributed(expired) => {
                 return Some("");
             }
             Self::Attribute(position) => 2 + position,
-            Self::Session => 2 + Attribute::ALL.len() + class.tags.len(),
+            Self::Unbounded(position) => 2 + Attribute::ALL.len() + class.tags.len() + position,
             Self::Tag(tag) => match class.tags.iter().position(|key| key == tag) {
                 Some(position) => 2 + Attribute::ALL.len() + position,
                 None => return Some(""),
@@ -117,7 +122,9 @@ impl<'a> Columns<'a> {
     ) -> Option<Vec<Selected>> {
         let values = self.by.iter().map(|column| match column {
             Column::Fixed(value) => Some(value.as_str()),
-            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) | Column::Session => None,
+            Column::Kind | Column::Basis | Column::Attribute(_) | Column::Tag(_) | Column::Unbounded(_) => {
+                None
+            }
         });
         let mut key = String::new();
         write_key(&mut key, values.collect::<Option<Vec<_>>>()?.into_iter());
@@ -132,7 +139,7 @@ impl<'a> Columns<'a> {
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
     pub(crate) fn select(&self, part: &Part, limit: &str, expired: TimestampMs) -> Option<Vec<Selected>> {
         let is_absent = |(column, wanted): &(Column<'_>, &str)| {
-            matches!(column, Column::Attribute(_) | Column::Tag(_) | Column::Session)
+            matches!(column, Column::Attribute(_) | Column::Tag(_) | Column::Unbounded(_))
                 && !wanted.is_empty()
                 && part.values.iter().all(|value| value.as_str() != *wanted)
         };

@@ -87,6 +87,7 @@ impl<S> CostHistory<'_, S> {
             Layer::Single => "",
             Layer::Joint => "joint ",
             Layer::Sessions => "sessions ",
+            Layer::Runs => "runs ",
             Layer::Billing => "billing ",
         };
         self.key(day, slot, &format!("{prefix}{}-{}-{}", from.at.0, from.index.0, from.part))

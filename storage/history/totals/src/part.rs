@@ -33,6 +33,8 @@ pub(crate) enum Layer {
     Joint,
     /// Like `Joint`, with the agent session. Only a report that names sessions builds or reads it.
     Sessions,
+    /// Like `Sessions`, with the runs too.
+    Runs,
     /// Calls as statements group them, see `billing.rs`.
     Billing,
 }

@@ -173,7 +173,7 @@ impl<E: From<TotalsError>> Visitor<E> for Tally<'_> {
 
 impl<'a> Grouping<'a> {
     pub(crate) fn by(dimension: &'a Dimension<'a>) -> Self {
-        match dimension.is_session() {
+        match dimension.is_unbounded() {
             true => Self::Joint { by: std::slice::from_ref(dimension), filter: &[] },
             false => Self::Single(*dimension),
         }

@@ -72,29 +72,43 @@ impl ModelClient {
         format!("{place} ONLY1MCP_KEY must hold the client's own API key, not an administrator's.{warning}")
     }
 
+    /// Returns Claude Code's variables for the address and the models.
+    pub(crate) fn variables(
+        self,
+        address: &str,
+        model: Option<&RecordId>,
+        known: &[OwnModel],
+    ) -> Vec<(&'static str, String)> {
+        let model = model.map(|model| Chosen { name: model.as_str(), known });
+        let background = model.and_then(Chosen::background).filter(|name| RecordId::new(*name).is_ok());
+        let chosen = [
+            ("ANTHROPIC_MODEL", model),
+            ("ANTHROPIC_DEFAULT_HAIKU_MODEL", background.map(|name| Chosen { name, known })),
+        ];
+        let chosen =
+            chosen.into_iter().filter_map(|(name, model)| Some((name, model?.name_for(self).to_string())));
+        [("ANTHROPIC_BASE_URL", self.base_url(address))].into_iter().chain(chosen).collect()
+    }
+
     /// Returns shell commands or a part of a file. An id contains no character that closes a quoted string.
     pub fn block(self, address: &str, model: Option<&RecordId>, known: &[OwnModel]) -> String {
         let url = self.base_url(address);
+        let variables = self.variables(address, model, known);
         let model = model.map(|model| Chosen { name: model.as_str(), known });
         let chosen = |before: &str, after: &str| {
             model.map(|model| format!("{before}{}{after}", model.name_for(self))).unwrap_or_default()
         };
-        let background = model
-            .and_then(Chosen::background)
-            .filter(|name| RecordId::new(*name).is_ok())
-            .map(|name| Chosen { name, known }.name_for(self));
         let in_code = chosen("\n# In requests: model=\"", "\"");
         let exports = |vendor: &str| {
             format!("export {vendor}_BASE_URL='{url}'\nexport {vendor}_API_KEY=\"$ONLY1MCP_KEY\"{in_code}")
         };
         match self {
-            Self::ClaudeCode => format!(
-                "export ANTHROPIC_BASE_URL='{url}'\nexport ANTHROPIC_AUTH_TOKEN=\"$ONLY1MCP_KEY\"{}{}",
-                chosen("\nexport ANTHROPIC_MODEL='", "'"),
-                background
-                    .map(|name| format!("\nexport ANTHROPIC_DEFAULT_HAIKU_MODEL='{name}'"))
-                    .unwrap_or_default()
-            ),
+            Self::ClaudeCode => {
+                let mut lines: Vec<_> =
+                    variables.iter().map(|(name, value)| format!("export {name}='{value}'")).collect();
+                lines.insert(1, "export ANTHROPIC_AUTH_TOKEN=\"$ONLY1MCP_KEY\"".to_owned());
+                lines.join("\n")
+            }
             Self::Codex => format!(
                 "{}model_provider = \"only1mcp\"\n\
                  # Remove the next line if you have ProviderToolUse for web search.\n\

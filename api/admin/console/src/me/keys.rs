@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::security::{leak_fields, revoke_key};
+use crate::security::{leak_fields, revoke_key, runs};
 use crate::time::relative_or_never;
 use crate::widgets::{ctl_command, panel};
 
@@ -120,6 +120,10 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .add(html! { @if let Some(text) = obstacle.as_ref().filter(|_| !keys.is_empty()) { (callout(Tone::Neutral, text)) } })
         .add(panel(ctx.list(table).nouns("key", "keys").note(&summary)))
         .reply()
+}
+
+pub(super) async fn show_runs(ctx: &Context) -> Outcome {
+    KEYS.page(ctx, runs::DESCRIPTION).add(runs::own(ctx).await?).reply()
 }
 
 fn status(record: &pb::KeyRecord) -> Markup {

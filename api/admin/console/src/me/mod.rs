@@ -25,6 +25,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("me/keys/new", |ctx| Box::pin(new_key::show(ctx))),
         Route::post("me/keys/new", |ctx| Box::pin(new_key::create(ctx))),
         Route::post("me/keys/{id}/revoke", |ctx| Box::pin(keys::revoke(ctx))),
+        Route::get("me/runs", |ctx| Box::pin(keys::show_runs(ctx))),
+        Route::post("me/runs/{id}/stop", |ctx| Box::pin(crate::security::runs::stop_own(ctx))),
         Route::get("me/logins", |ctx| Box::pin(logins::show(ctx))),
         Route::post("me/connections/{id}/disconnect", |ctx| Box::pin(logins::disconnect(ctx))),
         Route::get("me/calls", |ctx| Box::pin(calls::show(ctx))),

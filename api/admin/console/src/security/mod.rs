@@ -25,6 +25,7 @@ mod revoke;
 mod revoke_selected;
 mod rows;
 mod rule_sets;
+pub(crate) mod runs;
 mod search;
 mod sentence;
 mod story;
@@ -91,6 +92,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("protection/try", |ctx| Box::pin(inspection_trial::show(ctx)))
             .guard(|ctx, _| inspection_rules::may_read(ctx)),
         Route::get("keys", |ctx| Box::pin(keys::show(ctx))).needs(&LIST_KEYS),
+        Route::get("runs", |ctx| Box::pin(runs::show(ctx))).needs(&LIST_KEYS),
+        Route::post("runs/{id}/stop", |ctx| Box::pin(runs::stop(ctx))).needs(&REVOKE_KEY),
         Route::get("keys/new", |ctx| Box::pin(keys::choose_owner(ctx))).needs(&CREATE_KEY),
         Route::post("keys/revoke", |ctx| Box::pin(revoke_selected::keys(ctx)))
             .needs(&LIST_KEYS)

@@ -131,7 +131,7 @@ pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {
 }
 
 /// INVARIANT: P4
-fn report(ctx: &Context, wait: Wait, change: &str) -> Outcome {
+pub(super) fn report(ctx: &Context, wait: Wait, change: &str) -> Outcome {
     if wait == Wait::Everywhere {
         let notice = format!("{change}. Every node has applied the change or has stopped admitting calls.");
         return Reply::redirect(return_url(ctx), notice);

@@ -35,7 +35,7 @@ const VERBS: [(&str, &str, &str); 15] = [
 ];
 
 /// Actions whose sentence needs no object, likewise.
-const PHRASES: [(&str, &str, &str); 17] = [
+const PHRASES: [(&str, &str, &str); 18] = [
     ("api_key.withhold_grant", "withheld a grant from an API key", "withhold a grant from an API key"),
     (
         "admin.tokens.count",
@@ -47,6 +47,7 @@ const PHRASES: [(&str, &str, &str); 17] = [
     ("session.close", "closed an MCP session", "close an MCP session"),
     ("login.renew", "renewed a login", "renew a login"),
     ("login.expire", "ended an expired login", "end an expired login"),
+    ("run.start", "started a run", "start a run"),
     ("audit.query", "searched the audit log", "search the audit log"),
     ("audit.watch", "followed the audit log", "follow the audit log"),
     ("audit.verify", "verified the audit log", "verify the audit log"),

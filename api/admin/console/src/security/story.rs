@@ -9,6 +9,7 @@ use only1mcp_design::{Card, Empty, Stat, Tone, callout, format, icons, stats};
 use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::{EventKind, EventOutcome};
 use only1mcp_domain::ids::{CallId, PrincipalId};
+use only1mcp_domain::model::RUN_CHAIN_DETAIL;
 use tokio::time::error::Elapsed;
 
 use super::person::Person;
@@ -105,6 +106,7 @@ fn step(ctx: &Context, narrator: &Narrator, part: &str, event: &Event, result: O
     let notes = [
         caption(part),
         session.unwrap_or_default(),
+        event.content.detail(RUN_CHAIN_DETAIL).map(|chain| format!("Run {chain}")).unwrap_or_default(),
         rows::note(narrator, event),
         result.map(|result| rows::note(narrator, result)).unwrap_or_default(),
     ];

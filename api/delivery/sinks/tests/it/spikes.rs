@@ -48,6 +48,7 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: Vec::new(),
         service: Default::default(),
         month: TimestampMs(0),
         tags: Default::default(),

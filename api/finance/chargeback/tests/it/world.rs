@@ -205,6 +205,7 @@ impl World {
             delivered: false,
             composite: false,
             budget_models: Vec::new(),
+            runs: Vec::new(),
             service: Default::default(),
             month: TimestampMs(0),
             tags: Default::default(),

@@ -87,6 +87,9 @@ impl Authenticator {
             let identity = self.authenticate_token(tenant.as_ref(), path, token, incoming.source).await?;
             return self.caller(incoming, authority.as_deref(), identity, tenant);
         }
+        if let Some(catching_up) = key.and_then(|key| self.authentication.catch_up_for(key)) {
+            catching_up.await;
+        }
         let key = key.ok_or(Reason::KeyUnknown);
         let identity = key.and_then(|key| self.authentication.authenticate(key, incoming.source));
         let identity = identity.map_err(|reason| {

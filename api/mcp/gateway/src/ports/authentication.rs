@@ -33,6 +33,11 @@ pub trait Authentication: Send + Sync + 'static {
     /// recorded one by one.
     fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason>;
 
+    /// Returns what to wait for if this node does not know a well-formed key, which another one may have just committed.
+    fn catch_up_for<'a>(&'a self, _presented_key: &'a str) -> Option<BoxFuture<'a, ()>> {
+        None
+    }
+
     /// Finds the key of `tenant` that a token of another issuer proves.
     /// Errors: what is wrong with the token. Failures are counted as those of keys are.
     fn authenticate_token<'a>(

@@ -20,6 +20,7 @@ fn source_of(used: &LimitUse) -> (RecordName, &'static str) {
     let tenant = &used.account.tenant;
     let (kind, name, noun) = match &used.account.limit {
         LimitId::Budget(id) => ("budget", id.as_str(), "budget"),
+        LimitId::Run(id) => ("run", id.as_str(), "budget"),
         LimitId::QuotaRequests => ("tenant", tenant.as_str(), "request quota"),
         LimitId::QuotaTokens => ("tenant", tenant.as_str(), "token quota"),
         LimitId::QuotaConcurrency => ("tenant", tenant.as_str(), "concurrency quota"),

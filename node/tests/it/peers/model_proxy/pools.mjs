@@ -110,6 +110,7 @@ for (const [failures, status, retryAfter] of [
   [[limited(9), limited(4), answers(401, {})], 429, '4'],
   [[limited(3_600), answers(503, {}), answers(500, {})], 503, null],
   [[answers(404, {}), quota, answers(500, {})], 500, null],
+  [[answers(429, { error: { code: 'insufficient_quota' } }), answers(503, {}), answers(500, {})], 503, null],
   [[answers(401, {}), events(named(overloaded)), answers(403, {})], 503, null],
 ]) {
   await reset();

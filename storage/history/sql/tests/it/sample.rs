@@ -77,6 +77,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: Vec::new(),
         service: Default::default(),
         month: at,
         agent: None,

@@ -155,6 +155,10 @@ columns! { row: CostRow;
     call_time: Timestamp, "When the call was posted. For a correction, the timestamp of the record that it corrects."
         => row.call_time;
     correction: Text, "For a correction: refund, reprice, reassign, restore or opening_balance." => row.record.correction();
+    run_id: Text, "The outermost run that the call counts against."
+        => row.call().and_then(|cost| cost.runs.first()).map(|run| run.as_str());
+    run_chain: Text, "The ids of all its runs, outermost first, joined by /."
+        => row.call().map(|cost| only1mcp_domain::model::run_chain(&cost.runs));
 }
 
 #[cfg(test)]

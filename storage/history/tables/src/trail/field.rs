@@ -4,6 +4,7 @@ use only1mcp_domain::agent::AGENT_DETAIL;
 use only1mcp_domain::agent_session::AGENT_SESSION_DETAIL;
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::inspection::Finding;
+use only1mcp_domain::model::RUN_CHAIN_DETAIL;
 
 use crate::value::Value;
 
@@ -43,6 +44,8 @@ fields! {
     Session,
     Agent,
     AgentSession,
+    Run,
+    RunChain,
     Role,
     Project,
     Upstream,
@@ -105,6 +108,8 @@ impl Field {
             Self::Session => event.session_id.into(),
             Self::Agent => event.detail(AGENT_DETAIL).into(),
             Self::AgentSession => event.detail(AGENT_SESSION_DETAIL).into(),
+            Self::Run => event.detail(RUN_CHAIN_DETAIL).and_then(|chain| chain.split('/').next()).into(),
+            Self::RunChain => event.detail(RUN_CHAIN_DETAIL).into(),
             Self::Role => event.detail("role_path").and_then(|path| path.split(" > ").next()).into(),
             Self::Project => event.detail("project").into(),
             Self::Upstream => event.detail("upstream").into(),

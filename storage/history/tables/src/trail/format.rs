@@ -17,7 +17,7 @@ use prost::Message;
 use crate::Vector;
 
 /// Part of a file's name. Increase it when the encoding or the meaning of a column changes; files are then rebuilt.
-pub const REVISION: u8 = 1;
+pub const REVISION: u8 = 2;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Head {

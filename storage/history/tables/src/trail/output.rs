@@ -84,6 +84,8 @@ impl TrailTable {
             "call_id" => Field::Call,
             "session_id" => Field::Session,
             "agent_id" => Field::Agent,
+            "run_id" => Field::Run,
+            "run_chain" => Field::RunChain,
             "role" => Field::Role,
             "project_id" => Field::Project,
             "backend_server" => Field::Upstream,

@@ -58,7 +58,7 @@ fn dimensions(zone: &str) -> Vec<Dimension<'_>> {
     }));
     all.extend(["team", "ticket", "unused"].map(Dimension::Tag));
     all.extend(Attribute::ALL.map(Dimension::Attribute));
-    all.push(Dimension::Attribute(Attribute::Session));
+    all.extend([Attribute::Session, Attribute::Run, Attribute::RunChain].map(Dimension::Attribute));
     all
 }
 
@@ -131,6 +131,8 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
                 naive_key(kept, record, Dimension::Attribute(Attribute::Principal)),
                 cost.agent_session
             ),
+            Attribute::Run => cost.runs.first().map(ToString::to_string).unwrap_or_default(),
+            Attribute::RunChain => cost.runs.iter().map(ToString::to_string).collect::<Vec<_>>().join("/"),
             Attribute::Agent => cost.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
             Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
         },

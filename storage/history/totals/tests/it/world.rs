@@ -210,6 +210,9 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         delivered: false,
         composite: false,
         budget_models: Vec::new(),
+        runs: (0..pico % 3)
+            .map(|depth| only1mcp_domain::ids::ApiKeyId::new(format!("r{depth}{}", pico % 2)).unwrap())
+            .collect(),
         service: Default::default(),
         month: TimestampMs(0),
         agent: (pico % 3 == 1).then(|| only1mcp_domain::agent::AgentId::named("bot")),

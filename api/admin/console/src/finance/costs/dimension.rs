@@ -10,12 +10,14 @@ use crate::context::Context;
 use crate::names::Names;
 
 /// All but tags, with the name and the label of each.
-pub(super) const NAMED: [(By, &str, &str); 15] = [
+pub(super) const NAMED: [(By, &str, &str); 17] = [
     (By::Upstream, "upstream", "Upstream"),
     (By::Tool, "tool", "Tool"),
     (By::Principal, "principal", "Person"),
     (By::Agent, "agent", "Agent"),
     (By::Session, "session", "Agent session"),
+    (By::Run, "run", "Run"),
+    (By::RunChain, "run_chain", "Run chain"),
     (By::Team, "team", "Team"),
     (By::CostCenter, "cost_center", "Cost center"),
     (By::Project, "project", "Project"),
@@ -81,6 +83,7 @@ impl Dimension {
             By::CostCenter => &[By::Team, By::Principal, By::Tool],
             By::Team | By::Project => &[By::Principal, By::Tool],
             By::Session => &[By::Tool],
+            By::Run => &[By::RunChain, By::Tool, By::Principal],
             By::Provider => &[By::Model, By::Tool, By::Principal],
             _ => &[By::Tool, By::Principal],
         }
