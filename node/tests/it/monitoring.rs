@@ -26,15 +26,16 @@ fn nested(file: &str, outer: &str, inner: &str) -> Vec<serde_json::Value> {
 
 #[tokio::test]
 async fn every_alert_fires_and_has_a_runbook() {
-    let [alerts, availability, alert_tests, availability_tests, month_tests, call_tests] =
-        ["alerts", "availability", "tests/alerts", "tests/availability", "tests/months", "tests/calls"]
-            .map(|name| format!("{SHIPPED}/{name}.yaml"));
+    let [alerts, availability] = ["alerts", "availability"].map(|name| format!("{SHIPPED}/{name}.yaml"));
     succeed("promtool", &["check", "rules", "--lint-fatal", &alerts, &availability]).await;
-    succeed("promtool", &["test", "rules", &alert_tests, &availability_tests, &month_tests, &call_tests])
-        .await;
+    let files = ["alerts", "call-alerts", "availability", "months", "calls"]
+        .map(|name| format!("{SHIPPED}/tests/{name}.yaml"));
+    let arguments: Vec<&str> =
+        ["test", "rules"].into_iter().chain(files.iter().map(String::as_str)).collect();
+    succeed("promtool", &arguments).await;
     let runbooks = std::fs::read_to_string(format!("{SHIPPED}/../manual/operations/runbooks.md")).unwrap();
-    let (rules, tests) =
-        (nested(&alerts, "groups", "rules"), nested(&alert_tests, "tests", "alert_rule_test"));
+    let rules = nested(&alerts, "groups", "rules");
+    let tests: Vec<_> = files[..2].iter().flat_map(|file| nested(file, "tests", "alert_rule_test")).collect();
     assert!(!rules.is_empty());
     for rule in rules {
         let name = rule["alert"].as_str().unwrap().strip_prefix("Only1mcp").unwrap();

@@ -18,7 +18,8 @@ use crate::samples::sample;
 use crate::world::{World, code, key_id};
 
 /// The RPCs that a scoped key reaches. They concern the caller itself, or the product.
-const FOR_SCOPED_KEYS: [&str; 24] = [
+const FOR_SCOPED_KEYS: [&str; 25] = [
+    "Approvals/GetApproval",
     "Decisions/Check",
     "Decisions/CheckMany",
     "Decisions/Explain",
@@ -168,6 +169,8 @@ async fn scoped_keys_reach_only_methods_about_themselves() {
         for method in ["CreateOwnKey", "DisconnectUpstream", "ExportOwnData"] {
             call_sample(&world, &key, &format!("SelfService/{method}")).await.expect_err(method);
         }
+        // Only a run may wait for an approval.
+        assert_eq!(code(&call_sample(&world, &key, "Approvals/GetApproval").await.unwrap_err()), "KEY_SCOPE");
         let mut client = world.principals(&key);
         let offered = client.who_am_i(pb::WhoAmIRequest::default()).await.unwrap().into_inner().methods;
         assert!(offered.iter().all(|method| FOR_SCOPED_KEYS.contains(&method.as_str())), "{offered:?}");

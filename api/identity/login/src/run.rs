@@ -128,7 +128,8 @@ impl TokenIssuer {
         let Some(key) = find_run(&state, presented).filter(|key| key.tenant.as_str() == tenant) else {
             return Ok(ok(StatusCode::OK, &json!({})));
         };
-        if key.check(now).is_ok() {
+        let was_running = key.check(now).is_ok();
+        if was_running {
             let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
             match self.port.propose(self.store.entry_by(key, request, revoke)).await {
                 Err(ProposalError::Unavailable(why)) => return Err(later(&why)),
@@ -148,7 +149,7 @@ impl TokenIssuer {
         for _ in 0..polls {
             let (state, _) = self.port.state();
             let Some(key) = state.api_keys.get(&key.id).map(|record| &record.value) else { break };
-            summary = summarize(&state, key);
+            summary = summarize(&state, key, was_running);
             if state.run_usage(key).open_calls() == 0 {
                 break;
             }
@@ -232,10 +233,13 @@ fn find_run<'s>(state: &'s State, presented: &str) -> Option<&'s ApiKey> {
     secret::verify(&state.cluster.as_ref()?.key_hash_key, text, &key.mac).then_some(key)
 }
 
-fn summarize(state: &State, key: &ApiKey) -> Value {
+fn summarize(state: &State, key: &ApiKey, was_running: bool) -> Value {
     let usage = state.run_usage(key);
+    let was_stopped = key.revoked_at.is_some_and(|at| key.expires_at.is_none_or(|end| at < end));
+    let earlier_end = if was_stopped { "stopped" } else { "expired" };
     json!({
         "run": key.id.as_str(),
+        "status": if was_running { "ended" } else { earlier_end },
         "cost_usd": usage.cost().to_string(),
         "budget_usd": key.run().and_then(|run| run.budget_pico_usd).map(|amount| PicoUsd(amount).to_string()),
         "model_calls": usage.model_calls,

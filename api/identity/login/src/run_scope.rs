@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{Glob, ModelApi, RunScope};
 
 use crate::port::PolicyView;
@@ -17,6 +17,10 @@ pub(crate) fn parse(view: &PolicyView, tenant: &TenantId, text: &str) -> Result<
             Some(("tools", pattern))
                 if pattern == NONE || pattern.contains("__") || pattern.contains('*') =>
             {
+                let upstream = pattern.split_once("__").and_then(|(name, _)| UpstreamId::new(name).ok());
+                if let Some(id) = upstream.filter(|id| view.policy.upstream(tenant, id).is_none()) {
+                    return Err(format!("{pattern:?} matches no tool: there is no upstream {id}"));
+                }
                 tools.insert(pattern.to_owned());
             }
             Some(("tools", name)) => {

@@ -108,6 +108,7 @@ impl Service {
         if crate::codex::is_client(&head.headers) {
             crate::codex::adapt_refusal(&mut response);
         }
+        crate::claude_code::adapt_refusal(&head.headers, &mut response);
         response
     }
 

@@ -74,6 +74,12 @@ pub(crate) fn text_of<'t>(response: &'t Value, name: &str) -> Option<&'t str> {
 pub(crate) fn issuer_of(url: &str) -> anyhow::Result<String> {
     let issuer = url.trim_end_matches('/');
     let issuer = issuer.strip_suffix("/mcp").unwrap_or(issuer);
+    // That of a virtual server ends with `/s/NAME`.
+    let issuer = issuer
+        .rsplit_once("/s/")
+        .map(|(start, _)| start)
+        .filter(|start| start.contains("/t/"))
+        .unwrap_or(issuer);
     let parsed = Url::parse(issuer).with_context(|| format!("{url} is not a valid URL"))?;
     let names_tenant = parsed.path_segments().is_some_and(|mut parts| parts.next() == Some("t"));
     ensure!(names_tenant, "{url} names no tenant: give it as https://HOST/t/TENANT/mcp");
@@ -90,6 +96,7 @@ mod tests {
             "https://mcp.example.com/t/acme/mcp",
             "https://mcp.example.com/t/acme/mcp/",
             "https://mcp.example.com/t/acme",
+            "https://mcp.example.com/t/acme/s/support/mcp",
         ] {
             assert_eq!(issuer_of(given).unwrap(), "https://mcp.example.com/t/acme");
         }

@@ -97,7 +97,13 @@ pub(crate) async fn run(connection: &Connection, output: Output, args: RunArgs) 
         if error.kind() == ErrorKind::NotFound { 127 } else { 126 }
     });
     match end(&gateway, &address, credential).await {
-        Ok(summary) if is_table => eprintln!("run {id} ended: {}", describe(id, &summary)),
+        Ok(summary) if is_table => {
+            eprintln!(
+                "run {id} {}: {}",
+                text_of(&summary, "status").unwrap_or("ended"),
+                describe(id, &summary)
+            );
+        }
         Ok(summary) => eprintln!("{summary}"),
         Err(error) => eprintln!(
             "warning: run {id} is not ended ({error}): use `only1mcp ctl runs stop {id}`, or let it expire"

@@ -13,11 +13,26 @@ use crate::sums::TotalsError;
 /// Separates the values in the key of a group. It sorts before all other characters.
 const SEPARATOR: char = '\0';
 
-/// Selects the records whose key in a dimension is `value`.
+/// Selects the records whose key in a dimension is `value`. One on a run also finds it among the nested runs.
 #[derive(Clone, Copy)]
 pub struct Condition<'a> {
     pub dimension: Dimension<'a>,
     pub value: &'a str,
+}
+
+impl<'a> Condition<'a> {
+    fn is_on_run(self) -> bool {
+        matches!(self.dimension, Dimension::Attribute(crate::Attribute::Run))
+    }
+
+    /// Returns the dimension whose keys [`Self::accepts`] tests.
+    pub(crate) fn tested(self) -> Dimension<'a> {
+        if self.is_on_run() { Dimension::Attribute(crate::Attribute::RunChain) } else { self.dimension }
+    }
+
+    pub(crate) fn accepts(self, key: &str) -> bool {
+        if self.is_on_run() { key.split('/').any(|run| run == self.value) } else { key == self.value }
+    }
 }
 
 #[derive(Clone)]
@@ -80,7 +95,7 @@ impl<S: Source> CostHistory<'_, S> {
 
 pub(crate) fn holds(filter: &[Condition<'_>], posting: Posting<'_>) -> Result<bool, TotalsError> {
     for condition in filter {
-        if condition.dimension.key(posting, &mut Calendar::default())? != condition.value {
+        if !condition.accepts(&condition.tested().key(posting, &mut Calendar::default())?) {
             return Ok(false);
         }
     }

@@ -96,7 +96,7 @@ impl<'a> Column<'a> {
 /// The columns by which a report groups and filters the rows of one span.
 pub(crate) struct Columns<'a> {
     by: Vec<Column<'a>>,
-    filter: Vec<(Column<'a>, &'a str)>,
+    filter: Vec<(Column<'a>, Condition<'a>)>,
 }
 
 impl<'a> Columns<'a> {
@@ -105,7 +105,7 @@ impl<'a> Columns<'a> {
         filter: &[Condition<'a>],
         at: TimestampMs,
     ) -> Result<Self, TotalsError> {
-        let filter = filter.iter().map(|one| Ok((Column::of(one.dimension, at)?, one.value)));
+        let filter = filter.iter().map(|one| Ok((Column::of(one.tested(), at)?, *one)));
         Ok(Self {
             by: by.iter().map(|by| Column::of(*by, at)).collect::<Result<_, _>>()?,
             filter: filter.collect::<Result<_, TotalsError>>()?,
@@ -138,10 +138,10 @@ impl<'a> Columns<'a> {
 
     /// Returns the keys and sums that count in a report; `None` if a row is malformed.
     pub(crate) fn select(&self, part: &Part, limit: &str, expired: TimestampMs) -> Option<Vec<Selected>> {
-        let is_absent = |(column, wanted): &(Column<'_>, &str)| {
+        let is_absent = |(column, wanted): &(Column<'_>, Condition<'_>)| {
             matches!(column, Column::Attribute(_) | Column::Tag(_) | Column::Unbounded(_))
-                && !wanted.is_empty()
-                && part.values.iter().all(|value| value.as_str() != *wanted)
+                && !wanted.value.is_empty()
+                && part.values.iter().all(|value| !wanted.accepts(value))
         };
         if self.filter.iter().any(is_absent) {
             return Some(Vec::new());
@@ -150,7 +150,7 @@ impl<'a> Columns<'a> {
         let (mut key, mut values) = ((String::new(), None), Vec::new());
         part.visit_rows(JOINT_TABLE, limit, |class, row| {
             for (column, wanted) in &self.filter {
-                if column.value(part, class, row, expired)? != *wanted {
+                if !wanted.accepts(column.value(part, class, row, expired)?) {
                     return Some(());
                 }
             }

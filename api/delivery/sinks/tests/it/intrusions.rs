@@ -9,7 +9,9 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
-use only1mcp_domain::model::{Alert, AlertSource, ApiKey, Principal, SealMode, TimeWindow, Weekdays};
+use only1mcp_domain::model::{
+    Alert, AlertSource, ApiKey, Principal, SealMode, SelfService, TimeWindow, Weekdays,
+};
 use only1mcp_domain::secret;
 use serde_json::Value;
 use tokio::time::{Duration, sleep};
@@ -366,6 +368,29 @@ async fn networks_are_learned_handed_over_without_a_scan_and_forgotten_with_the_
     let state = office.memory.state();
     let subjects: Vec<_> = state.baselines_of(&office.alert).iter().map(|one| one.subject.clone()).collect();
     assert_eq!(subjects, [format!("system {}", key_of("bob"))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn run_counts_as_the_key_that_started_it() {
+    let mut office = Office::watched_by(alert(AlertSource::NewNetwork));
+    office.memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_MAX);
+    office.connect("root", "10.0.0.5");
+    office.memory.advance_clock(DAY_MS + HOUR_MS);
+    let (state, id, parent) = (office.memory.state(), secret::key_id([9; 8]), key_of("root"));
+    let run = ApiKey {
+        id: id.clone(),
+        expires_at: Some(state.log_time.plus_ms(3 * DAY_MS)),
+        self_service: Some(Box::new(SelfService { run: Some(Box::default()), ..SelfService::default() })),
+        ..state.api_keys[&parent].value.clone()
+    };
+    office.memory.by_root_with(Some(parent.clone()), Command::Record(RecordCommand::CreateApiKey(run)));
+    let thief = Caller { key: Some(id), ..caller("root", "203.0.113.7") };
+    office.refuse(thief, ItemKind::Tool, "files__read", Reason::NoPermission);
+    office
+        .expect(&format!(
+            "Key {parent} of root was used from a new network, after 25 hours on 1 other network."
+        ))
+        .await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -332,14 +332,18 @@ impl Memory {
     }
 
     pub fn by_root(&self, command: Command) {
+        self.by_root_with(None, command);
+    }
+
+    pub fn by_root_with(&self, key: Option<only1mcp_domain::ids::ApiKeyId>, command: Command) {
         let mut inner = self.inner.lock();
         let mut state = State::clone(&inner.0);
         let log_index = state.last_applied + 1;
         let actor = Actor {
             tenant: TenantId::system(),
             principal: PrincipalId::new("root").unwrap(),
-            key: None,
-            via: Via::ClientCertificate,
+            via: if key.is_some() { Via::ApiKey } else { Via::ClientCertificate },
+            key,
             ip: None,
             user_agent: String::new(),
             personal: None,

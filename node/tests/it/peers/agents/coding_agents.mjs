@@ -96,6 +96,9 @@ for (const agent of AGENTS) {
 }
 assert.equal(await count('run_id IS NULL'), before);
 
+// Claude Code shows a refusal, and does not take it for an expired token.
+assert.match((await shell(`only1mcp ctl run --models none -- ${AGENTS[0]} || true`)).stdout, /409 .*not among the models of the run/);
+
 // Many processes renew one refresh token at once.
 while (await statusWith(first) === 200) await sleep(1_000);
 await sleep(TOKEN_MS / 2);

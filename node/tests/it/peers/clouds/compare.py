@@ -42,7 +42,12 @@ PRICES = [
     ("us.openai.gpt-5.5", "bedrock_converse", 1, {}),
     ("azure_ai/claude-sonnet-5", "azure_ai", 8, {}),
     ("azure/gpt-5.5", "azure", 1, {}),
-    ("vertex_ai/claude-sonnet-4-5@20250929", "vertex_ai-anthropic_models", 1, {"regional_endpoint_uplift_multiplier": 1.1}),
+    (
+        "vertex_ai/claude-sonnet-4-5@20250929",
+        "vertex_ai-anthropic_models",
+        1,
+        {"regional_endpoint_uplift_multiplier": 1.1},
+    ),
     ("vertex_ai/openai/gpt-oss-120b-maas", "vertex_ai-openai_models", 1, {}),
 ]
 HELLO = {"messages": [{"role": "user", "content": "Hello"}]}
@@ -137,7 +142,9 @@ def on_azure(node: Gateway) -> None:
 
 
 def on_vertex(node: Gateway, name: str, region: str, options: str, credentials: object) -> None:
-    claude = anthropic.AnthropicVertex(region=region, project_id="p", credentials=credentials, base_url=f"{mock.URL}/v1")
+    claude = anthropic.AnthropicVertex(
+        region=region, project_id="p", credentials=credentials, base_url=f"{mock.URL}/v1"
+    )
     url = f"{mock.URL}/v1/projects/p/locations/{region}/publishers/openai/v1"
     gpt = openai.OpenAI(provider=vertex(base_url=url, credentials=credentials))
     clients = {"claude-sonnet-4-5@20250929": claude, "openai/gpt-oss-120b-maas": gpt}

@@ -1,4 +1,4 @@
-"""The manual's recipe: LiteLLM behind the gateway lets a client of Anthropic's API use a model that has only OpenAI's."""
+"""The manual's recipe: behind the gateway, LiteLLM lets a client of Anthropic's API use a model with only OpenAI's."""
 
 import json
 import socket

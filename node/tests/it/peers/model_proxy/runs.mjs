@@ -31,6 +31,7 @@ assert(!JSON.stringify(await (await send('/v1/models', undefined, { key: leaf.ke
 await ok(chat({ model: 'both' }, { key: leaf.key, node: 2 }));
 await assert.rejects(ctlText(`key list --tenant ${tenant} --principal bob --key ${leaf.key}`), /only calls tools and models/);
 await assert.rejects(start(ann, { scope: 'models:typo/*' }), /invalid_scope.*matches no model/);
+await assert.rejects(start(ann, { scope: 'tools:wkii__*' }), /invalid_scope.*no upstream wkii/);
 await assert.rejects(start(ann, { budget_usd: '0' }), /budget/);
 await refused(chat({}, { key: (await start(bob)).key }), 403, 'no_permission');
 
@@ -62,6 +63,11 @@ const recorded = (await costs()).filter(({ run_chain }) => run_chain.startsWith(
 assert.equal(recorded.reduce((sum, { micros }) => sum + micros, 0), Math.round(1e6 * summary.cost_usd));
 const groups = (await own('cost report --by run')).groups.map((group) => [group.key, Number(group.cost_usd)]);
 assert.deepEqual(groups.sort(), [['', 0.25], [top.id, Number(summary.cost_usd)]]);
+const ofChild = await end(child), filtered = await own(`cost report --where run=${child.id}`);
+assert.deepEqual([ofChild.status, Number(filtered.total.cost_usd)], ['stopped', Number(ofChild.cost_usd)]);
+const exported = await ctlText(`cost export --tenant ${tenant} --from 1h --output json --where run=${leaf.id}`);
+assert.equal(exported.trim().split('\n').length, recorded.filter(({ run_chain }) => run_chain === chain).length);
+assert.match(await ctlText(`audit query --tenant ${tenant} --where details.run_chain=*${child.id}*`), /models\/call/);
 for (const table of ['cost_records', 'calls']) {
   const [row] = await own('sql', `SELECT count(*) AS n FROM ${table} WHERE run_id = '${top.id}' AND request_type = 'model' AND run_chain = '${chain}'`);
   assert(Number(row.n) >= 2, table);

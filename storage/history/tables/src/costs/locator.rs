@@ -90,9 +90,8 @@ fn column_of(dimension: Dimension<'_>) -> Option<&'static str> {
         Dimension::Attribute(Attribute::Team) => "team",
         Dimension::Attribute(Attribute::Agent) => "agent_id",
         Dimension::Attribute(Attribute::Session) => "agent_session",
-        Dimension::Attribute(Attribute::Run) => "run_id",
         Dimension::Attribute(Attribute::RunChain) => "run_chain",
-        Dimension::Attribute(Attribute::Model)
+        Dimension::Attribute(Attribute::Model | Attribute::Run)
         | Dimension::None
         | Dimension::Period { .. }
         | Dimension::Tag(_) => return None,

@@ -5,6 +5,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::{KEY_REFUSED_ACTION, KEY_RESUMED_ACTION};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::ApiKeyId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertEvaluation, AlertSource, Baseline};
 use only1mcp_domain::time::DAY_MS;
@@ -124,6 +125,8 @@ impl IntrusionWatch {
         personal: &dyn PersonalPort,
         item: &Item,
     ) -> Option<Signal> {
+        let of_root = as_root_key(state, item);
+        let item = of_root.as_ref().unwrap_or(item);
         let (Self { alert, rule, baselines }, event) = (self, &item.event);
         let signal = match rule {
             Rule::Decoy => Some(single_event::decoy(state, event)),
@@ -169,4 +172,13 @@ impl IntrusionWatch {
     pub(in crate::alert) fn take_changes(&mut self, found: &mut AlertEvaluation) {
         self.baselines.take_changes(found);
     }
+}
+
+/// Returns the event of a run as one of its login or key. Otherwise a thief would escape each watch by starting runs.
+fn as_root_key(state: &State, item: &Item) -> Option<Item> {
+    let id = ApiKeyId::new(key_of(&item.event.actor)?).ok()?;
+    let root = state.run(&id)?.ancestors.first()?;
+    let mut event = item.event.clone();
+    event.actor.via = format!("key:{root}");
+    Some(Item { sealed: item.sealed.clone(), event })
 }
