@@ -64,7 +64,7 @@ async fn extended_calls_through_the_admin_api_are_governed_and_counted() {
         .await;
     }
     let health = cluster.ctl(1, &["upstream", "health", "--tenant", "acme"]).await;
-    let statuses: Vec<_> =
-        health.as_array().unwrap().iter().map(|row| row["status"].as_str().unwrap()).collect();
+    let of_demo = health.as_array().unwrap().iter().filter(|row| row["upstream"] == "demo");
+    let statuses: Vec<_> = of_demo.map(|row| row["status"].as_str().unwrap()).collect();
     assert_eq!(statuses.get(1..), Some(["healthy", "healthy"].as_slice()), "{health}");
 }

@@ -6,7 +6,9 @@ use super::kit::Kit;
 use super::{Peer, python};
 
 const NAME: &str = "mcp-servers-python";
-const PACKAGES: &str = "mcp==1.30.0 mcp-server-git==2026.10.10 mcp-server-sqlite==2025.4.25";
+/// A newer GitPython needs a newer Git than Debian has.
+const PACKAGES: &str =
+    "mcp==1.30.0 mcp-server-git==2026.10.10 GitPython==3.1.62 mcp-server-sqlite==2025.4.25";
 
 /// Installs `bin/mcp-servers-python`, which can import `mcp_server_git` and `mcp_server_sqlite`.
 pub fn ensure(kit: &Kit) -> Result<Peer> {

@@ -42,8 +42,9 @@ const PYPI_FIRST_SDK: [Package; 5] = [
     ("mcp-server-time", "2026.10.10"),
     ("redis-mcp-server", "0.5.1"),
 ];
-/// Stays pinned, because some servers do not declare that they fail with version 2.
-const FIRST_SDK: &str = "mcp==1.30.0";
+/// Stays pinned, because some servers do not declare that they fail with version 2. A newer GitPython needs a newer
+/// Git than Debian has.
+const FIRST_SDK: &str = "mcp==1.30.0 GitPython==3.1.62";
 
 #[derive(Clone, Copy)]
 pub enum Versions {

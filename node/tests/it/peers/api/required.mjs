@@ -108,6 +108,9 @@ for (const [kind, records] of Object.entries({ ...typed, ...plain })) {
   for (const record of records) await checkRecord(kind in plain ? { plain: { [kind]: record } } : { [kind]: record });
 }
 await sendExamples(example, call);
+// With `{}`, the node would download LiteLLM's map. `prices/history.rs` tests imports on loopback.
+untried.delete('Prices/ImportPrices');
+accepted.set(inputOf('Prices/ImportPrices'), [{}]);
 for (const method of untried) await check(method, {});
 const seen = new Set();
 methods.forEach((method) => compare(inputOf(method), seen));

@@ -84,7 +84,7 @@ assert.deepEqual((await atelier('price list')).map(({ id }) => id), ['openai/big
 
 await atelier('model alias set smart openai__big-2026-01-01 openai__gone');
 await openMenu(page, 'Models');
-assert.match(await words(row('smart')), /openai__gone Not declared/);
+assert.match(await words(row('smart')), /openai__gone priority 2 Not declared/);
 await checkBothSizes('models');
 await press('link', 'Set price: openai__small-1b');
 await submit({ 'lines.0.price': '0.1', 'lines.1.price': '0.4' }, 'Review changes');
