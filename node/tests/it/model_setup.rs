@@ -128,7 +128,9 @@ async fn printed_steps_allow_a_call(cluster: &Cluster) {
     cluster.ctl(1, &["model", "alias", "set", "common", "demo-model__echo", "--tenant", "system"]).await;
     let shared =
         json!([{"id": "common", "targets": ["demo-model__echo"], "description": "", "tenant": "system"}]);
-    assert_eq!(ctl(cluster, "model alias list").await.unwrap(), shared);
+    let mut listed = ctl(cluster, "model alias list").await.unwrap();
+    let pool = listed[0].as_object_mut().unwrap().remove("pool").unwrap();
+    assert_eq!((&listed, &pool[0]["target"]), (&shared, &json!("demo-model__echo")));
 }
 
 #[tokio::test]
