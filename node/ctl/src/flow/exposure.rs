@@ -110,7 +110,7 @@ pub(super) async fn clear(session: &Session, key: &KeyArgs, write: WriteArgs) ->
     session.report_write(&format!("the exposure of key {id} is cleared"), result, json!({"key_id": id}))
 }
 
-/// A run has no exposure of its own. A caller who may not list keys is not told.
+/// A run has no exposure of its own. A caller who may not list keys gets no hint.
 async fn reject_run(session: &Session, key: &KeyArgs) -> anyhow::Result<()> {
     let id = without_secret(&key.id);
     let request =
