@@ -118,7 +118,9 @@ pub(crate) async fn put(
 pub(crate) fn with_import_mark(price: PriceEntry, is_marked: bool, state: &State) -> Arc<PriceEntry> {
     let (price, has_marks) = (Arc::new(price), state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
     let stored = state.prices.get(&(price.tenant.clone(), price.id.clone()));
-    let imported = has_marks && is_marked && stored.is_none_or(|old| old.value.has_terms_of(&price));
+    let imported = has_marks
+        && is_marked
+        && stored.is_none_or(|old| old.value.is_imported() && old.value.has_terms_of(&price));
     Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) })
 }
 

@@ -370,7 +370,10 @@ impl Applier {
             return Ok(());
         };
         let left_out = state.sources.iter().filter(|(name, by)| *by == source && !named.contains_key(name));
-        for (name, _) in left_out {
+        // An export omits the past versions of prices, and repricing needs them.
+        let is_past =
+            |name| state.record(name).is_some_and(|one| crate::prices::history::is_past(state, &one.value));
+        for (name, _) in left_out.filter(|(name, _)| !is_past(name)) {
             if name.kind == "tenant" {
                 let tenant = &name.name;
                 plan.warnings.push(format!(

@@ -103,8 +103,9 @@ async fn files_move_scheduled_prices_and_keep_imported_ones(site: &mut Site) {
     }
     let exported =
         site.cluster.ctl_text("get price openai/big --tenant acme").await.replace("acme", "globex");
+    let edited = exported.replace("0.004", "0.001");
     for (text, origin) in
-        [(exported.clone(), "imported in globex"), (exported.replace("0.004", "0.001"), "set in globex")]
+        [(&exported, "imported in globex"), (&edited, "set in globex"), (&edited, "set in globex")]
     {
         std::fs::write(&file, text).unwrap();
         site.cluster.ctl_text(&apply).await;

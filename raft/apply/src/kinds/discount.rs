@@ -72,6 +72,10 @@ impl Kind for Arc<Discount> {
         report
     }
 
+    fn is_obsolete(&self, state: &State) -> bool {
+        price_history::is_obsolete(state, self)
+    }
+
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {
         change.shared_policy_changed(tenant);
     }

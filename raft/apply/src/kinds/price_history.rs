@@ -3,6 +3,7 @@
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::price::{Dated, Validity, version_at};
+use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::change::Change;
@@ -20,11 +21,19 @@ fn versions<T: Dated>(change: &Change<'_>, record: &T) -> Vec<T> {
 /// Stores a version under its retained id. It ends at `end` at the latest.
 fn retain<T: Kind + Dated>(change: &mut Change<'_>, version: &T, end: Option<TimestampMs>) {
     let until = version.validity().until.into_iter().chain(end).min();
-    if let Some(retained) =
-        version.retained(Validity { until, ..version.validity() }).filter(|new| new != version)
-    {
+    let is_new = |new: &T| T::records(change.state).get(&new.key()).is_none_or(|old| old.value != *new);
+    if let Some(retained) = version.retained(Validity { until, ..version.validity() }).filter(is_new) {
         change.put(retained);
     }
+}
+
+/// Returns `version` without the end that a scheduled version for another subject gave it, now that this is `canceled`.
+fn reopened<T: Dated>(version: &T, canceled: &T) -> Option<T> {
+    let was_ended =
+        version.validity().until == Some(canceled.valid_from()) && version.series() != canceled.series();
+    was_ended.then(|| {
+        version.with(version.id(), version.valid_from(), Validity { until: None, ..version.validity() })
+    })?
 }
 
 /// Makes room for `new` in the history of its id, and returns it as it is stored. `continues` tells whether it only repeats a
@@ -46,7 +55,7 @@ pub(super) fn insert<T: Kind + Dated>(change: &mut Change<'_>, new: &T, continue
     });
     let stored = repeated.unwrap_or_else(|| new.clone());
     let replaces_one = versions.iter().any(|old| old.valid_from() == from);
-    for old in &versions {
+    let (dropped, kept): (Vec<&T>, Vec<&T>) = versions.iter().partition(|old| {
         // Nobody chose the start of an undated version, so a new and earlier start corrects it.
         let is_corrected = old.valid_from() == stored.valid_from()
             || (old.valid_from() > from
@@ -60,15 +69,19 @@ pub(super) fn insert<T: Kind + Dated>(change: &mut Change<'_>, new: &T, continue
             && !old.is_retained()
             && old.validity().is_dated == Some(true)
             && old.valid_from() > change.now();
-        if is_corrected || is_moved {
-            if old.is_retained() {
-                change.remove::<T>(&old.key());
-            }
-        } else {
-            // Below a dated version the earlier one stays valid, so it applies again if that ends or is canceled.
-            let ends = old.valid_from() < from && (!is_dated || old.series() != new.series());
-            retain(change, old, ends.then_some(from));
-        }
+        is_corrected || is_moved
+    });
+    let temporary = version_at(versions.iter(), from).filter(|old| old.validity().until.and(until).is_some());
+    for old in kept {
+        // A version applies again after a dated one, after an edited temporary one, and after one that outranks it.
+        let resumes = is_dated || temporary.is_some_and(|edited| edited != old) || new.outranks(old);
+        let ends = old.valid_from() < from && (!resumes || old.series() != new.series());
+        let mut canceled = dropped.iter().filter(|one| one.valid_from() > change.now());
+        let open = canceled.find_map(|one| reopened(old, one));
+        retain(change, open.as_ref().unwrap_or(old), ends.then_some(from));
+    }
+    for old in dropped.into_iter().filter(|old| old.is_retained()) {
+        change.remove::<T>(&old.key());
     }
     stored
 }
@@ -84,11 +97,13 @@ pub(super) fn end<T: Kind + Dated>(change: &mut Change<'_>, deleted: &T) {
     if deleted.valid_from() < now {
         retain(change, deleted, Some(now));
     }
-    for other in versions(change, deleted) {
+    for other in versions(change, deleted).into_iter().filter(|other| is_pruned || !deleted.outranks(other)) {
         if other.valid_from() < now && (is_pruned || deleted.valid_from() <= now) {
             retain(change, &other, Some(now));
         } else if is_pruned || (other.valid_from() == now && deleted.valid_from() <= now) {
             change.remove::<T>(&other.key());
+        } else if let Some(open) = reopened(&other, deleted).filter(|_| deleted.valid_from() > now) {
+            retain(change, &open, None);
         }
     }
     let left = versions(change, deleted).into_iter().filter(|other| !change.state.is_past(other));
@@ -98,6 +113,18 @@ pub(super) fn end<T: Kind + Dated>(change: &mut Change<'_>, deleted: &T) {
         change.remove::<T>(&next.key());
         change.put(renamed);
     }
+}
+
+/// Whether the version cannot apply again: it has ended, or a later one without an end takes its place.
+pub(super) fn is_obsolete<T: Dated>(state: &State, version: &T) -> bool {
+    let replaces = |later: &T| {
+        (version.valid_from().plus_ms(1)..=state.log_time).contains(&later.valid_from())
+            && later.validity().until.is_none()
+            && !version.outranks(later)
+    };
+    state.feature_level() < FEATURE_LEVEL_TRANSPARENCY
+        || version.has_ended(state.log_time)
+        || state.series_of(version).any(replaces)
 }
 
 /// Adds the end, if there is one, to the description of a record.

@@ -91,8 +91,9 @@ impl Kind for Sink {
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
-        if old.is_none() {
-            // A table of costs would otherwise get corrections without their calls.
+        // A table of costs begins with the first call, or it would get corrections without their calls.
+        let has_costs = |old: &Self| old.takes_cost_records() && old.tenants == self.tenants;
+        if old.is_none_or(|old| self.takes_cost_records() && !has_costs(old)) {
             let cursor = match self.from_start || self.takes_cost_records() {
                 // A file with dropped payloads would not verify by itself.
                 true if self.form() == "export" => {

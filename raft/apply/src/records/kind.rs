@@ -140,4 +140,14 @@ pub(crate) trait Kind: Record {
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {
         change.policy_changed(Some(tenant));
     }
+
+    /// Announces that this record was written.
+    fn announce_record(&self, change: &mut Change<'_>) {
+        Self::announce(change, self.tenant());
+    }
+
+    /// Whether it may be deleted once its lifetime is over.
+    fn is_obsolete(&self, _state: &State) -> bool {
+        true
+    }
 }

@@ -41,9 +41,9 @@ pub(crate) fn displaced_by<T: Kind>(state: &State, written: &T, count_max: usize
     }
     let own_name = written.key().name();
     let due = state.lookup.lifetimes.kept(state.feature_level(), |end| is_due(state, end));
-    let mut others =
-        due.filter(|record| record.kind == T::NAME && record.tenant == *tenant && record.name != own_name);
-    others.next().and_then(|record| T::Key::parse(tenant, &record.name))
+    due.filter(|record| record.kind == T::NAME && record.tenant == *tenant && record.name != own_name)
+        .filter_map(|record| T::Key::parse(tenant, &record.name))
+        .find(|key| T::records(state).get(key).is_none_or(|stored| stored.value.is_obsolete(state)))
 }
 
 fn is_due(state: &State, end: TimestampMs) -> bool {
@@ -72,7 +72,7 @@ pub fn would_sweep(state: &State, record: &AnyRecord) -> bool {
         type Output = Option<TimestampMs>;
 
         fn visit<T: Kind>(self, record: &T) -> Option<TimestampMs> {
-            let lifetime = record.lifetime()?;
+            let lifetime = record.lifetime().filter(|_| record.is_obsolete(self.0))?;
             self.0.lookup.lifetimes.end_of(RecordName::of::<T>(&record.key(), record.tenant()), lifetime)
         }
     }

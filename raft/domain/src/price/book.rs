@@ -47,6 +47,8 @@ pub struct PriceBook {
     rates: BTreeMap<Currency, Vec<ExchangeRate>>,
     /// Whether all nodes know [`super::QuoteRate::currency`].
     states_currency: bool,
+    /// Nodes of older releases rank imported prices like the others, and all must charge the same.
+    has_one_rank: bool,
 }
 
 /// The records of one tenant.
@@ -62,7 +64,8 @@ pub(super) struct TenantRecords {
 impl PriceBook {
     /// Returns the book of all records in the state.
     pub fn of(state: &State) -> Self {
-        let mut book = Self { states_currency: states_currency(state), ..Self::default() };
+        let states_currency = states_currency(state);
+        let mut book = Self { states_currency, has_one_rank: !states_currency, ..Self::default() };
         state.prices.values().for_each(|record| book.add_price(record.value.clone()));
         state.meterings.values().for_each(|record| book.add_metering(record.value.clone()));
         state.discounts.values().for_each(|record| book.add_discount(record.value.clone()));
@@ -81,7 +84,8 @@ impl PriceBook {
     }
 
     pub fn add_price(&mut self, entry: Arc<PriceEntry>) {
-        let rank = if entry.is_imported() { &mut self.imported } else { &mut self.tenants };
+        let rank =
+            if entry.is_imported() && !self.has_one_rank { &mut self.imported } else { &mut self.tenants };
         let own = rank.entry(entry.tenant.clone()).or_default();
         match &entry.subject {
             PriceSubject::Tool(glob) => own.tools.add(glob, (glob.clone(), entry.clone())),

@@ -38,6 +38,8 @@ pub trait Dated: Record + 'static {
     fn with(&self, id: &str, valid_from: TimestampMs, validity: Validity) -> Option<Self>;
     /// Whether both differ at most in their ids, times and versions.
     fn has_terms_of(&self, other: &Self) -> bool;
+    /// Whether it applies before `other`, whatever their times.
+    fn outranks(&self, other: &Self) -> bool;
 
     /// The id that all its versions share, and that cost records state.
     fn shared_id(&self) -> &str {
@@ -66,7 +68,7 @@ pub trait Dated: Record + 'static {
 }
 
 macro_rules! dated {
-    ($($kind:ty: $id:ty),*) => {$(
+    ($($kind:ty: $id:ty, $is_imported:expr);*) => {$(
         impl Dated for Arc<$kind> {
             fn id(&self) -> &str {
                 self.id.as_str()
@@ -97,11 +99,16 @@ macro_rules! dated {
             fn has_terms_of(&self, other: &Self) -> bool {
                 self.terms() == other.terms()
             }
+
+            fn outranks(&self, other: &Self) -> bool {
+                let is_imported: fn(&$kind) -> bool = $is_imported;
+                is_imported(other) && !is_imported(self)
+            }
         }
     )*};
 }
 
-dated!(PriceEntry: PriceId, Discount: DiscountId);
+dated!(PriceEntry: PriceId, PriceEntry::is_imported; Discount: DiscountId, |_| false);
 
 fn stem(id: &str) -> String {
     if id.len() <= STEM_BYTES_MAX { id.to_owned() } else { hex::encode(&Sha3_256::digest(id)) }

@@ -99,6 +99,7 @@ mod past;
 mod pin_kinds;
 mod placement;
 mod policy_bounds;
+mod price_history;
 mod price_variants;
 mod prices;
 mod processing_activities;

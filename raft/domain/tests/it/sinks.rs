@@ -95,3 +95,16 @@ fn capacity_alerts_wait_for_their_level() {
     world.must(capacity(100));
     assert!(world.refused(capacity(101)).to_string().contains("threshold"));
 }
+
+#[test]
+fn sink_that_changes_to_costs_begins_with_the_first_call() {
+    let mut world = at_level(FEATURE_LEVEL_MAX);
+    let events =
+        Sink { user: "audit".into(), ..sink(0, SinkType::Postgres, "postgres://db.example.com/audit") };
+    for (sink, is_from_start) in
+        [(events.clone(), false), (Sink { form: Sink::COSTS.to_owned(), ..events }, true)]
+    {
+        world.must(put(sink.clone()));
+        assert_eq!(world.state.singleton_jobs[&sink.job()].cursor.0 == 0, is_from_start);
+    }
+}
