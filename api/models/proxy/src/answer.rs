@@ -27,7 +27,7 @@ use crate::exchange::Pending;
 use crate::headers::{self, EVENT_STREAM, JSON};
 use crate::opening::Opening;
 use crate::pace::Pace;
-use crate::ports::ProviderRequest;
+use crate::ports::{ProviderRequest, SendError};
 use crate::refusal::Refusal;
 use crate::shares::{Bound, Share};
 use crate::watch::Interruption;
@@ -120,7 +120,7 @@ impl Attempt<'_> {
             why = &mut silence => return Err(why),
         };
         self.is_silent.store(false, Ordering::Relaxed);
-        let (mut head, mut body) = sent.map_err(|error| self.failed(error))?.into_parts();
+        let (mut head, mut body) = sent.map_err(|error| self.not_sent(&error))?.into_parts();
         if let Some(credential) = head.extensions.remove() {
             self.secrets.get_or_init(|| headers::sent_secrets(&self.provider, Some(credential)));
         }
@@ -205,7 +205,9 @@ impl Attempt<'_> {
             self.record_answer();
         }
         let fallback = fallback_after_answer(meant, &body);
-        let used = usage.as_ref().map_or_else(ReportedUsage::nothing, |usage| self.used(usage));
+        // A target that has failed must not keep the conversation.
+        let used = |usage| if is_error { self.reported(usage) } else { self.used(usage) };
+        let used = usage.as_ref().map_or_else(ReportedUsage::nothing, used);
         if let Err(why) = self.pause_while_stale().await {
             let ended = Ended { usage, ..self.exchange.refused(Ok(why.outcome), &why.refusal) };
             let _ = Box::pin(admitted.fail_metered(why.outcome, why.refusal, used)).await;
@@ -227,6 +229,17 @@ impl Attempt<'_> {
                 let why = Interruption::from(failure);
                 Ended { usage, fallback, ..self.exchange.refused(Ok(why.outcome), &why.refusal) }
             }
+        }
+    }
+
+    /// Only administrators learn why credentials are missing, because that can name the nodes' roles and files.
+    fn not_sent(&self, error: &SendError) -> Interruption {
+        match error {
+            SendError::Outbound(_) => self.failed(error),
+            SendError::Credentials(_) => Interruption {
+                provider_fault: Some(error.to_string()),
+                ..self.failed("has no credentials; an administrator finds the cause in `ctl upstream health`")
+            },
         }
     }
 

@@ -96,7 +96,11 @@ impl Exchange {
     /// Removes the next target to try. Those that are avoided come last, and one that does not answer is not worth waiting
     /// for if the client `can_retry`.
     pub(crate) fn take_next(&self, rest: &mut Vec<ModelTarget>, can_retry: bool) -> Option<ModelTarget> {
-        let available = rest.iter().position(|target| self.circuit(target).admits_call());
+        // Token counting records no result, so it must not take a circuit's trial.
+        let admits = |circuit: &ModelCircuit| {
+            if self.endpoint.counts() { circuit.pause_left().is_zero() } else { circuit.admits_call() }
+        };
+        let available = rest.iter().position(|target| admits(&self.circuit(target)));
         let soonest = || {
             let circuits = rest.iter().map(|target| self.circuit(target));
             let waits =

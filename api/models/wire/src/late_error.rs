@@ -11,7 +11,7 @@ const STATUSES: [(&str, Option<u16>); 5] = [
     ("overloaded unavailable 503 529", Some(503)),
     ("server_error api_error", Some(502)),
     ("invalid_encrypted_content", Some(400)),
-    ("invalid badrequest context_length content_filter policy too_large 400 413 422", None),
+    ("invalid badrequest context_length content_filter policy too_large image 400 413 422", None),
 ];
 
 /// Returns the status that the error would have had before the answer began; `None` if the request is at fault.
@@ -50,6 +50,7 @@ mod tests {
             (r#"{"error":{"type":"invalid_request_error","code":"rate_limit_exceeded"}}"#, Some(429)),
             (r#"{"type":"response.failed","response":{"error":{"code":"server_error"}}}"#, Some(502)),
             (r#"{"type":"response.failed","response":{"error":{"code":"context_length_exceeded"}}}"#, None),
+            (r#"{"type":"response.failed","response":{"error":{"code":"image_parse_error"}}}"#, None),
             (r#"{"type":"error","code":"invalid_encrypted_content"}"#, Some(400)),
             (r#"{"object":"error","type":"BadRequestError","code":400}"#, None),
             (r#"{"error":"out of memory"}"#, Some(502)),

@@ -2,7 +2,7 @@
 //! know, and agents send new flags with each release, so these presets pass only the known ones.
 //! Source: LiteLLM 1.116, `anthropic_beta_headers_config.json`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::ModelPreset;
 
@@ -49,11 +49,11 @@ impl<'a> BetaFlags<'a> {
 
     /// Returns the value of `anthropic-beta` for the provider, from the caller's values. It may be empty.
     pub fn apply<'s>(&'s self, values: impl IntoIterator<Item = &'s str>) -> String {
-        let mut kept = Vec::new();
+        let (mut kept, mut seen) = (Vec::new(), BTreeSet::new());
         for flag in values.into_iter().flat_map(|value| value.split(',')).map(str::trim) {
             let replacement = self.0.get(flag).or(self.0.get(ANY_FLAG)).copied();
             let flag = replacement.filter(|replacement| *replacement != ANY_FLAG).unwrap_or(flag);
-            if !flag.is_empty() && !kept.contains(&flag) {
+            if !flag.is_empty() && seen.insert(flag) {
                 kept.push(flag);
             }
         }

@@ -68,7 +68,6 @@ pub struct Input {
     pub endpoint: Endpoint,
     pub size: InputSize,
     pub cache_write: CacheWrite,
-    pub deployment_bound: bool,
     pub items: Items,
     pub provider_tools: BTreeSet<String>,
     pub call_limits: Vec<CallLimit>,
@@ -86,7 +85,6 @@ impl Input {
             endpoint,
             size: InputSize::default(),
             cache_write: if caches_by_default { CacheWrite::Short } else { CacheWrite::None },
-            deployment_bound: false,
             items: Items::default(),
             provider_tools: BTreeSet::new(),
             call_limits: Vec::new(),
@@ -146,7 +144,6 @@ impl Input {
         self.items.container(&block, "container_id")?;
         if is_item {
             self.items.item(&kind, &block, self.items.ids.len() > ids_before)?;
-            self.deployment_bound |= block.any_set(&["encrypted_content"]).is_some();
         }
         if kind.starts_with("compact") {
             self.size.compacts |= self.is_in_settings || kind != "compaction";

@@ -128,7 +128,6 @@ impl ModelRequest {
             previous_response_id,
             item_ids: input.items.ids,
             stores,
-            deployment_bound: input.deployment_bound,
             unbounded_mode: refused::unbounded_mode(&fields)?,
             unknown_fields,
             body: body.clone(),

@@ -53,8 +53,6 @@ pub struct ModelRequest {
     pub item_ids: Vec<SentItemId>,
     /// Whether the provider may keep items or a container that a later request can refer to.
     pub stores: bool,
-    /// It has encrypted items, which only the deployment that issued them can read.
-    pub deployment_bound: bool,
     /// The field that turns on a mode whose usage has no bound.
     pub unbounded_mode: Option<&'static str>,
     /// The top-level fields whose effect on usage is unknown.

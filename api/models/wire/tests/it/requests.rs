@@ -29,7 +29,7 @@ fn settings_are_read() {
     assert_eq!([messages.tier.speed.unwrap(), messages.tier.inference_geo.unwrap()], ["fast", "us"]);
     assert_eq!(request(Messages, r#""max_tokens":0"#).output_limit, Some(0));
     let responses = request(Responses, r#""input":[{"type":"reasoning","id":"r","encrypted_content":"x"}]"#);
-    assert_eq!((responses.deployment_bound, responses.output_limit_min()), (true, 16));
+    assert_eq!(responses.output_limit_min(), 16);
 }
 
 #[test]

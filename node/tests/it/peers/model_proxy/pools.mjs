@@ -96,6 +96,17 @@ for (const [path, failure, answer] of [
 await settled();
 assert.deepEqual((await costs()).filter(({ estimated, micros }) => estimated && micros > 100), []);
 
+// The target that answered keeps the conversation, although the one that failed had read it from its cache.
+await reset();
+const turn = (...texts) => send(MESSAGES, { ...prompt(), ...both, stream: true, messages: texts.map((content, n) => ({ role: n % 2 ? 'assistant' : 'user', content })) });
+const cached = named({ type: 'message_start', message: { usage: { input_tokens: 7, cache_read_input_tokens: 2_000, output_tokens: 0 } } });
+const answered = events(started + named({ type: 'message_delta', usage: { output_tokens: 1 } }) + named({ type: 'message_stop' })), long = 'word '.repeat(2_000);
+script.push(events(cached + named(overloaded)), answered, answered);
+await ok(turn(long));
+await settled();
+await ok(turn(long, 'ok', 'go on'));
+assert.equal(asked(), 'abb');
+
 // After content, or if the request is at fault, the client gets the provider's own events.
 await reset();
 for (const [path, text] of [[CHAT, role + delta('ok') + data(overloaded)], [RESPONSES, failedWith('context_length_exceeded')]]) {

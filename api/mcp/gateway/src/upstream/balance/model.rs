@@ -124,6 +124,8 @@ impl ModelCircuit {
         if is_open || is_requested {
             self.circuit.pause(retry_after.unwrap_or(kind.pause()));
         }
+        let was_requested = last.failure.as_ref().is_some_and(|last| last.is_requested);
+        let is_requested = is_requested || (was_requested && !self.pause_left().is_zero());
         last.failure = Some(Failure { kind, cause, at: Instant::now(), is_open, is_requested });
     }
 
@@ -212,6 +214,16 @@ mod tests {
         assert_eq!([(); 2].map(|()| model.admits_call()), [true, true]);
         fail(&model, ModelFailure::Error, None);
         assert!(model.admits_call());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn other_calls_in_flight_do_not_end_a_requested_pause() {
+        let (model, earlier) = (ModelCircuit::default(), Instant::now());
+        advance(TICK).await;
+        fail(&model, ModelFailure::RateLimited, Some(60));
+        fail(&model, ModelFailure::Error, None);
+        model.answered(earlier);
+        assert_eq!(model.pause_left(), Duration::from_secs(60));
     }
 
     #[tokio::test(start_paused = true)]
