@@ -24,7 +24,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const SECRET_BYTES_MAX: usize = 4 << 20;
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
-/// Returns once the key is stored. A node that is interrupted before it serves makes another at its next start.
+/// Returns once the key is stored. A node that is interrupted before that makes another at its next start.
 pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined, readiness: &Readiness) {
     let (handle, mut key) = (&joined.handle, None);
     loop {
@@ -36,9 +36,15 @@ pub async fn found(config: &NodeConfig, cluster: &ClusterConfig, joined: &Joined
                     check_no_earlier_key(cluster).await?;
                     Zeroizing::new(form::form(config, handle, ADMINISTRATOR).await?.0)
                 }
-                (None, Some(1)) => {
-                    Zeroizing::new(form::recover_administrator(handle, ADMINISTRATOR).await?.0)
-                }
+                // A new key would revoke the stored one.
+                (None, Some(1)) => match (&cluster.administrator_key_file, &cluster.administrator_key_secret)
+                {
+                    (Some(file), _) if has_key(file) => {
+                        Zeroizing::new(only1mcp_text::read(file)?.trim().to_owned())
+                    }
+                    (_, Some(secret)) if secret_has_key(cluster, secret).await? => return Ok(()),
+                    _ => Zeroizing::new(form::recover_administrator(handle, ADMINISTRATOR).await?.0),
+                },
                 // A restored cluster has its administrators.
                 (None, Some(_)) => return Ok(()),
             };

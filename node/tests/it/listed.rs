@@ -53,6 +53,18 @@ async fn cluster_forms_heals_and_never_begins_anew() {
         .await
         .unwrap();
 
+    // The founder was interrupted after it had stored the key.
+    site.kill(1);
+    let directory = only1mcp_storage::DataDirectory::open(site.path("disk-1/data")).unwrap();
+    let mut identity: serde_json::Value =
+        serde_json::from_slice(&directory.identity().unwrap().unwrap()).unwrap();
+    identity["took_part"] = false.into();
+    directory.write_identity(identity.to_string().as_bytes()).unwrap();
+    drop(directory);
+    site.start(1);
+    site.whole().await;
+    site.ctl(1, &["tenant", "show", "acme"]).await.unwrap();
+
     // The one that formed the cluster is the one that would form another.
     lose_disk(&mut site, 1).await;
     site.start(1);

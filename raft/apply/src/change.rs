@@ -333,6 +333,15 @@ impl<'a> Change<'a> {
         self.effect(Effect::PolicyChanged { tenant: tenant.cloned() });
     }
 
+    /// Like [`Change::policy_changed`], for the start or end of a run, which changes nobody else's rights.
+    pub(super) fn runs_changed(&mut self, tenant: &TenantId) {
+        self.state.policy_revision = Revision(self.log_index);
+        let effect = Effect::RunsChanged { tenant: tenant.clone() };
+        if self.effects.last() != Some(&effect) {
+            self.effect(effect);
+        }
+    }
+
     /// Like [`Change::policy_changed`], for records of which those of `system` count in all tenants.
     pub(super) fn shared_policy_changed(&mut self, tenant: &TenantId) {
         self.policy_changed((!tenant.is_system()).then_some(tenant));

@@ -97,6 +97,10 @@ pub enum Effect {
     PolicyChanged {
         tenant: Option<TenantId>,
     },
+    /// A run has started or ended.
+    RunsChanged {
+        tenant: TenantId,
+    },
     UpstreamsChanged {
         tenant: TenantId,
     },

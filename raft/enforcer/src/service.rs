@@ -126,6 +126,7 @@ fn log_budget(metrics: &Metrics, effect: &Effect) {
             tracing::error!(%account, "ledger account is inconsistent; see the `ledger.broken` event");
         }
         Effect::PolicyChanged { .. }
+        | Effect::RunsChanged { .. }
         | Effect::UpstreamsChanged { .. }
         | Effect::SessionClosed { .. }
         | Effect::NodesChanged

@@ -30,7 +30,7 @@ const SETTLEMENT_POLLS: (u32, Duration) = (150, Duration::from_millis(20));
 struct Parent {
     key: ApiKey,
     agent: Option<AgentId>,
-    /// A short-lived token of another issuer must not become a longer-lived secret.
+    /// A short-lived token must not become a longer-lived secret, unless it stands for a login.
     token_expires_at: Option<TimestampMs>,
 }
 
@@ -94,7 +94,9 @@ impl TokenIssuer {
         let (state, _) = self.port.state();
         let key = state.api_keys.get(&id).map(|record| &record.value).filter(|key| key.tenant == tenant);
         let key = key.ok_or_else(|| invalid(unknown))?.clone();
-        let expiry = token.filter(|_| is_proven_by_tokens(&state, &key)).map(|token| token.expires_at_s());
+        let expiry = token
+            .filter(|_| key.login.is_none() || is_proven_by_tokens(&state, &key))
+            .map(|token| token.expires_at_s());
         let token_expires_at = expiry.map(|s| TimestampMs(s.unwrap_or_default().saturating_mul(1_000)));
         Ok(Parent { key, agent, token_expires_at })
     }

@@ -41,6 +41,10 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
                 reconciler.dispatcher.pipeline.track_masking(tenant.as_ref());
                 reconciler.recheck(tenant.as_ref());
             }
+            Ok(Effect::RunsChanged { tenant }) => {
+                reconciler.end_unauthorized(Some(&tenant), |_| {});
+                continue;
+            }
             Ok(Effect::UpstreamsChanged { tenant }) => reconciler.upstreams_changed(&tenant),
             Ok(Effect::SettingsChanged) => reconciler.catalog.pin_existing_upstreams(),
             Ok(Effect::SessionClosed { session }) => {
@@ -159,9 +163,14 @@ impl Reconciler {
     }
 
     fn recheck(&self, tenant: Option<&TenantId>) {
+        self.end_unauthorized(tenant, Session::policy_changed);
+    }
+
+    /// Calls `visit` with each of the tenant's sessions first.
+    fn end_unauthorized(&self, tenant: Option<&TenantId>, visit: impl Fn(&Session)) {
         for session in self.store.sessions.all() {
             if tenant.is_none_or(|tenant| concerns(&session, tenant)) {
-                session.policy_changed();
+                visit(&session);
                 if self.has_lost_authority(&session.caller) {
                     self.store.close_session(session.id, &EndReason::AuthorityLost);
                 }

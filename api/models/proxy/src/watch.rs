@@ -130,7 +130,9 @@ impl Attempt<'_> {
     fn is_affected_by(&self, effect: &Effect) -> bool {
         match effect {
             Effect::PolicyChanged { tenant: None } => true,
-            Effect::PolicyChanged { tenant: Some(tenant) } | Effect::UpstreamsChanged { tenant } => {
+            Effect::PolicyChanged { tenant: Some(tenant) }
+            | Effect::RunsChanged { tenant }
+            | Effect::UpstreamsChanged { tenant } => {
                 tenant.is_system() || *tenant == self.exchange.caller.tenant
             }
             _ => false,

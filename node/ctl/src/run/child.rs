@@ -16,7 +16,9 @@ pub(super) struct Signals(Vec<(Signal, unix::Signal)>);
 impl Signals {
     pub(super) fn catch() -> io::Result<Self> {
         let catch = |signal: Signal| Ok((signal, unix::signal(SignalKind::from_raw(signal.as_raw()))?));
-        FORWARDED.into_iter().map(catch).collect::<io::Result<_>>().map(Self)
+        // The command inherits an ignored signal, as under `nohup`, but not a caught one.
+        let is_heeded = |signal: &Signal| !only1mcp_platform::current().ignores_signal(signal.as_raw());
+        FORWARDED.into_iter().filter(is_heeded).map(catch).collect::<io::Result<_>>().map(Self)
     }
 
     pub(super) async fn next(&mut self) -> Signal {

@@ -123,10 +123,15 @@ pub fn offer_for<'s>(
     };
     let longest = longest.ok_or_else(|| not_found("access offer to you for", name))?;
     let fitting = || offers.iter().copied().filter(|offer| (1..=offer.value.for_ms_max).contains(&for_ms));
-    let usable = fitting().find(|offer| {
-        follows_holders(state) && check_usable(state, asker, &offer.value, wanted, for_ms) == Ok(true)
+    let check = |offer: &AccessOffer| {
+        follows_holders(state).then(|| check_usable(state, asker, offer, wanted, for_ms))
+    };
+    // A void offer is refused, so it cannot stand in for one that is closed to the asker.
+    let offer = fitting().min_by_key(|offer| match check(&offer.value) {
+        Some(Ok(true)) => 0,
+        Some(Err(_)) => 1,
+        Some(Ok(false)) | None => 2,
     });
-    let offer = usable.or_else(|| fitting().next());
     offer.ok_or_else(|| invalid("for_ms", format!("is not between 1 and the {longest} that are offered")))
 }
 

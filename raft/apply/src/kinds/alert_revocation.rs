@@ -29,7 +29,7 @@ pub(super) fn revoke(
     let mut report = api_key::revoke(change, &revocation.tenant, &revocation.key)?;
     if follows_holders(change.state) {
         let key = api_key::owned(change, &revocation.tenant, &revocation.key)?;
-        report = leak::end_own_products(change, &key, report);
+        report = leak::end_own_products(change, alert, &key, report);
     }
     Ok(report
         .severity(Severity::Warning)

@@ -118,7 +118,7 @@ impl Kind for ApiKey {
         };
         let key = if change.checks_escalation() { credentials::issue_key(change, &key)? } else { key };
         let parent = key.self_service.as_ref().and_then(|own| own.parent.clone());
-        let key = with_origin(change, parent.as_ref(), key);
+        let key = with_origin(change, parent.as_ref(), key)?;
         check_capacity(change, &key, None).map(|()| key)
     }
 
@@ -149,6 +149,14 @@ impl Kind for ApiKey {
 
     fn after_sweep(&self, change: &mut Change<'_>) {
         attribution::forget(change, &self.tenant, AttributionTarget::Key(self.id.as_str()));
+    }
+
+    fn announce_record(&self, change: &mut Change<'_>) {
+        if self.run().is_some() {
+            change.runs_changed(&self.tenant)
+        } else {
+            Self::announce(change, &self.tenant)
+        }
     }
 }
 
@@ -185,7 +193,7 @@ pub(crate) fn rotate(
     records::check(change.state, &new, None, &())?;
     let (new, replaced) =
         if change.checks_escalation() { rotation::succeed(change, &old, new)? } else { (new, Vec::new()) };
-    let new = with_origin(change, Some(&old.id), new);
+    let new = with_origin(change, Some(&old.id), new)?;
     let ends = overlap_until.max(now);
     let ending = ApiKey { revoked_at: Some(old.revoked_at.map_or(ends, |at| at.min(ends))), ..old.clone() };
     let level = change.state.feature_level();
@@ -206,15 +214,16 @@ pub(crate) fn rotate(
 
 /// Records which key got the secret. It stays in the budgets of `source`, which it replaces or was created with.
 /// INVARIANT: P1
-fn with_origin(change: &Change<'_>, source: Option<&ApiKeyId>, key: ApiKey) -> ApiKey {
+fn with_origin(change: &Change<'_>, source: Option<&ApiKeyId>, key: ApiKey) -> Result<ApiKey, Rejection> {
     let state = &*change.state;
     if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY {
-        return key;
+        return Ok(key);
     }
     let first_key = source.and_then(|id| state.first_key(&key.tenant, id)).cloned();
     let made_with = state.lineage(&change.actor().key);
     let terms = KeyTerms { first_key, made_with, ..key.terms.as_deref().cloned().unwrap_or_default() };
-    ApiKey { terms: terms.boxed(), ..key }
+    let key = ApiKey { terms: terms.boxed(), ..key };
+    records::fits_row(&key).map(|()| key)
 }
 
 pub(crate) fn revoke(
@@ -234,8 +243,8 @@ pub(crate) fn revoke(
     let report = run::as_event(change.state, &old, report, EventKind::LogoutUser);
     let report = own_key::end_with_parent(change, &new, report);
     ending::follow_logout(change, &old);
+    new.announce_record(change);
     change.put(new);
-    change.policy_changed(Some(tenant));
     Ok(report)
 }
 
@@ -282,16 +291,21 @@ pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Rep
 }
 
 /// Checks the bound on valid keys. `replaced` is about to be revoked and not counted. As many invalid keys
-/// are kept as may be valid, the newest ones.
+/// are kept as may be valid: the newest ones, and those that led to `key` and were in use for longest. So a thief cannot
+/// delete a stolen key's record by rotating it quickly.
 pub(crate) fn check_capacity(change: &mut Change<'_>, key: &ApiKey, replaced: Option<&ApiKeyId>) -> Check {
     let now = change.now();
     let counts_expired = change.state.feature_level() < limits::FEATURE_LEVEL_GROWTH;
     let (mut live, mut dead) = (0usize, Vec::new());
+    let lineage = key.terms.as_deref().map(|terms| terms.made_with.as_slice()).unwrap_or_default();
     for id in change.state.lookup.keys_of(&key.tenant, &key.principal) {
         let Some(known) = change.state.api_keys.get(id).map(|record| &record.value) else { continue };
         let end = if counts_expired { known.revoked_at } else { known.invalid_from() };
         match end.filter(|at| *at <= now) {
-            Some(at) => dead.push((at, id.clone())),
+            Some(at) => {
+                let lifetime = lineage.contains(id).then(|| at.since_ms(known.created_at).checked_ilog2());
+                dead.push((lifetime, at, id.clone()));
+            }
             None if replaced == Some(id) => {}
             None => live += 1,
         }
@@ -299,7 +313,7 @@ pub(crate) fn check_capacity(change: &mut Change<'_>, key: &ApiKey, replaced: Op
     at_most(live + 1, limits::KEYS_PER_PRINCIPAL_MAX, "api keys of one principal")?;
     dead.sort_unstable();
     let surplus = dead.len().saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
-    for (_, id) in dead.iter().take(surplus) {
+    for (.., id) in dead.iter().take(surplus) {
         change.remove::<ApiKey>(id);
         attribution::forget(change, &key.tenant, AttributionTarget::Key(id.as_str()));
     }

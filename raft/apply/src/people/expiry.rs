@@ -10,6 +10,7 @@ use only1mcp_domain::state::State;
 use crate::activity_event::{detail, event_by_node, run_detail};
 use crate::change::Change;
 use crate::people::run_as;
+use crate::records::Kind as _;
 
 /// How long the user's login may go unused; 0: until it expires.
 pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) -> u64 {
@@ -67,7 +68,7 @@ pub(super) fn end(change: &mut Change<'_>, id: &ApiKeyId, reason: Option<&str>) 
             .collect(),
         ..event_by_node(change, change.node(), now)
     };
-    change.policy_changed(Some(&key.tenant));
+    key.announce_record(change);
     change.put(ApiKey { revoked_at: Some(now), ..key });
     change.seal(&event);
 }

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
-use only1mcp_domain::model::{ApiKey, Credential, Permission};
+use only1mcp_domain::model::{Alert, ApiKey, Credential, KeySpared, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::time::TimestampMs;
@@ -60,15 +60,24 @@ pub(crate) fn revoke(
 }
 
 /// Revokes the successors and other keys of its owner that a key has produced. An alert does no more, because it may be
-/// wrong.
-pub(crate) fn end_own_products(change: &mut Change<'_>, key: &ApiKey, report: Report) -> Report {
-    let state = change.state.clone();
-    let keys = state.products(&key.id, TimestampMs(0), None).keys.into_iter();
-    end_keys(
-        change,
-        keys.filter(|one| (&one.tenant, &one.principal) == (&key.tenant, &key.principal)),
-        report,
-    )
+/// wrong, and so it also spares the last administrator's key.
+pub(crate) fn end_own_products(
+    change: &mut Change<'_>,
+    alert: &Alert,
+    key: &ApiKey,
+    report: Report,
+) -> Report {
+    let (state, mut after) = (change.state.clone(), change.state.clone());
+    let mut keys = state.products(&key.id, TimestampMs(0), None).keys;
+    keys.retain(|one| {
+        let ends = (&one.tenant, &one.principal) == (&key.tenant, &key.principal)
+            && after.revocable_key(alert, &one.id).err() != Some(KeySpared::LastAdministrator);
+        if ends {
+            after.unset::<ApiKey>(&one.id);
+        }
+        ends
+    });
+    end_keys(change, keys.into_iter(), report)
 }
 
 fn end_keys<'k>(change: &mut Change<'_>, keys: impl Iterator<Item = &'k ApiKey>, report: Report) -> Report {

@@ -180,10 +180,19 @@ pub(crate) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<Report, Re
             new.issued_by = credentials::inviter(change, tenant, principal);
         }
         new.open_invitation = follows_holders(change.state).then(|| {
-            let made_with = change.state.lineage(change.actor().key.iter().filter(|_| !is_unseen));
-            Box::new(Invitation { address: address.clone(), is_unseen, made_with, created_at: change.now() })
+            // A mailed link goes to whoever got the invitation that confirmed the address.
+            let mut earlier = old.accepted_invitation.iter().chain(&old.open_invitation);
+            let (made_with, created_at) = match earlier.find(|one| is_unseen && one.address == *address) {
+                Some(first) => (first.made_with.clone(), first.created_at),
+                None => {
+                    (change.state.lineage(change.actor().key.iter().filter(|_| !is_unseen)), change.now())
+                }
+            };
+            Box::new(Invitation { address: address.clone(), is_unseen, made_with, created_at })
         });
-        new.issued_by.iter().try_for_each(|_| fits_row(&new))?;
+        if new.issued_by.is_some() || new.open_invitation.is_some() {
+            fits_row(&new)?;
+        }
     }
     let level = change.state.feature_level();
     let report = Report::changed(Some(old.describe(level)), Some(new.describe(level)));

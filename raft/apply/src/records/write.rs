@@ -62,7 +62,7 @@ pub(crate) fn put<T: Kind>(
     change.put(new.clone());
     let report = new.after_put(change, old.as_ref(), options, report)?;
     escalation::records::check_put(change, &new)?;
-    T::announce(change, new.tenant());
+    new.announce_record(change);
     Ok(report)
 }
 

@@ -13,7 +13,7 @@ fn set_enabled(enabled: bool) -> Command {
     put(Principal { enabled, projects: billing(), ..principal("acme", "noor") })
 }
 
-fn invite(address: &str, is_unseen: bool, factors: bool) -> Command {
+pub fn invite(address: &str, is_unseen: bool, factors: bool) -> Command {
     let Command::ResetCredential(plain) = reset("noor", true) else { panic!("not a reset") };
     Command::ResetCredential(Reset { address: address.to_owned(), is_unseen, factors, ..plain })
 }

@@ -48,7 +48,10 @@ fn delete(kind: &str, name: &str) -> Command {
 
 /// Returns a world in which node 1 evaluates the alert.
 fn watched_by(alert: &Alert) -> World {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    watch(at_level(FEATURE_LEVEL_PROTECTION), alert)
+}
+
+fn watch(mut world: World, alert: &Alert) -> World {
     world.must(put(alert.clone()));
     let after = world.state.singleton_jobs[&alert.job()].assigned_at;
     world.submit(&node(1), Command::AssignJob { job: alert.job(), node: NodeId(1), after }).outcome.unwrap();
@@ -185,6 +188,21 @@ fn last_administrator_is_spared_until_another_can_work() {
     world.must(Command::Record(RecordCommand::CreateApiKey(key("acme", "ann", "key-second"))));
     assert!(revoke(&mut world, &alert, "acme", "key-ann").is_ok());
     assert!(revoke(&mut world, &alert, "acme", "key-second").is_err());
+}
+
+#[test]
+fn last_administrator_keeps_one_of_the_keys_that_the_revoked_one_made() {
+    let alert = Alert { revoke_key: true, ..alert(AlertSource::Decoy) };
+    let mut world = watch(at_level(FEATURE_LEVEL_MAX), &alert);
+    for id in ["second", "third"] {
+        let create = Command::Record(RecordCommand::CreateApiKey(key("acme", "ann", id)));
+        world.submit(&by_key("acme", "ann"), create).outcome.unwrap();
+    }
+    revoke(&mut world, &alert, "acme", "key-ann").unwrap();
+    assert_eq!(
+        ["key-ann", "second", "third"].map(|id| crate::logins::is_good(&world, id)),
+        [false, false, true]
+    );
 }
 
 #[test]

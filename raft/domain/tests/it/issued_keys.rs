@@ -124,6 +124,21 @@ fn void_offer_hides_no_valid_one() {
 }
 
 #[test]
+fn void_offer_opens_none_that_is_closed_to_a_key() {
+    let mut world = company(FEATURE_LEVEL_MAX);
+    world.must(put(role_for("noor", "on-call")));
+    world.must(put(role_for("dana", "payroll")));
+    allowed(&mut world, &by("dana"), create(key("acme", "noor", "seen")));
+    world.must(put(role_for("noor", "auditor")));
+    world.must(put(role_for("lena", "payroll")));
+    allowed(&mut world, &by("lena"), put(break_glass("payroll")));
+    let askers = vec![role_id("auditor")];
+    world.must(put(AccessOffer { id: crate::approvals::id("audit"), askers, ..break_glass("payroll") }));
+    world.must(revoke_grant("lena-payroll"));
+    refused(&world, &using(&world, "seen"), take("a", "payroll"), "wrote the offer emergency");
+}
+
+#[test]
 fn request_under_a_void_offer_is_refused_at_once() {
     let mut world = company(FEATURE_LEVEL_MAX);
     world.must(put(role_for("lena", "payroll")));

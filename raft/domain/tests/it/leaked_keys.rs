@@ -2,12 +2,14 @@
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::ApiKey;
+use only1mcp_domain::model::{ApiKey, KeyTerms};
+use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
 use crate::escalation::*;
 use crate::escalation_keys::{rotate, using};
+use crate::help_desk::invite;
 use crate::login_policy::pass_ms;
 use crate::logins::{is_good, provider, put};
 
@@ -98,4 +100,49 @@ fn leak_is_contained_after_the_owner_was_deleted() {
     refused(&world, &by("ann"), leak("key-unknown", TimestampMs(0)), "no api");
     allowed(&mut world, &by("ann"), leak("key-dana", TimestampMs(0)));
     assert!(!is_good(&world, "backdoor"));
+}
+
+#[test]
+fn quick_rotations_do_not_hide_a_successor() {
+    let mut world = company(FEATURE_LEVEL_MAX);
+    pass_ms(&mut world, HOUR_MS);
+    let mut newest = "key-noor".to_owned();
+    for number in 0..4 * KEYS_PER_PRINCIPAL_MAX {
+        let (actor, next) = (using(&world, &newest), format!("next-{number}"));
+        let new = ApiKey { created_at: TimestampMs(world.now_ms), ..key("acme", "noor", &next) };
+        let command = Command::RotateApiKey { old: key_id(&newest), new, overlap_until: TimestampMs(0) };
+        allowed(&mut world, &actor, command);
+        newest = next;
+    }
+    assert!(world.state.api_keys[&key_id(&newest)].value.made_with().count() < 2 * KEYS_PER_PRINCIPAL_MAX);
+    world.must(leak("key-noor", TimestampMs(0)));
+    assert!(!is_good(&world, &newest));
+}
+
+#[test]
+fn key_whose_origins_do_not_fit_into_its_row_is_refused() {
+    let mut world = company(FEATURE_LEVEL_MAX);
+    let mut issuer = world.state.api_keys[&key_id("key-dana")].clone();
+    let made_with: Vec<_> =
+        (0..ROW_BYTES_MAX / 8).map(|number| key_id(&format!("origin-{number}"))).collect();
+    for id in &made_with {
+        let value = ApiKey { id: id.clone(), ..key("acme", "ann", "any") };
+        world.state.api_keys.insert(id.clone(), Versioned { revision: 1, value });
+    }
+    issuer.value.terms = KeyTerms { made_with, ..KeyTerms::default() }.boxed();
+    world.state.api_keys.insert(key_id("key-dana"), issuer);
+    refused(&world, &by("dana"), create(key("acme", "noor", "next")), "bytes in one record");
+}
+
+#[test]
+fn mailed_reset_keeps_a_password_among_the_products_of_a_key() {
+    let mut world = company(FEATURE_LEVEL_MAX);
+    world.must(put(provider()));
+    allowed(&mut world, &by("ann"), invite("noor", false, false));
+    pass_ms(&mut world, HOUR_MS);
+    allowed(&mut world, &by("dana"), invite("noor", true, false));
+    let accepted = accept(&world, "noor");
+    allowed(&mut world, &node(1), accepted);
+    let ended = |since| world.state.products(&key_id("key-ann"), since, None).accounts.len();
+    assert_eq!([ended(TimestampMs(0)), ended(world.state.log_time)], [1, 0]);
 }

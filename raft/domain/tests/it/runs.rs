@@ -129,6 +129,16 @@ fn every_end_of_a_parent_ends_its_descendants() {
     }
 }
 
+#[test]
+fn start_and_end_make_no_client_list_again() {
+    let mut world = nested();
+    let start = Command::Record(RecordCommand::CreateApiKey(asked(&world, "dev", "b", Run::default())));
+    for command in [start, revoke("a")] {
+        let effects = world.submit(&using(ROOT), command).effects;
+        assert_eq!(effects, [only1mcp_domain::outcome::Effect::RunsChanged { tenant: tenant_id("acme") }]);
+    }
+}
+
 /// RUN_MS_MAX, RUN_DEPTH_MAX, RUN_PATTERNS_MAX
 #[test]
 fn lifetime_depth_and_scope_are_bounded() {

@@ -57,6 +57,21 @@ async fn custom_notification_opens_no_connection() {
 }
 
 #[tokio::test]
+async fn runs_of_others_leave_a_session_alone() {
+    let upstream = always(text_result("ok")).await;
+    let world = World::new(vec![http("up", upstream.addr)]).await;
+    let client = world.ann().await;
+    client.call(1, "up__t", json!({})).await;
+    world.fake.effects.send(Effect::RunsChanged { tenant: TenantId::new("acme").unwrap() }).unwrap();
+    while !world.fake.effects.is_empty() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(notify(&client, &note("still admitted")).await, 202);
+    assert_eq!(upstream.texts(CUSTOM).len(), 1);
+    world.shutdown().await;
+}
+
+#[tokio::test]
 async fn policy_change_outdates_earlier_admissions() {
     let upstream = always(text_result("ok")).await;
     let world = World::new(vec![http("up", upstream.addr)]).await;

@@ -91,6 +91,13 @@ await Promise.race([once(sleeper.stdout, 'data'), said.then(assert.fail)]);
 sleeper.kill('SIGTERM');
 assert.deepEqual(await once(sleeper, 'exit'), [143, null]);
 assert.match(await said, /ended: 0.00 USD/);
+const detached = spawn('nohup', [binary, 'ctl', 'run', '--', 'sh', '-c', 'kill -HUP $$; exit 7'], { env: admin });
+assert.deepEqual(await once(detached, 'exit'), [7, null]);
+
+// A key's access token does not become a longer-lived secret.
+await put({ providers: [{ id: 'own', type: 'password', address: at(1) }] });
+const issued = await (await form('token', { grant_type: 'client_credentials', client_id: 'ci', client_secret: ann }, 1)).json();
+assert((await start(issued.access_token, { expires_in: 86_400 })).seconds <= issued.expires_in);
 
 // A run needs its person's approvals, and can wait for one without seeing more. Its exposure is that of its key.
 await put({ restrictions: [{ id: 'ask', tools: 'wiki__write', everyone: true, require_approval: true, approvers: { roles: ['second'] } }] });
