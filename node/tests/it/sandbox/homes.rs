@@ -65,6 +65,7 @@ async fn stdio_servers_keep_people_apart() {
     step!(steps, lost_data_is_an_error_until_it_is_reset(&cluster, &bob));
     drop(steps);
     only_people_with_data_need_their_node(&mut cluster, &ann).await;
+    draining_node_waits_for_the_call_after_a_handshake(&mut cluster, &bob).await;
 }
 
 async fn data_is_private_and_found_through_every_node(cluster: &Cluster, ann: &str, bob: &str) {
@@ -201,4 +202,16 @@ async fn process_without_data_leaves_a_draining_node(
     assert_eq!(tokio::join!(say(&mut reader, "notes__read", &pipe), moves).0, "still running");
     cluster.wait_ended(draining).await;
     cluster.restart(draining).await;
+}
+
+async fn draining_node_waits_for_the_call_after_a_handshake(cluster: &mut Cluster, bob: &str) {
+    add_upstream(cluster, "slow", " --env START_SECONDS=2").await;
+    let draining = node_of(&ask(cluster, 1, bob, "slow__home", "").await);
+    cluster.restart_with_edit(draining, "shutdown_ms: ", "shutdown_ms: 1").await;
+    let mut client = cluster.client(draining % 3 + 1, bob).await;
+    let stops = async {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        cluster.signal(draining, "TERM");
+    };
+    assert_eq!(tokio::join!(say(&mut client, "slow__recall", ""), stops).0, "nothing");
 }

@@ -4,6 +4,7 @@ import json
 import os
 import sys
 import threading
+import time
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,7 @@ def call(name: str, text: str) -> str:
 
 def result(method: str, params: Json) -> Json:
     if method == "initialize":
+        time.sleep(float(os.environ.get("START_SECONDS", "0")))
         capabilities.update(params["capabilities"])
         offers: Json = {"tools": {}, "resources": {}}
         return {"protocolVersion": "2025-06-18", "capabilities": offers, "serverInfo": {"name": "notes"}}

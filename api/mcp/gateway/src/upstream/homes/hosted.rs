@@ -12,7 +12,7 @@ use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{HomeId, Upstream};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
-use tokio::time::timeout;
+use tokio::time::{Duration, sleep, timeout};
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::frames::{INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, encode};
@@ -27,11 +27,14 @@ use crate::upstream::{Connector, UpstreamState, number_of};
 
 /// The most requests of one process that a shutdown waits for.
 const OPEN_REQUESTS_MAX: usize = 1_024;
+/// How long a shutdown waits after a start or an answer, for it to reach the other node and for the request that follows it.
+const ANSWER_GRACE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(crate) struct HostedProcesses(Mutex<BTreeMap<ProcessToken, Weak<Hosted>>>);
 
 struct Hosted {
+    connector: Connector,
     input: mpsc::Sender<Line>,
     renewed: Notify,
     /// The start of a message that takes several requests.
@@ -64,7 +67,7 @@ impl HostedProcesses {
         let token = request.headers.iter().find(|(name, _)| name == PROCESS);
         let hosted = token.and_then(|(_, token)| self.0.lock().get(&token[..])?.upgrade());
         let Some(hosted) = hosted else { return plain(StatusCode::NOT_FOUND, Vec::new()) };
-        hosted.receive(&request.body, connector).await;
+        hosted.receive(&request.body).await;
         plain(StatusCode::NO_CONTENT, Vec::new())
     }
 
@@ -93,7 +96,9 @@ impl HostedProcesses {
         }
         let state = state_of(&find().ok_or(NotStarted::Unavailable)?);
         let Process { input, output, stop, .. } = request.start_here(&state, connector).await?;
+        release(connector.lifecycle.calls.token(), connector);
         let hosted = Arc::new(Hosted {
+            connector: connector.clone(),
             input,
             renewed: Notify::new(),
             partial: Mutex::default(),
@@ -126,18 +131,18 @@ impl HostedProcesses {
 }
 
 impl Hosted {
-    async fn receive(&self, part: &[u8], connector: &Connector) {
+    async fn receive(&self, part: &[u8]) {
         self.renewed.notify_one();
         let Some(end) = part.strip_suffix(b"\n") else { return self.partial.lock().extend_from_slice(part) };
         let mut line = std::mem::take(&mut *self.partial.lock());
         line.extend_from_slice(end);
         let line = line.freeze();
-        self.record_request(line.clone(), connector);
+        self.record_request(line.clone());
         // If the process has ended, its output says so.
         let _ = self.input.send(line.into()).await;
     }
 
-    fn record_request(&self, line: Bytes, connector: &Connector) {
+    fn record_request(&self, line: Bytes) {
         let messages = bytestring::ByteString::try_from(line).ok().and_then(|text| parse_messages(text).ok());
         let mut open = self.open.lock();
         for message in messages.into_iter().flatten() {
@@ -146,7 +151,7 @@ impl Hosted {
             } else if let Some(id) = message.request_id().and_then(|id| number_of(&id.raw))
                 && open.len() < OPEN_REQUESTS_MAX
             {
-                open.insert(id, connector.lifecycle.calls.token());
+                open.insert(id, self.connector.lifecycle.calls.token());
             }
         }
     }
@@ -157,7 +162,19 @@ impl Hosted {
             Output::Line(OutputLine::TooLong { answered_id }) => *answered_id,
             Output::HasData | Output::Outdated | Output::Closing | Output::Ended { .. } => None,
         };
-        answered_id.and_then(|id| self.open.lock().remove(&id));
+        if let Some(request) = answered_id.and_then(|id| self.open.lock().remove(&id)) {
+            release(request, &self.connector);
+        }
+    }
+}
+
+/// Lets a shutdown go on, after [`ANSWER_GRACE`] if one has begun.
+fn release(request: TaskTrackerToken, connector: &Connector) {
+    if connector.lifecycle.is_draining() {
+        connector.tasks.spawn(async move {
+            sleep(ANSWER_GRACE).await;
+            drop(request);
+        });
     }
 }
 
