@@ -18,7 +18,7 @@ use only1mcp_model_wire::{
 use only1mcp_pipeline::held::Held;
 use only1mcp_pipeline::ports::{Receipt, ReportedUsage};
 use only1mcp_pipeline::{Admitted, Failure};
-use tokio::time::Duration;
+use tokio::time::{Duration, timeout};
 
 use crate::attempt::{Attempt, Ended, Fallback};
 use crate::body::{ANSWER_BYTES_MAX, BodyError};
@@ -29,6 +29,7 @@ use crate::opening::Opening;
 use crate::pace::Pace;
 use crate::ports::{ProviderRequest, SendError};
 use crate::refusal::Refusal;
+use crate::relay::BACKLOG_TIMEOUT;
 use crate::shares::{Bound, Share};
 use crate::watch::Interruption;
 
@@ -57,12 +58,20 @@ impl Attempt<'_> {
         let mut slot = self.exchange.service.in_flight.open(format!("{tenant} {id}"), bound);
         // The relay reads a stream from its beginning again.
         let unread = self.exchange.is_pooled.then(|| reader.clone());
-        let received = tokio::select! {
+        let mut sending = Box::pin(self.send(&admitted, &mut slot, outgoing, &mut reader));
+        let (received, is_cut) = tokio::select! {
             biased;
-            why = &mut interrupted => Err(why),
-            received = Box::pin(self.send(&admitted, &mut slot, outgoing, &mut reader)) => received,
+            why = &mut interrupted => (Err(why), true),
+            received = &mut sending => (received, false),
         };
         self.has_begun.store(true, Ordering::Relaxed);
+        // The first content of a stream that is held back may be on its way, and is billed. INVARIANT: P1
+        let is_held = is_cut && self.is_stream && unread.is_some() && self.is_sent.load(Ordering::Relaxed);
+        let late = if is_held { timeout(BACKLOG_TIMEOUT, &mut sending).await.ok() } else { None };
+        drop(sending);
+        if let (Some(Ok(Received::Stream(_, body))), Some(unread)) = (late, &unread) {
+            reader = Box::pin(self.read_backlog(body, unread.clone())).await;
+        }
         match received {
             Ok(Received::Stream(headers, body)) => {
                 Box::pin(self.relay(admitted, headers, body, unread.unwrap_or(reader), interrupted, pending))

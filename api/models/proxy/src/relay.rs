@@ -38,7 +38,7 @@ const BATCH_BYTES: usize = 16 << 10;
 /// A client that reads nothing for this time counts as gone.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a stream that the gateway ends is still read.
-const BACKLOG_TIMEOUT: Duration = Duration::from_millis(250);
+pub(crate) const BACKLOG_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long usage may follow an error event.
 const AFTER_ERROR: Duration = Duration::from_secs(1);
 
@@ -54,6 +54,26 @@ struct Relay<'a> {
 }
 
 impl Attempt<'_> {
+    fn begin_relay(&self, body: Body, reader: UsageReader) -> Relay<'_> {
+        Relay {
+            attempt: self,
+            body,
+            framer: SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX),
+            reader,
+            pace: Pace::since(self.started),
+            ids: self.exchange.response_ids(self.target),
+            keys: KeyFinder::new(self.secrets()),
+            is_over: false,
+        }
+    }
+
+    /// Meters a stream that no client gets.
+    pub(crate) async fn read_backlog(&self, body: Body, reader: UsageReader) -> UsageReader {
+        let mut relay = self.begin_relay(body, reader);
+        relay.meter_backlog().await;
+        relay.reader
+    }
+
     pub(crate) async fn relay(
         &self,
         admitted: Admitted<'_>,
@@ -64,18 +84,7 @@ impl Attempt<'_> {
         pending: &mut Pending,
     ) -> Ended {
         let exchange = self.exchange;
-        let (framer, ids) = (SseFramer::new(UPSTREAM_MESSAGE_BYTES_MAX), exchange.response_ids(self.target));
-        let keys = KeyFinder::new(self.secrets());
-        let mut relay = Relay {
-            attempt: self,
-            body,
-            framer,
-            reader,
-            pace: Pace::since(self.started),
-            ids,
-            keys,
-            is_over: false,
-        };
+        let mut relay = self.begin_relay(body, reader);
         let if_withheld = Box::pin(async {
             relay.meter_backlog().await;
             relay.used_if_cut()
