@@ -65,6 +65,7 @@ impl Sample {
             // Windows with a fixed number of rows, which a small company takes years to fill.
             "Commands" => window(limits::COMMAND_IDS_MIN as u64),
             "Batches" => window(limits::BATCH_WINDOW_MAX as u64),
+            "Rates" => window(limits::RATES_MAX as u64),
             "Audit" | "Costs" => window(self.segment_events),
             _ => 0,
         };
@@ -117,8 +118,8 @@ mod tests {
 
     #[test]
     fn tolerance_is_a_tenth_and_512_bytes_above_the_second_year() {
-        assert_eq!(verdict("Rates", &[(1, 1), (1, 10_000), (1, 11_512)]), Some(false));
-        assert_eq!(verdict("Rates", &[(1, 1), (1, 10_000), (1, 11_513)]), Some(true));
+        assert_eq!(verdict("Roles", &[(1, 1), (1, 10_000), (1, 11_512)]), Some(false));
+        assert_eq!(verdict("Roles", &[(1, 1), (1, 10_000), (1, 11_513)]), Some(true));
     }
 
     #[test]
@@ -129,7 +130,7 @@ mod tests {
 
     #[test]
     fn two_years_are_not_judged() {
-        assert_eq!(verdict("Rates", &[(1, 1), (1, 1_000_000)]), None);
+        assert_eq!(verdict("Roles", &[(1, 1), (1, 1_000_000)]), None);
     }
 
     #[test]

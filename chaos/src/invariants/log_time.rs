@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::limits::CLOCK_AGREEMENT_MS;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::query::clock::voters_time;
 use only1mcp_domain::time::TimestampMs;
@@ -23,7 +24,11 @@ pub struct LogTime {
 impl LogTime {
     pub fn check(&mut self, step: &Step<'_>) -> Result<(), String> {
         if let Via::Node(node) = step.entry.actor.via {
-            self.clocks.insert(node, step.entry.observed_at);
+            let (at, last) = (step.entry.observed_at, self.clocks.entry(node).or_default());
+            // While log time slews, a slightly earlier reading counts as a delayed entry.
+            let is_delayed =
+                step.before.slewing_toward().is_some() && last.since_ms(at) <= CLOCK_AGREEMENT_MS;
+            *last = if is_delayed { at.max(*last) } else { at };
         }
         let (before, now) = (step.before.log_time, step.after.log_time);
         let is_adjusted =

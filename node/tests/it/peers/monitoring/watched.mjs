@@ -96,6 +96,10 @@ await becomes(() => values('only1mcp:tenant_available{tenant="acme"}'), [1]);
 for (const alert of ['NodeDown', 'QuorumAtRisk', 'NoQuorum', 'ClusterSilent', 'BackupOld', 'UpstreamFailing']) await fires(alert);
 await fires('CertificateEnds', ...['admin', 'peer'].map((name) => `The certificate of port ${name} of ${HOST}:${port(3)} ends within 14 days`));
 
+const chat = { model: 'demo-model__echo', messages: [{ role: 'user', content: 'hi' }] };
+await fetch(at(1, '/v1/chat/completions'), { method: 'POST', headers: { authorization: `Bearer ${keys.admin}`, 'content-type': 'application/json' }, body: JSON.stringify(chat) });
+await becomes(() => values('only1mcp_model_up'), [1]);
+
 // An upstream and a sink fail.
 await call(1, 'notes__t0');
 isBroken = true;
