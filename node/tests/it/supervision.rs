@@ -39,7 +39,7 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/upstream/balance/health_check.rs 1 the checks of one replica while it is used
     api/mcp/gateway/src/upstream/child.rs 1 one process
     api/mcp/gateway/src/upstream/connection_health.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/homes/hosted.rs 1 one process
+    api/mcp/gateway/src/upstream/homes/hosted.rs 2 one process; one grace period after an answer
     api/mcp/gateway/src/upstream/homes/remote.rs 1 one process
     api/mcp/gateway/src/upstream/http.rs 1 one exchange or connection
     node/outbound/src/http/keep_alive.rs 1 one exchange or connection
