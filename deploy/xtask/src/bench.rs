@@ -1,4 +1,4 @@
-//! `bench NAME`: finds the benchmark in the workspace's packages and runs it in release mode.
+//! `bench NAME`: finds the benchmark in the workspace's packages and runs it in an optimized build.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -9,6 +9,11 @@ use clap::Args;
 use crate::peers;
 use crate::run::{self, Cmd, say};
 use crate::workspace::{self, Target};
+
+/// The default cargo profile, in the workspace's `Cargo.toml`.
+const PROFILE: &str = "profiling";
+/// Selects the product alone, so that no test's features are enabled in it.
+pub const PRODUCT_BUILD: [&str; 5] = ["build", "--package", "only1mcp", "--bin", "only1mcp"];
 
 /// Cargo features that only a benchmark needs. They add a crate to compare with.
 const FEATURES: [(&str, &str); 1] = [("decide", "bench-peers")];
@@ -22,9 +27,12 @@ const PEER_PACKAGES: [(&str, &str); 1] =
 pub struct BenchArgs {
     /// Name of the benchmark; without it, all benchmarks are listed.
     name: Option<String>,
-    /// Builds with this profile instead of cargo's `bench`. `dev` builds quickly, to check that a benchmark works.
-    #[arg(long)]
-    profile: Option<String>,
+    /// The cargo profile. `dev` builds quickly, to check that a benchmark works.
+    #[arg(long, default_value = PROFILE)]
+    profile: String,
+    /// Only builds the binary `only1mcp` with symbols, in `target/PROFILE`.
+    #[arg(long, conflicts_with = "name")]
+    build: bool,
     /// Passed on to the benchmark unchanged.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     args: Vec<String>,
@@ -55,6 +63,11 @@ fn benchmarks() -> Result<BTreeMap<String, Target>> {
 
 /// Runs one benchmark, or lists all. Returns the benchmark's exit code.
 pub fn bench(args: &BenchArgs) -> Result<ExitCode> {
+    let build_product =
+        || Cmd::new(workspace::cargo()).args(PRODUCT_BUILD).args(["--profile", &args.profile]).must();
+    if args.build {
+        return build_product().map(|()| ExitCode::SUCCESS);
+    }
     let all = benchmarks()?;
     let names: Vec<&str> = all.keys().map(String::as_str).collect();
     let Some(name) = &args.name else {
@@ -67,14 +80,14 @@ pub fn bench(args: &BenchArgs) -> Result<ExitCode> {
     if let Some(peer) = peers::ensure_for_bench(name)? {
         say(&format!("compared with {} {} ({})", peer.name, peer.version, peer.origin));
     }
+    if is_shared(target) {
+        build_product()?;
+    }
     let mut command = Cmd::new(workspace::cargo())
-        .args(["bench", "--package", &target.package, "--bench", &target.name])
+        .args(["bench", "--package", &target.package, "--bench", &target.name, "--profile", &args.profile])
         .env("ONLY1MCP_PEERS", peers::directory()?);
     if let Some((_, feature)) = FEATURES.iter().find(|(bench, _)| name == bench) {
         command = command.args(["--features", *feature]);
-    }
-    if let Some(profile) = &args.profile {
-        command = command.args(["--profile", profile]);
     }
     let status = command.args(["--"]).args(is_shared(target).then_some(name)).args(&args.args).status()?;
     if let Some((_, manifest)) = PEER_PACKAGES.iter().find(|(bench, _)| status.success() && name == bench) {

@@ -86,9 +86,9 @@ mod tests {
     #[test]
     fn benchmarks_may_not_use_test_settings() {
         let source = br#"command.env("ONLY1MCP_TEST_DAYS_AHEAD", "1");"#;
-        assert!(test_setting_in_benchmark("node/benches/pack/mod.rs", source).is_some());
+        assert!(test_setting_in_benchmark("chaos/benchmarks/benches/pack/mod.rs", source).is_some());
         assert_eq!(test_setting_in_benchmark("node/tests/it/proofs.rs", source), None);
-        assert_eq!(test_setting_in_benchmark("node/benches/pack/mod.rs", b"ONLY1MCP_KEY"), None);
+        assert_eq!(test_setting_in_benchmark("chaos/benchmarks/benches/pack/mod.rs", b"ONLY1MCP_KEY"), None);
     }
 
     #[test]

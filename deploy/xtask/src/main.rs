@@ -53,7 +53,7 @@ enum Task {
     Docs,
     /// Finds or installs the peers, builds, and runs the default tests; `--all` runs every tier.
     Test(suite::TestArgs),
-    /// Runs one benchmark in release mode, or lists them.
+    /// Runs one benchmark in an optimized build, or lists them.
     Bench(bench::BenchArgs),
     /// Runs the simulation's fuzzer with new seeds each time, or another long test.
     Soak(soak::SoakArgs),

@@ -78,4 +78,18 @@ mod tests {
         let alone = not_reused(&["build", "--package", "only1mcp"]).unwrap().join("\n");
         assert!(alone.contains(r#"only tests enable {"test-util"} of tokio@"#), "{alone}");
     }
+
+    #[test]
+    fn benchmarks_use_the_crates_of_the_product_without_the_features_of_tests() {
+        let product =
+            units(&[&crate::bench::PRODUCT_BUILD[..], &["--profile", "profiling"]].concat()).unwrap();
+        let driver =
+            ["bench", "--package", "only1mcp-benchmarks", "--bench", "node", "--profile", "profiling"];
+        let driver = units(&driver).unwrap();
+        let rebuilt = product.difference(&driver).map(|unit| unit.target.as_str());
+        // The binary itself.
+        assert_eq!(Vec::from_iter(rebuilt), ["only1mcp"]);
+        let mut tokio = product.iter().filter(|unit| unit.target == "tokio");
+        assert_eq!(tokio.next().map(|unit| unit.features.contains("test-util")), Some(false));
+    }
 }
