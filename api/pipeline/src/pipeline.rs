@@ -16,6 +16,7 @@ pub struct Pipeline {
     pub(crate) seal_timeout: Duration,
     pub(crate) recent_masking: RecentMasking,
     pub(crate) memory: InspectionMemory,
+    pub(crate) search_cache: Arc<only1mcp_inspection::SearchCache>,
 }
 
 impl Pipeline {
@@ -33,6 +34,7 @@ impl Pipeline {
             seal_timeout,
             recent_masking: RecentMasking::default(),
             memory: InspectionMemory::default(),
+            search_cache: Arc::default(),
         }
     }
 

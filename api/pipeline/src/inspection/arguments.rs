@@ -44,6 +44,7 @@ pub(crate) async fn inspect_arguments(
         tenant: caller.tenant.clone(),
         scanners: scanners.clone(),
         exemptions: exemptions(pipeline, &rules, Some(call.item)),
+        cache: pipeline.search_cache.clone(),
         schema,
         checkers: CallCheckers::new(pipeline, caller, call.item, &scanners),
         report: Arc::default(),

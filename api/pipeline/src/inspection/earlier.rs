@@ -89,6 +89,7 @@ impl CallInspection {
             scanners: Arc::from([scanner.clone()]),
             // This outlives the call, and so could outlive an exemption.
             exemptions: Default::default(),
+            cache: self.cache.clone(),
             schema: Ok(None),
             checkers: self.checkers.as_ref().map(|checkers| checkers.with_only(scanner)),
             report: Arc::default(),

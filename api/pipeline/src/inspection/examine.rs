@@ -9,7 +9,7 @@ use bytestring::ByteString;
 use only1mcp_domain::ids::{Digest, TenantId};
 use only1mcp_domain::inspection::{ArgumentReport, Finding, Objection};
 use only1mcp_domain::model::{InspectionRule, Place};
-use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema};
+use only1mcp_inspection::{Cause, Examination, Exemptions, Scanner, Schema, SearchCache};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -33,6 +33,7 @@ pub struct CallInspection {
     /// In the order in which they run.
     pub(super) scanners: Arc<[Arc<Scanner>]>,
     pub(super) exemptions: Exemptions,
+    pub(super) cache: Arc<SearchCache>,
     /// The tool's input schema, if a rule asks for it; or why it is not known.
     pub(super) schema: Result<Option<Arc<Schema>>, &'static str>,
     pub(super) checkers: Option<CallCheckers>,
@@ -151,11 +152,20 @@ impl CallInspection {
         let mut examination = Examination::new(self.exemptions.clone());
         examination.reads_nested_json = self.protected.is_some();
         if is_quick {
-            return run(examination, &self.scanners, schema.as_deref(), place, json);
+            return run(
+                examination,
+                (&self.cache, &self.tenant),
+                &self.scanners,
+                schema.as_deref(),
+                place,
+                json,
+            );
         }
         let (scanners, json) = (self.scanners.clone(), json.to_owned());
-        let examined =
-            self.offload(move || run(examination, &scanners, schema.as_deref(), place, &json)).await;
+        let (cache, tenant) = (self.cache.clone(), self.tenant.clone());
+        let examined = self
+            .offload(move || run(examination, (&cache, &tenant), &scanners, schema.as_deref(), place, &json))
+            .await;
         examined.unwrap_or_else(|| self.interrupted(place))
     }
 
@@ -197,6 +207,7 @@ impl CallInspection {
 /// The schema is checked first, because masked values need not fit it.
 fn run(
     mut examination: Examination,
+    cache: (&SearchCache, &TenantId),
     scanners: &[Arc<Scanner>],
     schema: Option<&Schema>,
     place: Place,
@@ -205,7 +216,7 @@ fn run(
     if let Some(schema) = schema {
         examination.validate(scanners, schema, json);
     }
-    examination.scan(scanners, place, json);
+    examination.scan_with(Some(cache), scanners, place, json);
     examination
 }
 

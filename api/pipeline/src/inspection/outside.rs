@@ -34,6 +34,7 @@ impl Pipeline {
             checkers: CallCheckers::new(self, caller, item, &scanners),
             scanners,
             exemptions: exemptions(self, &rules, None),
+            cache: self.search_cache.clone(),
             schema: Ok(None),
             report: Arc::default(),
             changed: None,

@@ -80,6 +80,10 @@ impl BudgetedRegex {
         Self { group: self.regex.group_info().to_index(Default::default(), group), ..self }
     }
 
+    pub fn as_str(&self) -> &str {
+        &self.pattern
+    }
+
     pub fn is_match(&self, text: &str) -> bool {
         self.regex.is_match(text)
     }

@@ -34,6 +34,8 @@ struct Compiled {
     name: String,
     regex: BudgetedRegex,
     needs_keyword: bool,
+    /// A pattern that matches every text in which this one is searched and found.
+    condition: String,
 }
 
 impl Patterns {
@@ -50,13 +52,20 @@ impl Patterns {
         Ok(Self { compiled, keywords: (!keywords.is_empty()).then(build).transpose()?, owners })
     }
 
+    /// Returns a pattern for each one, for a [`crate::PatternFilter`].
+    pub(crate) fn conditions(&self) -> impl ExactSizeIterator<Item = &str> {
+        self.compiled.iter().map(|pattern| pattern.condition.as_str())
+    }
+
+    /// `may_match` takes the position of a pattern.
     pub(crate) fn find<'s>(
         &'s self,
         text: &str,
+        may_match: impl Fn(usize) -> bool,
         is_exempt: &dyn Fn(&str, &str) -> bool,
         found: &mut Vec<Match<'s>>,
     ) {
-        if self.compiled.is_empty() {
+        if !(0..self.compiled.len()).any(&may_match) {
             return;
         }
         let mut has_keyword = Vec::new();
@@ -68,7 +77,7 @@ impl Patterns {
             }
         }
         for (index, pattern) in self.compiled.iter().enumerate() {
-            if !pattern.needs_keyword || has_keyword.get(index) == Some(&true) {
+            if may_match(index) && (!pattern.needs_keyword || has_keyword.get(index) == Some(&true)) {
                 pattern.regex.find_except(&pattern.name, text, is_exempt, found);
             }
         }
@@ -80,7 +89,11 @@ impl Compiled {
         let regex = BudgetedRegex::new(&with_ascii_classes(&pattern.regex), COMPILED_BYTES_MAX)
             .map_err(|error| CompileError::of_pattern(&pattern.name, error))?
             .narrowed_to(SECRET_GROUP);
-        Ok(Self { name: pattern.name.clone(), regex, needs_keyword: !pattern.keywords.is_empty() })
+        let needs_keyword = !pattern.keywords.is_empty();
+        let keywords = Vec::from_iter(pattern.keywords.iter().map(|keyword| regex_syntax::escape(keyword)));
+        let condition =
+            if needs_keyword { format!("(?i){}", keywords.join("|")) } else { regex.as_str().to_owned() };
+        Ok(Self { name: pattern.name.clone(), regex, needs_keyword, condition })
     }
 }
 

@@ -10,6 +10,7 @@ use crate::clean_names::CleanNames;
 use crate::formats::{Formats, Progress};
 use crate::matches::{Found, Match, merge};
 use crate::numbers;
+use crate::pattern_filter::PatternFilter;
 use crate::set::DetectorSet;
 
 /// Takes the key of a set, and the kind and decoded value of a match.
@@ -18,6 +19,7 @@ type IsExempt<'e> = &'e dyn Fn(usize, &str, &str) -> bool;
 /// Sets that search the same values.
 pub struct JointSearch<'s> {
     searches: Vec<Search<'s>>,
+    filter: Option<&'s PatternFilter>,
     clean: CleanNames,
 }
 
@@ -25,7 +27,12 @@ impl<'s> JointSearch<'s> {
     /// Each set comes with a key, under which its results are reported.
     pub fn new(sets: impl IntoIterator<Item = (usize, &'s DetectorSet)>) -> Self {
         let searches = sets.into_iter().map(|(key, set)| Search::new(key, set)).collect();
-        Self { searches, clean: CleanNames::new() }
+        Self { searches, filter: None, clean: CleanNames::new() }
+    }
+
+    /// `filter` is from [`DetectorSet::filter_of`] the same sets.
+    pub fn with_filter(self, filter: Option<&'s PatternFilter>) -> Self {
+        Self { filter, ..self }
     }
 
     /// Returns the result of [`DetectorSet::search_except`] for each set that has something to report, in order.
@@ -38,14 +45,14 @@ impl<'s> JointSearch<'s> {
     ) -> Vec<(usize, Found<'s>)> {
         if !field.is_empty() || !labels.is_empty() {
             let field = if self.clean.contains(field) { "" } else { field };
-            return run(&mut self.searches, field, labels, text, is_exempt);
+            return run(&mut self.searches, self.filter, field, labels, text, is_exempt);
         }
         if self.clean.contains(text) {
             return Vec::new();
         }
         // What is exempt here may not be exempt elsewhere.
         let has_matched = Cell::new(false);
-        let results = run(&mut self.searches, field, labels, text, &|key, kind, value| {
+        let results = run(&mut self.searches, self.filter, field, labels, text, &|key, kind, value| {
             has_matched.set(true);
             is_exempt(key, kind, value)
         });
@@ -67,6 +74,7 @@ fn may_label(formats: Option<&Formats>, name: &str) -> bool {
 
 pub(crate) fn run<'s>(
     searches: &mut [Search<'s>],
+    filter: Option<&PatternFilter>,
     field: &str,
     labels: &[String],
     text: &str,
@@ -84,7 +92,11 @@ pub(crate) fn run<'s>(
                 }
             });
         }
-        searches.iter_mut().for_each(|search| search.in_view(view, is_exempt));
+        let (candidates, mut first) = (filter.map(|all| all.candidates(view.text)).unwrap_or_default(), 0);
+        for search in &mut *searches {
+            search.in_view(view, |pattern| candidates.contains(first + pattern), is_exempt);
+            first += search.set.patterns.conditions().len();
+        }
     });
     for label in [field].into_iter().chain(labels.iter().map(String::as_str)) {
         if may_label(formats, label) {
@@ -135,7 +147,7 @@ impl<'s> Search<'s> {
 
     /// Built-in detectors read only plain views, so that most bytes are searched once. A tenant's patterns read every
     /// view, because they may look for backslashes.
-    fn in_view(&mut self, view: &View<'_>, is_exempt: IsExempt<'_>) {
+    fn in_view(&mut self, view: &View<'_>, may_match: impl Fn(usize) -> bool, is_exempt: IsExempt<'_>) {
         let DetectorSet { detectors, formats, secrets, patterns, .. } = self.set;
         let (mut built_in, mut labels) = (Vec::new(), Vec::new());
         if view.is_plain {
@@ -148,7 +160,7 @@ impl<'s> Search<'s> {
             numbers::find(detectors, view.text.as_bytes(), &mut built_in);
         }
         let mut found: Vec<Match<'s>> = built_in;
-        patterns.find(view.text, &|kind, value| is_exempt(self.key, kind, value), &mut found);
+        patterns.find(view.text, may_match, &|kind, value| is_exempt(self.key, kind, value), &mut found);
         if !found.is_empty() {
             drop_inside_files(view, &mut found);
             self.keep(found, view.text, is_exempt, |range| view.to_source(range));

@@ -8,6 +8,7 @@ use only1mcp_domain::model::{Detector, Upstream};
 use crate::error::CompileError;
 use crate::formats::{Formats, is_live};
 use crate::matches::{Found, Match};
+use crate::pattern_filter::PatternFilter;
 use crate::patterns::{Pattern, Patterns};
 use crate::search::{Search, run};
 use crate::upstream_secrets::UpstreamSecrets;
@@ -44,6 +45,11 @@ impl DetectorSet {
         Self { high_confidence: detectors, ..self }
     }
 
+    /// Returns the filter of these sets' patterns for [`crate::JointSearch::with_filter`].
+    pub fn filter_of<'s>(sets: impl IntoIterator<Item = &'s Self>) -> Option<PatternFilter> {
+        PatternFilter::new(sets.into_iter().flat_map(|set| set.patterns.conditions()))
+    }
+
     /// Drops the matches of built-in detectors in `text` that lack the confidence which the set asks for.
     pub(crate) fn drop_doubtful(&self, label: &str, text: &str, found: &mut Vec<Match<'_>>) {
         found.retain(|Match { kind, range }| {
@@ -76,8 +82,9 @@ impl DetectorSet {
         text: &str,
         is_exempt: &dyn Fn(&str, &str) -> bool,
     ) -> Found<'_> {
-        let mut results =
-            run(&mut [Search::new(0, self)], field, labels, text, &|_, kind, value| is_exempt(kind, value));
+        let mut results = run(&mut [Search::new(0, self)], None, field, labels, text, &|_, kind, value| {
+            is_exempt(kind, value)
+        });
         results.pop().map(|(_, found)| found).unwrap_or_default()
     }
 }

@@ -1,25 +1,25 @@
 //! The result of inspecting one JSON value with several rules, and what follows from it.
 
 use std::borrow::Cow;
-use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_detectors::{Found, JointSearch, mask};
+use only1mcp_detectors::{Found, mask};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::inspection::{Finding, Objection};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};
 
+use crate::cache::{Filters, SearchCache};
 use crate::cause::{Cause, refuses};
 use crate::duplicates::has_duplicate_member;
 use crate::exemptions::Exemptions;
-use crate::partial_json::PartialJson;
 use crate::pointer::{bounded, without_names};
 use crate::positions::Positions;
-use crate::scanner::{IsExempt, Scanner};
+use crate::scanner::Scanner;
 use crate::schema::{Schema, Verdict};
+use crate::value_search::ValueSearch;
 use crate::walk::{Part, Value, rewrite};
 
 /// The kind of the finding of a rule that could not do its check.
@@ -111,58 +111,56 @@ impl Examination {
     /// Searches `json`, or what masking has made of it, with the rules that inspect `place`. All of them see the same
     /// values, so a rule that masks hides nothing from one that refuses.
     pub fn scan(&mut self, scanners: &[Arc<Scanner>], place: Place, json: &str) {
-        let mut searching: Vec<&Scanner> = Vec::new();
+        self.scan_with(None, scanners, place, json);
+    }
+
+    /// Finds the same as [`Self::scan`], faster if there is a cache. It must get the same rules for as long as they are valid.
+    pub fn scan_with(
+        &mut self,
+        cache: Option<(&SearchCache, &TenantId)>,
+        scanners: &[Arc<Scanner>],
+        place: Place,
+        json: &str,
+    ) {
+        let mut searching: Vec<&Arc<Scanner>> = Vec::new();
         for scanner in scanners.iter().filter(|scanner| scanner.rule.inspects(place)) {
             match scanner.error() {
                 Some(why) => self.not_checked(&scanner.rule, place, Cause::InvalidRule, why),
-                None => searching.extend(scanner.has_searches().then_some(&**scanner)),
+                None => searching.extend(scanner.has_searches().then_some(scanner)),
             }
         }
         if searching.is_empty() {
             return;
         }
         let (before, mut found_names) = (self.changed.take(), BTreeSet::new());
-        let mut detectors = JointSearch::new(
-            (0..).zip(&searching).filter_map(|(at, scanner)| Some((at, scanner.detectors()?))),
-        );
-        let has_patterns = searching.iter().any(|scanner| scanner.patterns().next().is_some());
+        let (exemptions, unfiltered) = (self.exemptions.clone(), Filters::default());
+        let cached =
+            cache.and_then(|(cache, tenant)| Some((cache, cache.rule_set(tenant, &searching, &exemptions)?)));
+        let filters = cached.as_ref().map_or(&unfiltered, |(_, rules)| rules.filters(&searching));
+        let mut search = ValueSearch::new(&searching, filters, &exemptions, place, self.reads_nested_json);
+        let of_conversation = cached.as_ref().filter(|_| self.reads_nested_json);
         let mut visit = |value: Value<'_>| {
-            let (mut masked, has_matched) = (Vec::new(), Cell::new(false));
-            let covers = |exemptions: &Exemptions, scanner: &Scanner, kind: &str, text: &str| {
-                has_matched.set(true);
-                exemptions.covers(&scanner.rule, place, kind, value.pointer, Some(text))
-            };
-            let detected = detectors.run(value.field, value.labels, value.text, &|at, kind, text| {
-                searching.get(at).is_some_and(|scanner| {
-                    self.exemptions.has_any(&scanner.rule) && covers(&self.exemptions, scanner, kind, text)
-                })
+            let known = of_conversation.and_then(|(cache, rules)| {
+                Some(cache.outcome(rules.key_of(place, value)?, || search.run(value)))
             });
-            let needs_patterns = has_patterns && value.part == Part::Text;
-            if detected.is_empty() && !has_matched.get() && value.unread.is_none() && !needs_patterns {
-                return None;
+            let results = known.as_ref().map_or_else(|| search.run(value), |known| known.found());
+            let has_matches = || results.iter().any(|(_, found)| !found.matches.is_empty());
+            if value.part == Part::Name && (search.has_matched.get() || has_matches()) {
+                found_names.insert(value.text.to_owned());
             }
-            let mut detected = detected.into_iter().peekable();
-            for (at, scanner) in searching.iter().enumerate() {
-                let is_exempt: IsExempt<'_> = &|kind, text| covers(&self.exemptions, scanner, kind, text);
-                let (_, own) = detected.next_if(|(key, _)| *key == at).unwrap_or_default();
-                let Found { matches: mut found, not_checked } =
-                    scanner.complete(value, self.exemptions.has_any(&scanner.rule).then_some(is_exempt), own);
-                if self.reads_nested_json && value.part == Part::Text {
-                    scanner.find_in_strings(PartialJson::Start, value.text, is_exempt, &mut found);
-                }
+            let mut masked = Vec::new();
+            for (at, Found { matches, not_checked }) in results {
+                let rule = &searching.get(at)?.rule;
                 if let Some(why) = not_checked {
-                    self.not_checked(&scanner.rule, place, Cause::PartlyRead, &why);
+                    self.not_checked(rule, place, Cause::PartlyRead, &why);
                 }
-                if value.part == Part::Name && (has_matched.get() || !found.is_empty()) {
-                    found_names.insert(value.text.to_owned());
-                }
-                for same in found.chunk_by(|a, b| a.kind == b.kind) {
+                for same in matches.chunk_by(|a, b| a.kind == b.kind) {
                     let kind = same.first().map_or("", |one| one.kind);
-                    self.add_matches(&scanner.rule, place, kind, value.pointer, same.len() as u64);
-                    self.positions.add(&scanner.rule, value, same);
+                    self.add_matches(rule, place, kind, value.pointer, same.len() as u64);
+                    self.positions.add(rule, value, same);
                 }
-                if scanner.rule.action == InspectionAction::Mask {
-                    masked.extend(found);
+                if rule.action == InspectionAction::Mask {
+                    masked.extend(matches);
                 }
             }
             (!masked.is_empty()).then(|| mask(value.text, &masked))

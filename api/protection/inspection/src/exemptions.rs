@@ -67,6 +67,10 @@ impl Exemptions {
         is_listed(value) || (plain != value && is_listed(&plain))
     }
 
+    pub(crate) fn all(&self) -> &[Arc<InspectionExemption>] {
+        &self.0
+    }
+
     fn of(&self, rule: &InspectionRule) -> &[Arc<InspectionExemption>] {
         let start = self.0.partition_point(|one| one.rule < rule.id);
         self.0.get(start..self.0.partition_point(|one| one.rule <= rule.id)).unwrap_or_default()

@@ -4,6 +4,7 @@
 //! It does no I/O and admits nothing. The gateway runs it on calls, and `ctl` and the console on sample texts. What it
 //! reports never contains a value that was found. Start at [`Examination`].
 
+mod cache;
 mod cause;
 mod duplicates;
 mod examination;
@@ -15,9 +16,11 @@ mod pointer;
 mod positions;
 mod scanner;
 mod schema;
+mod value_search;
 mod walk;
 mod window;
 
+pub use cache::SearchCache;
 pub use cause::Cause;
 pub use examination::Examination;
 pub use exemptions::Exemptions;

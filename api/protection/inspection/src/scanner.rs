@@ -138,9 +138,11 @@ impl Scanner {
     }
 
     /// Completes what the detectors have `found` in `value`. A pattern has at most one match, unless the rule masks.
+    /// `may_match` takes the position of a pattern.
     pub(crate) fn complete<'s>(
         &'s self,
         value: Value<'_>,
+        may_match: impl Fn(usize) -> bool,
         is_exempt: Option<IsExempt<'_>>,
         mut found: Found<'s>,
     ) -> Found<'s> {
@@ -152,7 +154,7 @@ impl Scanner {
         if part != Part::Text {
             return found;
         }
-        for (kind, regex) in patterns {
+        for (_, (kind, regex)) in patterns.iter().enumerate().filter(|(at, _)| may_match(*at)) {
             if self.rule.action == InspectionAction::Mask {
                 regex.find_except(kind, text, is_exempt.unwrap_or(&|_, _| false), &mut found.matches);
             } else if regex.is_match(text)
