@@ -10,6 +10,7 @@
 )]
 
 mod alone;
+mod counts;
 mod fallback;
 mod incarnations;
 mod keys;

@@ -175,9 +175,10 @@ impl ClusterPort for Cluster {
     }
 }
 
-/// A journal in memory that survives a restart. The second field holds back writes while it is set.
+/// A journal in memory that survives a restart. The second field holds back writes while it is set, and
+/// the third counts their bytes.
 #[derive(Default)]
-pub struct Journal(Mutex<JournalCopy>, Mutex<Option<Vec<Flushed>>>);
+pub struct Journal(Mutex<JournalCopy>, Mutex<Option<Vec<Flushed>>>, AtomicU64);
 
 /// The last position given, and the records by position.
 pub type JournalCopy = (u64, BTreeMap<u64, Bytes>);
@@ -187,6 +188,7 @@ impl JournalPort for Journal {
         let mut inner = self.0.lock();
         inner.0 += 1;
         let position = inner.0;
+        self.2.fetch_add(record.len() as u64, Ordering::SeqCst);
         inner.1.insert(position, record);
         drop(inner);
         match self.1.lock().as_mut() {
@@ -289,6 +291,10 @@ impl World {
     pub fn release_disk(&self) {
         let waiting = self.journal.1.lock().take();
         waiting.into_iter().flatten().for_each(|flushed| flushed(true));
+    }
+
+    pub fn journaled_bytes(&self) -> u64 {
+        self.journal.2.load(Ordering::SeqCst)
     }
 
     pub fn copy_journal(&self) -> JournalCopy {

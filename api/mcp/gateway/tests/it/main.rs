@@ -22,6 +22,7 @@ mod calls;
 mod capabilities;
 mod checkers;
 mod client;
+mod counts;
 mod cursors;
 mod echoed_tokens;
 mod endless;

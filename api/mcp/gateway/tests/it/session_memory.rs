@@ -20,7 +20,7 @@ async fn upstreams() -> (Scripted, Vec<Upstream>) {
 }
 
 /// No list expires or times out, however slow the machine is.
-fn patient(config: &mut Config) {
+pub fn patient(config: &mut Config) {
     (config.list_ttl_unannounced_ms, config.listing_age_ms_max) = (3_600_000, 3_600_000);
     (config.list_ms_max, config.known_list_ms_max, config.connect_ms_max) = (60_000, 60_000, 60_000);
 }
@@ -48,7 +48,7 @@ fn retained(runtime: &tokio::runtime::Runtime, work: impl Future<Output = ()>) -
     allocation_counter::measure(|| runtime.block_on(work)).bytes_current
 }
 
-fn runtime() -> tokio::runtime::Runtime {
+pub fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
 }
 

@@ -320,3 +320,17 @@ async fn escapes_in_tool_arguments_hide_no_match() {
         }
     }
 }
+
+/// Each bound is about a tenth above today's count, so that a slowdown is a decision.
+#[test]
+fn chunk_allocates_little() {
+    const CHUNKS: usize = 1_000;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    let all = events(POINTERS[0], &prose(8 * CHUNKS), &[8]);
+    for (node, count_max) in [(Default::default(), 6), (masking(), 125)] {
+        let relay = || assert_eq!(runtime.block_on(stream(&node, &all, all.len() / CHUNKS)).1, None);
+        relay();
+        let count = allocation_counter::measure(relay).count_total / CHUNKS as u64;
+        assert!(count <= count_max, "{count}");
+    }
+}
