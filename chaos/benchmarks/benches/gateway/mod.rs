@@ -35,7 +35,7 @@ const PRODUCTION_CLIENTS_MAX: usize = 128;
 
 const FLAGS: [(&str, &str, &str); 13] = [
     ("--only", "PART", "realistic or echo (both)"),
-    ("--rows", "LIST", "realistic: of 2kb, 50kb, 1mb, 1mb-uninspected and 1mb-100-rules (all)"),
+    ("--rows", "LIST", "realistic: of 2kb, 50kb, 1mb and 1mb-uninspected (all)"),
     ("--programs", "LIST", "realistic: the absolute paths of builds, which are compared with the first"),
     (
         "--perf",
