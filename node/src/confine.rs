@@ -117,6 +117,7 @@ fn restrict(args: &ConfineArgs) -> Result<Launch, String> {
 
 fn set_limits(args: &ConfineArgs) -> std::io::Result<()> {
     if !args.keep_priority {
+        only1mcp_platform::current().run_when_idle();
         setpriority_process(None, NICE)?;
     }
     if let Some(mib) = args.memory_mib {

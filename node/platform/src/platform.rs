@@ -40,6 +40,10 @@ pub trait Platform: Sync {
     /// Limits the calling thread, and everything that it starts, to `count` CPUs, but at least one.
     fn limit_cpus(&self, count: usize) -> io::Result<()>;
 
+    /// Lets every ordinary thread preempt the calling thread, and everything that it starts, at once. A nice value alone
+    /// lets it finish its time slice. Does nothing where the system has no such scheduling class, or forbids it.
+    fn run_when_idle(&self);
+
     /// Prevents core dumps of this process.
     fn forbid_core_dumps(&self) -> io::Result<()>;
 

@@ -63,6 +63,8 @@ impl Platform for Portable {
         Ok(())
     }
 
+    fn run_when_idle(&self) {}
+
     fn forbid_core_dumps(&self) -> io::Result<()> {
         Ok(setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) })?)
     }

@@ -45,10 +45,11 @@ async fn calls_run_where_the_tenant_says() {
 
 /// The process does as little as possible, because the tests that run beside it leave it almost no CPU time.
 async fn tenant_processes_have_the_lowest_priority(cluster: &Cluster) {
-    let script = format!("exec nice > {}", cluster.path("nice").display());
+    let script = format!("exec cut -d ' ' -f 19,41 /proc/self/stat > {}", cluster.path("nice").display());
     let add = ["upstream", "add", "nice", "--tenant", "acme", "--sandbox", "disabled", "--warm", "--no-try"];
     cluster.ctl(1, &[&add[..], &["--command", "/bin/sh", "--arg=-c", "--arg", &script]].concat()).await;
-    eventually("the process gives way to the node", async || cluster.log("nice") == "19\n").await;
+    // Its nice value, and the number of `SCHED_IDLE`.
+    eventually("the process gives way to the node", async || cluster.log("nice") == "19 5\n").await;
     cluster.ctl(1, &["upstream", "remove", "nice", "--tenant", "acme"]).await;
 }
 

@@ -10,6 +10,10 @@ use rustix::io::Errno;
 use rustix::process::{DumpableBehavior, Resource, Rlimit, set_dumpable_behavior, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use rustix::time::ClockId;
+use thread_priority::{
+    NormalThreadSchedulePolicy, ThreadPriority, ThreadSchedulePolicy, set_thread_priority_and_policy,
+    thread_native_id,
+};
 
 use super::{sandbox, shared_memory};
 use crate::{Platform, ProcessTree, SandboxRules, clock};
@@ -69,6 +73,11 @@ impl Platform for Linux {
         let mut chosen = CpuSet::new();
         cpus.iter().cycle().skip(first).take(count.clamp(1, available)).for_each(|cpu| chosen.set(*cpu));
         Ok(sched_setaffinity(None, &chosen)?)
+    }
+
+    fn run_when_idle(&self) {
+        let idle = ThreadSchedulePolicy::Normal(NormalThreadSchedulePolicy::Idle);
+        let _ = set_thread_priority_and_policy(thread_native_id(), ThreadPriority::Min, idle);
     }
 
     fn forbid_core_dumps(&self) -> io::Result<()> {
