@@ -34,10 +34,10 @@ const IN_FLIGHT_MAX: usize = 1;
 /// The same while several journaled batches wait. Journaled batches are never merged: if a round takes long and only
 /// one went each round, every response would wait for all batches before it.
 const IN_FLIGHT_FAR_MAX: usize = 32;
-/// The number of waiting batches from which [`IN_FLIGHT_FAR_MAX`] applies.
+/// The number of batches behind the first one in flight from which [`IN_FLIGHT_FAR_MAX`] applies.
 const FAR_FROM: usize = 2;
 
-/// Returns how many batches may be sent at a time. `waiting` is the number of journaled batches not sent yet.
+/// Returns how many batches may be sent at a time. `waiting` is the number of batches behind the first one in flight.
 fn in_flight_max(waiting: usize) -> usize {
     let max = if waiting >= FAR_FROM { IN_FLIGHT_FAR_MAX } else { IN_FLIGHT_MAX };
     #[cfg(feature = "mutants")]
@@ -48,8 +48,8 @@ fn in_flight_max(waiting: usize) -> usize {
 /// How long records gather while a batch is being sent, before they are journaled. So a slow quorum, or none, delays only
 /// callers that need one. A round of a busy cluster fits into it; otherwise its calls would be split over two batches.
 const GATHER_TIME: Duration = Duration::from_millis(10);
-/// Behind a queue of batches, the next one gathers this long for each of them, up to [`LARGER_MAX`] times. Otherwise batches
-/// would be made faster than they are taken, and would only be smaller.
+/// Behind several batches that are not applied yet, the next one gathers this long for each but the first, up to
+/// [`LARGER_MAX`] times. Otherwise a cluster that is short of CPU would get ever more small batches, and fall further behind.
 const GATHER_STEP: Duration = Duration::from_millis(5);
 const LARGER_MAX: u32 = 10;
 /// Maximum number of journaled batches waiting to be sent. When there are more, records queue up, and then callers are
@@ -239,7 +239,8 @@ impl Batches {
         if self.is_pipeline_idle() {
             return Some(self.formed_at);
         }
-        let behind = u32::try_from(self.ready.len()).map_or(LARGER_MAX, |ready| ready.min(LARGER_MAX));
+        let behind = (self.ready.len() + self.in_flight.len()).saturating_sub(1);
+        let behind = u32::try_from(behind).map_or(LARGER_MAX, |behind| behind.min(LARGER_MAX));
         Some((self.sent_at + GATHER_TIME).max(self.formed_at + GATHER_STEP * behind))
     }
 
@@ -336,7 +337,7 @@ impl Batches {
 
     /// Returns the next batch that may be sent now.
     pub(super) fn next_to_send(&mut self, now: Instant) -> Option<OutgoingBatch> {
-        if self.in_flight.len() >= in_flight_max(self.ready.len()) {
+        if self.in_flight.len() >= in_flight_max(self.ready.len() + self.in_flight.len().saturating_sub(1)) {
             return None;
         }
         let UnsentBatch { batch, rest } = self.ready.pop_front()?;

@@ -109,7 +109,22 @@ fn one_batch_is_in_flight_until_several_wait() {
     let sent = batches.next_to_send(now).unwrap();
     assert_eq!(sent.batch.sequence, 2);
     assert!(sent.before.is_some(), "it follows the first");
-    assert!(batches.next_to_send(now).is_none(), "one waits, and the way is near");
+    assert_eq!(batches.next_to_send(now).unwrap().batch.sequence, 3, "the cluster is known to be slow");
+}
+
+#[test]
+fn batches_grow_while_earlier_ones_are_not_applied() {
+    let start = Instant::now();
+    let (mut batches, mut formed) = (begun(start), 0);
+    for now in (0..1_000).map(|ms| start + Duration::from_millis(ms)) {
+        batches.queue(notice(true), now);
+        if batches.due_at().is_some_and(|due| due <= now) {
+            formed += 1;
+            journal(&mut batches, now, formed);
+            while batches.next_to_send(now).is_some() {}
+        }
+    }
+    assert!((20..=26).contains(&formed), "{formed} batches in a second");
 }
 
 /// INVARIANT: P1, P3 (a restart closes the call only if it finds its admission)
