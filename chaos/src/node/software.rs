@@ -185,7 +185,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
         zones: Arc::new(SystemZones),
         personal: Arc::new(only1mcp_cluster::NoEncryption),
     };
-    let mut service = Service::start(parts).await?;
+    let mut service = Service::start(parts, tokio::runtime::Handle::current()).await?;
     let enforcer = service.enforcer();
     host.shared.trace.line(&host.name, format_args!("{life} admits calls"));
     host.set_running(Some(RunningNode { life, handle: handle.clone(), enforcer: Some(enforcer.clone()) }));

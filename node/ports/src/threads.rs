@@ -13,9 +13,9 @@ const END_WITHIN: Duration = Duration::from_secs(1);
 /// Where the tasks of a node run.
 #[derive(Clone)]
 pub struct Threads {
-    /// MCP clients and upstreams: one thread per CPU, minus one.
+    /// MCP clients, upstreams and this node's batches: one thread per CPU, minus one.
     pub calls: Handle,
-    /// Batches, Raft, its connections and `apply`: one thread, which never waits for a disk.
+    /// Raft, its connections and `apply`: one thread, which never waits for a disk.
     pub consensus: Handle,
     /// Everything else: administration, logins, segments, rows, proofs, singleton jobs.
     pub background: Handle,

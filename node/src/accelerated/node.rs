@@ -147,7 +147,7 @@ impl Node {
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
         };
-        Service::start(parts).await.map_err(|why| anyhow!(why))
+        Service::start(parts, tokio::runtime::Handle::current()).await.map_err(|why| anyhow!(why))
     }
 
     /// Proposes an entry until its outcome is known, and waits until it is applied here.

@@ -301,9 +301,10 @@ impl Joined {
             personal: self.personal.clone(),
         };
         readiness.starting("waits for a quorum of its cluster");
-        let service = run_on(self.threads.consensus.clone(), Service::start(parts))
-            .await
-            .map_err(|why| anyhow::anyhow!(why))?;
+        let service =
+            run_on(self.threads.consensus.clone(), Service::start(parts, self.threads.calls.clone()))
+                .await
+                .map_err(|why| anyhow::anyhow!(why))?;
         readiness.starting("opens its gateway and its admin port");
         let enforcer = service.enforcer();
         let _ = self.vitals.set(enforcer.clone());

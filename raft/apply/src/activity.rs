@@ -4,7 +4,7 @@ use only1mcp_domain::activity::{
     Admission, Batch, ItemKind, Record, RecordApplied, Unauthenticated, keeps_open_calls,
 };
 use only1mcp_domain::audit::AuditEvent;
-use only1mcp_domain::ids::{ApiKeyId, AuditIndex, Incarnation, NodeId};
+use only1mcp_domain::ids::{ApiKeyId, AuditIndex, Digest, Incarnation, NodeId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{NodeRole, SealMode};
 use only1mcp_domain::outcome::{Outcome, Rejection};
@@ -213,6 +213,8 @@ pub(super) fn check_item(item: &str) -> Check {
 
 fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal: u32) -> RecordApplied {
     let silent = RecordApplied { audit: None, revoked_in_flight: false };
+    // The hash is filled in when the event is linked.
+    let recorded = |index: AuditIndex| RecordApplied { audit: Some((index, Digest::default())), ..silent };
     let event = match record {
         Record::Admission(admission) => {
             let standing = standing(change, admission);
@@ -226,8 +228,8 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             if !revoked_in_flight {
                 exposure::record(change, admission);
             }
-            let sealed = change.seal(&with_data(event, admission.rules.data.as_deref()));
-            return RecordApplied { audit: Some((sealed.index, sealed.hash)), revoked_in_flight };
+            let index = change.seal(&with_data(event, admission.rules.data.as_deref()));
+            return RecordApplied { revoked_in_flight, ..recorded(index) };
         }
         Record::Completion(completion) => {
             let posted = ledger::charge(change, node, completion);
@@ -235,14 +237,12 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             let over = cost::count_usage(change, completion);
             let event = event::completion(change, node, completion, &over);
             let event = with_data(event, completion.data.as_deref());
-            let sealed = change.seal(&event);
-            cost::record_call(change, node, completion, &posted, sealed.index);
+            let index = change.seal(&event);
+            cost::record_call(change, node, completion, &posted, index);
             ledger::report_postings(change, node, completion, &posted);
-            return RecordApplied { audit: Some((sealed.index, sealed.hash)), ..silent };
+            return recorded(index);
         }
-        Record::Delivered(delivered) => {
-            return RecordApplied { audit: Some(delivered_tokens::apply(change, node, delivered)), ..silent };
-        }
+        Record::Delivered(delivered) => return recorded(delivered_tokens::apply(change, node, delivered)),
         Record::Ask(ask) => {
             ledger::lend_or_queue(change, node, ask, ordinal);
             return silent;
@@ -286,8 +286,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             event
         }
     };
-    let sealed = change.seal(&event);
-    RecordApplied { audit: Some((sealed.index, sealed.hash)), ..silent }
+    recorded(change.seal(&event))
 }
 
 /// Checks whether the admission is still authorized. INVARIANT: P4

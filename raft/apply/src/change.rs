@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use only1mcp_domain::audit::{AuditEvent, ChainHead, ChainedEvent, encode_any};
+use only1mcp_domain::audit::{AuditEvent, encode_any};
 use only1mcp_domain::command::{Actor, Entry, Via};
 use only1mcp_domain::cost::{CostPosition, CostRecord, UsageKey};
 use only1mcp_domain::ids::{
@@ -28,6 +28,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::escalation::Steps;
 use crate::event_text::EventText;
 use crate::records::Kind;
+use crate::unlinked::{Unlinked, UnlinkedEvent};
 use crate::{audit, ledger, ledger_defect};
 
 pub(super) struct Change<'a> {
@@ -36,7 +37,7 @@ pub(super) struct Change<'a> {
     pub(super) log_index: u64,
     rows: Vec<RowChange>,
     effects: Vec<Effect>,
-    audit: Vec<ChainedEvent>,
+    audit: Vec<UnlinkedEvent>,
     /// The accounts as they were before the entry. The copy shares all unchanged parts.
     accounts_before: OrdMap<AccountKey, Account>,
     /// The estimated tokens that a batch posted without a cost record.
@@ -132,13 +133,11 @@ impl<'a> Change<'a> {
         self.months = savepoint.months;
     }
 
-    /// Writes the rows of changed accounts, waiters and months, and the state's head, which is written with every
-    /// entry.
-    pub(super) fn finish(mut self, outcome: Result<Outcome, Rejection>) -> Applied {
+    /// Writes the rows of changed accounts, waiters and months.
+    pub(super) fn finish(mut self, outcome: Result<Outcome, Rejection>) -> (Unlinked, Vec<UnlinkedEvent>) {
         self.write_ledger();
         self.write_months();
-        self.write(RowValue::Head(self.state.head_row()));
-        Applied { outcome, effects: self.effects, rows: self.rows, audit: self.audit }
+        (Unlinked(Applied { outcome, effects: self.effects, rows: self.rows, audit: Vec::new() }), self.audit)
     }
 
     /// Marks an account as changed, so that its row is written.
@@ -315,12 +314,12 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// Appends `event` to the chain. INVARIANT: P3
-    pub(super) fn seal<'e>(&mut self, event: &AuditEvent<impl EventText<'e>>) -> ChainHead {
-        let signed = audit::with_origin_signature(self, event);
-        let sealed = self.state.chain.append(encode_any(signed.as_ref().unwrap_or(event)));
-        self.audit.push(sealed);
-        self.state.chain
+    /// Appends `event` to the chain, and returns its index. It is hashed after the entry. INVARIANT: P3
+    pub(super) fn seal<'e>(&mut self, event: &AuditEvent<impl EventText<'e>>) -> AuditIndex {
+        let (signed, index) = (audit::with_origin_signature(self, event), self.next_audit_index());
+        self.audit.push(UnlinkedEvent { index, bytes: encode_any(signed.as_ref().unwrap_or(event)) });
+        self.state.chain.index = index;
+        index
     }
 
     pub(super) fn effect(&mut self, effect: Effect) {

@@ -1,7 +1,7 @@
 //! Applies the tokens that a client received outside a call.
 
 use only1mcp_domain::audit::{AuditEvent, EventResource};
-use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
+use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::tokens::{DELIVERED_ACTION, DeliveredTokens, ITEM_DETAIL_PREFIX};
@@ -23,11 +23,7 @@ pub(super) fn check(delivered: &DeliveredTokens, level: u32, now: TimestampMs) -
     cost::check(&delivered.settlement, now)
 }
 
-pub(super) fn apply(
-    change: &mut Change<'_>,
-    node: NodeId,
-    delivered: &DeliveredTokens,
-) -> (AuditIndex, Digest) {
+pub(super) fn apply(change: &mut Change<'_>, node: NodeId, delivered: &DeliveredTokens) -> AuditIndex {
     let DeliveredTokens { caller, kind, items, settlement } = delivered;
     let posted = ledger::charge(change, node, settlement);
     cost::count_usage(change, settlement);
@@ -47,13 +43,13 @@ pub(super) fn apply(
             .collect(),
         ..event_by_caller(change, node, (caller, &settlement.tenant), settlement.observed_at)
     };
-    let sealed = change.seal(&event);
+    let index = change.seal(&event);
     let mut marked = settlement.clone();
     if let Some(cost) = &mut marked.cost {
         cost.delivered = true;
     }
     crate::people::run::count_completion(change, &marked);
-    cost::record_call(change, node, &marked, &posted, sealed.index);
+    cost::record_call(change, node, &marked, &posted, index);
     ledger::report_postings(change, node, settlement, &posted);
-    (sealed.index, sealed.hash)
+    index
 }

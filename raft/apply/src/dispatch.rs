@@ -16,6 +16,7 @@ use crate::kinds::{
 };
 use crate::people::leak;
 use crate::people::{administrators, ending, expiry, login, proof, provision};
+use crate::unlinked::{Unlinked, UnlinkedEvent};
 use crate::{
     activity, approvals, authority, clock_adjustment, cluster, cost, cost_retention, epoch, force_close,
     grant_usage, ledger, member, memory, past, purge, records, retention, reviews, session, singleton_job,
@@ -28,10 +29,19 @@ pub trait Apply {
     /// or iterates an unordered map. A rejection changes nothing but the chain, log time and what is remembered of the
     /// command.
     fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied;
+
+    /// Does the part that needs order. The caller hashes the events on any threads, and links them before the state is
+    /// used again.
+    fn apply_unlinked(&mut self, log_index: u64, entry: &Entry) -> (Unlinked, Vec<UnlinkedEvent>);
 }
 
 impl Apply for State {
     fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied {
+        let (unlinked, events) = self.apply_unlinked(log_index, entry);
+        unlinked.link(self, events.into_iter().map(UnlinkedEvent::hash))
+    }
+
+    fn apply_unlinked(&mut self, log_index: u64, entry: &Entry) -> (Unlinked, Vec<UnlinkedEvent>) {
         let before = past::Before::of(self);
         let (time_before, horizon_before) = (self.log_time, self.horizon());
         let approved_on = approvals::Dependencies::of(self);

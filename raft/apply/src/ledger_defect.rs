@@ -142,7 +142,8 @@ mod tests {
         };
         let mut change = Change::new(state, &entry, 7);
         act(&mut change);
-        let applied = change.finish(Ok(Outcome::Done { log_index: 7 }));
+        let (unlinked, events) = change.finish(Ok(Outcome::Done { log_index: 7 }));
+        let applied = unlinked.link(state, events.into_iter().map(crate::UnlinkedEvent::hash));
         (applied.audit.iter().map(|sealed| decode(&sealed.bytes).unwrap()).collect(), applied)
     }
 

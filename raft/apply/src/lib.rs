@@ -55,6 +55,7 @@ mod session;
 mod singleton_job;
 mod storage;
 mod subject;
+mod unlinked;
 mod validate;
 
 pub use approvals::offer_for;
@@ -70,3 +71,4 @@ pub use escalation::rotation::successor_expiry_max;
 pub use kinds::alert::check_for_replay;
 pub use kinds::upstream::header_values;
 pub use records::{KindSummary, dry_run, first_level_of, kind_summaries, since_level, would_sweep};
+pub use unlinked::{HashedEvent, Unlinked, UnlinkedEvent};

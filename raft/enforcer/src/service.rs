@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{Tasks, idle, watched};
 use only1mcp_domain::outcome::Effect;
+use tokio::runtime::Handle;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
@@ -25,13 +26,14 @@ pub struct Service {
 }
 
 impl Service {
-    /// Recovers the journal and starts the tasks. Returns when calls can be admitted.
+    /// Recovers the journal and starts the tasks. Returns when calls can be admitted. This node's batches are formed on
+    /// `calls`, the runtime of its callers, because that work grows with their number.
     /// Errors: the journal cannot be read or written, or the cluster refuses this node.
-    pub fn start(parts: Parts) -> BoxFuture<'static, Result<Self, String>> {
-        Box::pin(Self::start_tasks(parts))
+    pub fn start(parts: Parts, calls: Handle) -> BoxFuture<'static, Result<Self, String>> {
+        Box::pin(Self::start_tasks(parts, calls))
     }
 
-    async fn start_tasks(parts: Parts) -> Result<Self, String> {
+    async fn start_tasks(parts: Parts, calls: Handle) -> Result<Self, String> {
         let metrics = Arc::new(Metrics::default());
         let local_allowances = Arc::new(LocalAllowances::new(parts.cluster.node(), metrics.clone()));
         let (intake, submitted) = Intake::new(parts.personal.clone());
@@ -63,6 +65,7 @@ impl Service {
         let recovered = recover(&parts).await?;
         let batches =
             batcher::run(parts, metrics, local_allowances, (submitted, recovered), stop.subscribe());
+        let _with_calls = calls.enter();
         tasks.essential("batcher", batches);
         Ok(Self { enforcer, tasks, stop })
     }

@@ -65,7 +65,7 @@ impl Members {
             );
             let handle = run_on(threads.consensus.clone(), member).await;
             let journal = FileJournal::open(dir.join("journal"), JournalOptions::default()).unwrap();
-            journals.push((handle.clone(), journal, threads.consensus));
+            journals.push((handle.clone(), journal, threads.consensus, threads.calls));
             members.handles.push(handle.clone());
             if number == 1 {
                 let command = Command::FormCluster(form(address));
@@ -86,7 +86,7 @@ impl Members {
         tenant.quotas.max_requests_per_minute = Quota::AtMost(100_000_000);
         let update = RecordCommand::UpdateTenant { tenant, if_revision: None };
         members.propose(Command::Record(update), Via::ApiKey).await;
-        for (handle, journal, consensus) in journals {
+        for (handle, journal, consensus, calls) in journals {
             let parts = Parts {
                 cluster: ConsensusPort::new(handle),
                 journal: Arc::new(JournalFile(Arc::new(journal))),
@@ -95,7 +95,7 @@ impl Members {
                 zones: Arc::new(SystemZones),
                 personal: Arc::new(only1mcp_cluster::NoEncryption),
             };
-            members.services.push(run_on(consensus, Service::start(parts)).await.unwrap());
+            members.services.push(run_on(consensus, Service::start(parts, calls)).await.unwrap());
         }
         members
     }

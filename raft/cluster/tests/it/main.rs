@@ -121,3 +121,14 @@ async fn task_that_blocks_a_thread_hangs_but_not_those_that_wait_for_one() {
     drop(sender);
     assert!(thread.join().unwrap());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn background_maps_on_other_threads_and_keeps_the_order() {
+    let (background, own) = (Background::on(tokio::runtime::Handle::current()), std::thread::current().id());
+    for count in [0, 1, 7, 8, 9, 1_000] {
+        let mapped =
+            background.map(Vec::from_iter(0..count), 4, |number| (number, std::thread::current().id())).await;
+        assert!(mapped.iter().map(|(number, _)| *number).eq(0..count));
+        assert!(mapped.iter().all(|(_, thread)| *thread != own));
+    }
+}

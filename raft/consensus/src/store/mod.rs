@@ -1,5 +1,6 @@
 //! openraft's two storage traits over our own stores: the log, and the state machine with its rows.
 
+mod decode;
 mod durable;
 mod log_store;
 #[cfg(test)]

@@ -1,24 +1,24 @@
 //! openraft's `RaftStateMachine`: decodes entries, applies them to the domain's state and hands their rows to the trail.
 //!
 //! The state in memory is authoritative. The rows are its durable copy at an earlier index (`trail/unstored.rs`); the log is
-//! kept from there on, and a restart applies its entries again. Activity is applied in place. Any other entry may take
-//! long, and is applied in the background.
+//! kept from there on, and a restart applies its entries again. Activity is applied in place, but a large batch is decoded
+//! and its events are hashed in the background. Any other entry may take long, and is applied in the background.
 
 use std::io;
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt as _};
-use only1mcp_apply::Apply as _;
+use only1mcp_apply::{Apply as _, UnlinkedEvent};
 use only1mcp_cluster::Background;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{PromptSize, Record};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::limits;
-use only1mcp_proto::codec;
 use only1mcp_storage::SegmentName;
+use openraft::OptionalSend;
 use openraft::storage::{ApplyResponder, EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
-use openraft::{EntryPayload, OptionalSend};
 
+use super::decode::{Decoded, Payload, decode, is_large};
 use super::durable::Durable;
 use super::rows;
 use super::sole_member::SoleMember;
@@ -26,12 +26,16 @@ use crate::compare_states::DigestPoint;
 use crate::published::Published;
 use crate::snapshot::{SnapshotData, SnapshotPoint};
 use crate::trail::{Produced, Trail, enable_compression};
-use crate::types::{LogId, RaftEntry, RaftSnapshot, Reply, SnapshotMeta, StoredMembership, TypeConfig};
+use crate::types::{LogId, RaftSnapshot, Reply, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::{AppliedNote, BatchNote};
 
 /// The approximate size of a batch: it ends once its entries are larger than this, and other tasks run.
 /// Units: bytes.
 const BATCH_BYTES: usize = 128 << 10;
+/// The committed entries that are decoded at one time, ahead of their turn.
+const DECODED_AHEAD: usize = 4;
+/// Fewer events are not worth another thread.
+const HASHED_PER_THREAD_MIN: usize = 128;
 
 pub struct StateMachine {
     /// The audit trail, which also gives access to the row store.
@@ -184,16 +188,19 @@ impl StateMachine {
         Ok(())
     }
 
-    async fn apply_all<S>(&mut self, mut entries: S) -> Result<(), io::Error>
+    async fn apply_all<S>(&mut self, entries: S) -> Result<(), io::Error>
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
+        let background = self.background.clone();
+        let decoded = entries.map_ok(|committed| decode(committed, &background));
+        let mut entries = decoded.try_buffered(DECODED_AHEAD);
         loop {
             let mut pending = PendingBatch::after(&self.state, &self.meta, self.digest_every);
             pending.level_max = self.level_max;
             while !pending.is_full() {
                 match entries.try_next().await? {
-                    Some((entry, responder)) => pending.take(entry, responder, &self.background).await?,
+                    Some(decoded) => pending.take(decoded, &background).await?,
                     None => return self.write_if_any(pending).await,
                 }
             }
@@ -260,23 +267,15 @@ impl PendingBatch {
         self.replies.len() >= limits::APPLY_ENTRIES_MAX || self.bytes >= BATCH_BYTES
     }
 
-    async fn take(
-        &mut self,
-        entry: RaftEntry,
-        responder: Option<ApplyResponder<TypeConfig>>,
-        background: &Background,
-    ) -> Result<(), io::Error> {
-        let id = entry.log_id;
-        let outcome = match entry.payload {
-            EntryPayload::Blank => None,
-            EntryPayload::Membership(membership) => {
+    async fn take(&mut self, decoded: Decoded, background: &Background) -> Result<(), io::Error> {
+        let Decoded { id, payload, responder } = decoded;
+        let outcome = match payload {
+            Payload::Blank => None,
+            Payload::Membership(membership) => {
                 self.meta.last_membership = StoredMembership::new(Some(id), membership);
                 None
             }
-            EntryPayload::Normal(bytes) => {
-                let entry = codec::decode_entry(&bytes.0).map(Box::new).map_err(|error| {
-                    io::Error::other(format!("log entry {} cannot be read: {error}", id.index))
-                })?;
+            Payload::Normal { entry, bytes } => {
                 // Checked before anything of the entry is applied, so that a newer version finds rows that this one
                 // could read.
                 if let Command::SetSettings { settings, .. } = &entry.command
@@ -285,7 +284,7 @@ impl PendingBatch {
                     let why = unsupported_level(settings.feature_level, self.level_max);
                     return Err(io::Error::other(format!("log entry {}: {why}", id.index)));
                 }
-                Some(self.apply(id.index, entry, bytes.0.len(), background).await)
+                Some(self.apply(id.index, entry, bytes, background).await)
             }
         };
         self.meta.last_log_id = Some(id);
@@ -313,7 +312,12 @@ impl PendingBatch {
             }
             _ => None,
         };
-        let applied = if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {
+        let applied = if batch.is_some() && is_large(bytes) {
+            let state = Arc::make_mut(&mut self.state);
+            let (unlinked, events) = state.apply_unlinked(index, &entry);
+            background.start(move || drop(entry));
+            unlinked.link(state, background.map(events, HASHED_PER_THREAD_MIN, UnlinkedEvent::hash).await)
+        } else if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {
             Arc::make_mut(&mut self.state).apply(index, &entry)
         } else {
             let mut state = Arc::clone(&self.state);

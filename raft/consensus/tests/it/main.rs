@@ -45,6 +45,7 @@ mod fixture_succession;
 mod fixture_upstreams;
 mod indexes;
 mod join_cost;
+mod large_batches;
 mod membership;
 mod peers;
 mod reads;

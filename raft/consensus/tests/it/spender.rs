@@ -32,7 +32,7 @@ fn tenant_of(call: u64) -> TenantId {
     TenantId::new(TENANTS[call as usize % TENANTS.len()]).unwrap()
 }
 
-fn completion(call: u64, now: TimestampMs) -> Record {
+pub fn completion(call: u64, now: TimestampMs) -> Record {
     let line = PricedLine {
         meter: Meter::ALL[0],
         units: 1,

@@ -1,6 +1,6 @@
 //! Accepts records from the rest of the enforcer, and reports the progress of each.
 //!
-//! Calls run on other threads than the batcher. The batcher publishes its wake-up condition to avoid needless wake-ups.
+//! Calls may run on other threads than the batcher. The batcher publishes its wake-up condition to avoid needless wake-ups.
 
 use std::sync::Arc;
 

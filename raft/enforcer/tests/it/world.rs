@@ -323,7 +323,7 @@ impl World {
         *self.cluster.intercept.lock() = Some(intercept);
         tokio::select! {
             entry = intercepted => entry.unwrap(),
-            _ = Service::start(self.parts.clone()) => panic!("it started without an incarnation"),
+            _ = Service::start(self.parts.clone(), tokio::runtime::Handle::current()) => panic!("it started without an incarnation"),
         }
     }
 
@@ -400,7 +400,7 @@ impl World {
 }
 
 async fn start(parts: &Parts) -> (Arc<Enforcer>, tokio::task::JoinHandle<()>) {
-    let mut service = Service::start(parts.clone()).await.unwrap();
+    let mut service = Service::start(parts.clone(), tokio::runtime::Handle::current()).await.unwrap();
     let enforcer = service.enforcer();
     let running = tokio::spawn(async move {
         let why = service.failed().await;
