@@ -11,6 +11,7 @@ mod formats;
 mod mask;
 mod matches;
 mod numbers;
+mod passes;
 mod pattern_filter;
 mod patterns;
 mod prefix_filter;

@@ -38,6 +38,17 @@ impl Candidates {
     pub fn is_empty(&self) -> bool {
         self.flags.as_ref().is_some_and(Vec::is_empty)
     }
+
+    /// Adds the candidates of another text, from the same filter.
+    pub fn extend(&mut self, more: Self) {
+        match (&mut self.flags, more.flags) {
+            (Some(own), Some(more)) if !own.is_empty() => {
+                own.iter_mut().zip(more).for_each(|(own, more)| *own |= more)
+            }
+            (own @ Some(_), more) => *own = more,
+            (None, _) => {}
+        }
+    }
 }
 
 impl PatternFilter {

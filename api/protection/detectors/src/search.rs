@@ -9,7 +9,7 @@ use crate::budgeted::NOT_CHECKED;
 use crate::clean_names::CleanNames;
 use crate::formats::{Formats, Progress};
 use crate::matches::{Found, Match, merge};
-use crate::numbers;
+use crate::passes::Passes;
 use crate::pattern_filter::PatternFilter;
 use crate::set::DetectorSet;
 
@@ -26,7 +26,11 @@ pub struct JointSearch<'s> {
 impl<'s> JointSearch<'s> {
     /// Each set comes with a key, under which its results are reported.
     pub fn new(sets: impl IntoIterator<Item = (usize, &'s DetectorSet)>) -> Self {
-        let searches = sets.into_iter().map(|(key, set)| Search::new(key, set)).collect();
+        let mut searches: Vec<Search<'s>> = Vec::new();
+        for (key, set) in sets {
+            let same_as = searches.iter().position(|earlier| earlier.set.detectors == set.detectors);
+            searches.push(Search { same_as, ..Search::new(key, set) });
+        }
         Self { searches, filter: None, clean: CleanNames::new() }
     }
 
@@ -86,17 +90,15 @@ pub(crate) fn run<'s>(
     let formats = formats_of(searches);
     let of_views = views(text, &mut |view| {
         if let Some(formats) = formats.filter(|_| view.is_plain) {
-            formats.find_keywords(view.text.as_bytes(), &mut |hit| {
-                for Search { set, progress, .. } in &mut *searches {
-                    formats.read_at(&set.detectors, view.text.as_bytes(), hit, progress);
-                }
-            });
+            read_keywords(searches, formats, view.text.as_bytes());
         }
         let (candidates, mut first) = (filter.map(|all| all.candidates(view.text)).unwrap_or_default(), 0);
+        let mut passes = Passes::default();
         for search in &mut *searches {
-            search.in_view(view, |pattern| candidates.contains(first + pattern), is_exempt);
+            search.in_view(view, &mut passes, |pattern| candidates.contains(first + pattern), is_exempt);
             first += search.set.patterns.conditions().len();
         }
+        read_labels(searches, view, is_exempt);
     });
     for label in [field].into_iter().chain(labels.iter().map(String::as_str)) {
         if may_label(formats, label) {
@@ -108,9 +110,47 @@ pub(crate) fn run<'s>(
     searches.iter_mut().filter_map(|search| Some((search.key, search.finish(of_views)?))).collect()
 }
 
+/// Reads what stands at each keyword, once for each selection of detectors.
+fn read_keywords(searches: &mut [Search<'_>], formats: &Formats, text: &[u8]) {
+    let mut has_hits = false;
+    formats.find_keywords(text, &mut |hit| {
+        has_hits = true;
+        for Search { set, progress, .. } in searches.iter_mut().filter(|one| one.same_as.is_none()) {
+            formats.read_at(&set.detectors, text, hit, progress);
+        }
+    });
+    let mut rest = searches;
+    while has_hits && let Some((search, earlier)) = rest.split_last_mut() {
+        if let Some(first) = search.same_as.and_then(|at| earlier.get(at)) {
+            search.progress = first.progress.clone();
+        }
+        rest = earlier;
+    }
+}
+
+/// Reads the text's structure once for all searches that want the same labels. How it is read depends on those.
+fn read_labels(searches: &mut [Search<'_>], view: &View<'_>, is_exempt: IsExempt<'_>) {
+    while let Some(labels) = searches.iter().find_map(|search| search.labels.clone()) {
+        for search in &mut *searches {
+            search.is_reading = search.labels.take_if(|own| *own == labels).is_some();
+        }
+        let outcome = view.labeled(labels, &mut |value| {
+            searches.iter_mut().filter(|one| one.is_reading).for_each(|one| one.in_field(value, is_exempt));
+        });
+        for search in searches.iter_mut().filter(|one| one.is_reading) {
+            search.of_labels = search.of_labels.and(outcome);
+        }
+    }
+}
+
 pub(crate) struct Search<'s> {
     key: usize,
     set: &'s DetectorSet,
+    /// The position of an earlier search with the same built-in detectors.
+    same_as: Option<usize>,
+    /// The offsets of the labels in the current view, until their values are read.
+    labels: Option<Vec<usize>>,
+    is_reading: bool,
     /// Of the current view.
     progress: Progress,
     matches: Vec<Match<'s>>,
@@ -123,6 +163,9 @@ impl<'s> Search<'s> {
         Self {
             key,
             set,
+            same_as: None,
+            labels: None,
+            is_reading: false,
             progress: Progress::default(),
             matches: Vec::new(),
             unsearched: Vec::new(),
@@ -147,27 +190,29 @@ impl<'s> Search<'s> {
 
     /// Built-in detectors read only plain views, so that most bytes are searched once. A tenant's patterns read every
     /// view, because they may look for backslashes.
-    fn in_view(&mut self, view: &View<'_>, may_match: impl Fn(usize) -> bool, is_exempt: IsExempt<'_>) {
+    fn in_view(
+        &mut self,
+        view: &View<'_>,
+        passes: &mut Passes,
+        may_match: impl Fn(usize) -> bool,
+        is_exempt: IsExempt<'_>,
+    ) {
         let DetectorSet { detectors, formats, secrets, patterns, .. } = self.set;
-        let (mut built_in, mut labels) = (Vec::new(), Vec::new());
+        let mut built_in = Vec::new();
         if view.is_plain {
             // First, so that a configured secret is reported as such when it also has a vendor's format.
             if let Some(secrets) = secrets {
-                secrets.find(view.text, &mut built_in);
+                built_in.extend_from_slice(passes.secrets(secrets, view.text));
             }
-            labels = self.progress.finish(&mut built_in);
+            self.labels = formats.and(Some(self.progress.finish(&mut built_in)));
             self.set.drop_doubtful("", view.text, &mut built_in);
-            numbers::find(detectors, view.text.as_bytes(), &mut built_in);
+            built_in.extend_from_slice(passes.numbers(detectors, view.text));
         }
         let mut found: Vec<Match<'s>> = built_in;
         patterns.find(view.text, may_match, &|kind, value| is_exempt(self.key, kind, value), &mut found);
         if !found.is_empty() {
             drop_inside_files(view, &mut found);
             self.keep(found, view.text, is_exempt, |range| view.to_source(range));
-        }
-        if view.is_plain && formats.is_some() {
-            let outcome = view.labeled(labels, &mut |value| self.in_field(value, is_exempt));
-            self.of_labels = self.of_labels.and(outcome);
         }
     }
 

@@ -9,6 +9,8 @@ use std::sync::Arc;
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind, Input, MatchKind};
 use only1mcp_content::{plain, unescape};
+use only1mcp_domain::hash::sha256;
+use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{Detector, Transport, Upstream};
 use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 
@@ -62,6 +64,8 @@ pub fn unsearched_settings(upstream: &Upstream) -> Vec<(&str, CredentialName)> {
 }
 
 pub(crate) struct UpstreamSecrets {
+    /// Equal for equal secrets.
+    pub(crate) digest: Digest,
     automaton: AhoCorasick,
     filter: Option<PrefixFilter>,
 }
@@ -85,7 +89,8 @@ impl UpstreamSecrets {
             .match_kind(MatchKind::LeftmostLongest)
             .build(&all)?;
         let filter = (all.len() > FEW_SECRETS).then(|| PrefixFilter::new(all.iter().map(String::as_bytes)));
-        Ok(Some(Self { automaton, filter: filter.flatten() }))
+        let digest = all.iter().fold(Digest::default(), |digest, one| sha256(&[&digest.0, one.as_bytes()]));
+        Ok(Some(Self { digest, automaton, filter: filter.flatten() }))
     }
 
     pub(crate) fn find(&self, text: &str, found: &mut Vec<Match<'static>>) {

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
+use only1mcp_content::unescaped_view;
 use only1mcp_detectors::{Found, JointSearch, PatternFilter};
 use only1mcp_domain::model::Place;
 
@@ -62,9 +63,14 @@ impl<'s> ValueSearch<'s> {
         if value.unread.is_none() && !(self.has_patterns && value.part == Part::Text) {
             return detected;
         }
-        let candidates = self.filter.map(|all| all.candidates(value.text)).unwrap_or_default();
+        let mut candidates = self.filter.map(|all| all.candidates(value.text)).unwrap_or_default();
         let has_strings = self.reads_nested_json && value.part == Part::Text;
-        if candidates.is_empty() && value.unread.is_none() && !has_strings {
+        if let Some(filter) = self.filter.filter(|_| has_strings) {
+            for string in PartialJson::Start.strings(value.text).filter_map(|range| value.text.get(range)) {
+                unescaped_view(string, &mut |view| candidates.extend(filter.candidates(view.text)));
+            }
+        }
+        if candidates.is_empty() && value.unread.is_none() {
             return detected;
         }
         let (mut detected, mut results, mut first) = (detected.into_iter().peekable(), Vec::new(), 0);
@@ -74,8 +80,9 @@ impl<'s> ValueSearch<'s> {
             let exempting = exemptions.has_any(&scanner.rule).then_some(is_exempt);
             let mut found =
                 scanner.complete(value, |pattern| candidates.contains(first + pattern), exempting, own);
-            first += scanner.patterns().count();
-            if has_strings {
+            let patterns = first..first + scanner.patterns().count();
+            first = patterns.end;
+            if has_strings && patterns.into_iter().any(|pattern| candidates.contains(pattern)) {
                 scanner.find_in_strings(PartialJson::Start, value.text, is_exempt, &mut found.matches);
             }
             if !found.matches.is_empty() || found.not_checked.is_some() {

@@ -30,7 +30,7 @@ pub(crate) struct Formats {
 }
 
 /// The search of one text for some detectors.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Progress {
     found: Vec<Match<'static>>,
     labels: Vec<usize>,

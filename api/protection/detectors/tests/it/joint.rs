@@ -10,18 +10,24 @@ use crate::found;
 fn each_set_finds_what_it_finds_alone() {
     let pattern = Pattern { name: "ticket".into(), regex: r"T-\d+".into(), keywords: Vec::new() };
     let mut sets = vec![DetectorSet::new(&[], &[pattern], &[]).unwrap()];
-    for name in ["secrets", "credentials", "personal_data", "iban", "us_ssn"] {
+    for name in ["secrets", "credentials", "personal_data", "iban", "us_ssn", "secrets", "personal_data"] {
         sets.push(DetectorSet::new(&Detector::select(name), &[], &[]).unwrap());
+    }
+    for secret in ["x7Kq2mZp9", "x7Kq2mZp9", "Zt4Lw8Rb2"] {
+        let crm =
+            upstream(Transport::Http { url: "https://crm.example/mcp".into() }, &[("X-Api-Key", secret)]);
+        sets.push(DetectorSet::new(&[Detector::UpstreamSecret, Detector::PaymentCard], &[], &[crm]).unwrap());
     }
     let mut generator = Generator(3);
     let mut texts = Vec::from_iter(generator.samples().into_iter().step_by(8).map(|sample| sample.text));
     texts.extend(ASSIGNMENTS.iter().step_by(8).map(|form| form.replace('§', &generator.text(12))));
     texts.push("\nname,ssn,password\nAnn,219-09-9999,x7Kq2mZp9\n\nDE89 3704 0044 0532 0130 00".into());
+    texts.push("Zt4Lw8Rb2 pays with 4532 0151 1283 0366".into());
     texts.push(r#"{"type":{"coding":[{"code":"MR"}]},"value":"884512"}"#.into());
     texts.extend([serde_json::to_string(&texts.join("\n")).unwrap(), "\\".repeat(1_024)]);
     // Names of one length with the same ends are remembered in the same slot.
     texts.extend(["T_1", "T-1", "son", "ssn", "219099999", ""].map(String::from));
-    let (mut joint, mut counts) = (JointSearch::new(sets.iter().enumerate()), [0; 6]);
+    let (mut joint, mut counts) = (JointSearch::new(sets.iter().enumerate()), [0; 11]);
     let label = ["mrn".to_owned()];
     for (field, labels, exempt) in
         [("", &[][..], 0), ("", &[], 3), ("ssn", &[], 1), ("son", &label, 2), ("", &label, 2)]

@@ -106,7 +106,8 @@ fn fuzz_parser_conversation_has_the_findings_of_the_plain_search() {
         assert!(rules.iter().all(|rule| rule.error().is_none()));
         let mut messages = Vec::new();
         for _ in 0..8 {
-            let mut text = String::new();
+            // A text that is a JSON object is also searched string by string.
+            let mut text = ["", "", "{\"b\":\"", PARTS[21]][rng.below(4)].to_owned();
             for _ in 0..1 + rng.below(4) {
                 text += [PARTS[rng.below(PARTS.len())], &secrets[rng.below(secrets.len())]][rng.below(5) / 4];
                 text += &" plus its key".repeat([0, 1, 30][rng.below(3)]);
