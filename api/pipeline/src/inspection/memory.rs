@@ -97,8 +97,12 @@ async fn grow(share: &mut Share, bytes: usize, rule: &InspectionRule) -> Result<
 }
 
 fn working_bytes(json: &str) -> usize {
-    let is_delimiter = |byte: &u8| matches!(byte, b'"' | b'%' | b'&' | b',' | b':'..=b'=' | b'[' | b'\\' | b'{' | b'|' | 0xc0..);
-    let delimiters = json.bytes().filter(is_delimiter).count();
+    // Without branches, and with sums of one byte, so that the compiler can use vector instructions.
+    let is_delimiter =
+        |byte: u8| br#""%&,:;<=[\{|"#.iter().fold(byte >= 0xc0, |is_any, sign| is_any | (byte == *sign));
+    let count =
+        |block: &[u8]| block.iter().fold(0_u8, |sum, byte| sum.wrapping_add(u8::from(is_delimiter(*byte))));
+    let delimiters: usize = json.as_bytes().chunks(128).map(|block| usize::from(count(block))).sum();
     (COPIES * json.len())
         .saturating_add(delimiters.saturating_mul(BYTES_PER_DELIMITER))
         .min(RESERVATION_BYTES_MAX)

@@ -2,13 +2,11 @@
 //! tool arguments, schemas or metadata.
 
 use std::borrow::Cow;
-use std::fmt;
 
+use only1mcp_content::json::valid_prefix;
 use only1mcp_content::{is_binary, is_encoded_data};
 use only1mcp_domain::model::Place;
 use only1mcp_pipeline::{Protected, Protection};
-use serde::de::{Deserializer as _, Error as _, MapAccess, SeqAccess, Visitor};
-use serde_json::value::RawValue;
 
 /// The members and elements that are visited in one message.
 const VALUES_MAX: usize = 250_000;
@@ -20,6 +18,7 @@ const OPAQUE_BYTES_MIN: usize = 200;
 const OPAQUE_SYMBOLS_MIN: usize = 48;
 const SAMPLE_BYTES: usize = 1_024;
 const MEDIA_TYPE_BYTES_MAX: usize = 96;
+const WHITE_SPACE: [char; 4] = [' ', '\t', '\n', '\r'];
 
 /// Implements [`only1mcp_pipeline::FindProtected`] for requests, answers and events.
 pub fn protected_values(place: Place, json: &str) -> Option<Vec<Protected>> {
@@ -56,9 +55,7 @@ struct Search<'j> {
 
 impl<'j> Search<'j> {
     fn visit(&mut self, value: &'j str, name: &str, path: &str, depth: usize) -> Option<()> {
-        let mut reader = serde_json::Deserializer::from_str(value);
-        let children = reader.deserialize_any(Children(self.values_left)).ok()?;
-        reader.end().ok()?;
+        let children = children(value, self.values_left)?;
         self.values_left = self.values_left.checked_sub(children.len())?;
         let member = |wanted: &str| {
             children.iter().rfind(|(name, _)| name.as_deref() == Some(wanted)).map(|(_, value)| *value)
@@ -191,35 +188,53 @@ fn text(json: &str) -> Option<Cow<'_, str>> {
     }
 }
 
-/// Reads at most this many members, repeated ones included, or elements that are objects or lists.
-struct Children(usize);
+/// A value, and its name if it is a member.
+type Child<'j> = (Option<Cow<'j, str>>, &'j str);
 
-impl<'j> Visitor<'j> for Children {
-    type Value = Vec<(Option<String>, &'j str)>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object or a list")
-    }
-
-    fn visit_map<A: MapAccess<'j>>(self, mut members: A) -> Result<Self::Value, A::Error> {
-        let mut all = Vec::new();
-        while let Some((name, value)) = members.next_entry::<String, &'j RawValue>()? {
-            all.push((Some(name), value.get()));
-            if all.len() > self.0 {
-                return Err(A::Error::custom("too many members"));
-            }
+/// Returns an object's members, repeated ones included, or a list's elements that are objects or lists. `None` if there
+/// are more than `max`, or `json` is neither.
+fn children(json: &str, max: usize) -> Option<Vec<Child<'_>>> {
+    let json = json.trim_matches(WHITE_SPACE);
+    let members = json.strip_prefix('{').and_then(|rest| rest.strip_suffix('}'));
+    let mut rest = members.or_else(|| json.strip_prefix('[')?.strip_suffix(']'))?;
+    let (mut all, mut has_more) = (Vec::new(), !rest.trim_start_matches(WHITE_SPACE).is_empty());
+    while has_more && all.len() <= max {
+        let mut name = None;
+        if members.is_some() {
+            name = Some(text(take_value(&mut rest)?)?);
+            rest = rest.strip_prefix(':')?;
         }
-        Ok(all)
+        let value = take_value(&mut rest)?;
+        all.extend((name.is_some() || is_nested(value)).then_some((name, value)));
+        has_more = !rest.is_empty();
+        rest = if has_more { rest.strip_prefix(',')? } else { rest };
     }
+    (all.len() <= max).then_some(all)
+}
 
-    fn visit_seq<A: SeqAccess<'j>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
-        let mut all = Vec::new();
-        while let Some(value) = elements.next_element::<&'j RawValue>()? {
-            all.extend(is_nested(value.get()).then_some((None, value.get())));
-            if all.len() > self.0 {
-                return Err(A::Error::custom("too many elements"));
-            }
+/// Takes a valid value, and the white space around it, from the start of `rest`.
+fn take_value<'j>(rest: &mut &'j str) -> Option<&'j str> {
+    let start = rest.trim_start_matches(WHITE_SPACE);
+    let value = valid_prefix(start, &mut |_| ())?;
+    *rest = start.get(value.len()..)?.trim_start_matches(WHITE_SPACE);
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_valid_objects_and_lists_have_children() {
+        let found = children(" {\"\\u0061\" : 1 ,\"a\":[ {} ,2]}\n", 2).unwrap();
+        assert_eq!(found, [(Some("a".into()), "1"), (Some("a".into()), "[ {} ,2]")]);
+        assert_eq!(children("[ {} ,2]", 1).unwrap(), [(None, "{}")]);
+        assert_eq!([children("[ ]", 0), children("{}", 0)], [Some(Vec::new()), Some(Vec::new())]);
+        assert_eq!(children("[{},[]]", 1), None);
+        let broken =
+            ["", "1", "[", "[}", "[1,]", "[,]", "[1 2]", "[1] [2]", "{1:2}", "{\"a\"}", "{\"a\":1,}", "[01]"];
+        for json in broken.into_iter().chain([r#"{"\ud800":1}"#, "[\"\n\"]", "[\u{c}]"]) {
+            assert_eq!(children(json, 9), None, "{json}");
         }
-        Ok(all)
     }
 }
