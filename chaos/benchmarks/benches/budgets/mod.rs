@@ -16,8 +16,8 @@ use std::time::Duration;
 use paired::{PAIRS, Paired};
 use redis::Redis;
 
-use crate::common::cluster::Cluster;
-use crate::common::{Args, Table, echo, memory_mib, temp_dir};
+use crate::common::cluster::{Cluster, Encryption};
+use crate::common::{Args, Table, binary, echo, memory_mib, temp_dir};
 
 const CLIENTS: usize = 32;
 const LIMITED: &str = "acme";
@@ -28,11 +28,15 @@ const USERS: usize = 5_000;
 const USERS_QUICK: usize = 100;
 /// The rate of calls of all users together.
 const CALLS_PER_SECOND: u32 = 200;
-const USER_PAIRS: usize = 3;
+const FLAGS: [(&str, &str, &str); 3] = [
+    ("--only", "PART", "calls or users (both)"),
+    ("--users", "N", "the users who each make one call a row (5000, or 100 with --quick)"),
+    ("--program", "FILE", "measure this build of only1mcp"),
+];
 
 #[tokio::main]
 pub async fn main() {
-    let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis", &[]);
+    let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis", &FLAGS);
     let directory = temp_dir();
     tokio::select! {
         () = measure(&args, directory.path()) => {}
@@ -41,22 +45,27 @@ pub async fn main() {
 }
 
 async fn measure(args: &Args, directory: &Path) {
-    let extra_us = {
-        let echo = echo::start().await;
-        let cluster = Cluster::start(directory, 3, echo, CLIENTS).await;
-        let extra_us = calls(&cluster, args).await;
+    let only = args.own.get("--only").map(String::as_str);
+    assert!(matches!(only, None | Some("calls" | "users")), "--only takes calls or users");
+    let program = args.own.get("--program").map_or(binary(), String::as_str);
+    let cluster =
+        Cluster::start_with(program, directory, 3, echo::start().await, CLIENTS, Encryption::On).await;
+    for quota in ["max_requests_per_minute", "max_concurrent_requests"] {
+        cluster.ctl(&["tenant", "update", FREE, "--quota", &format!("{quota}=unlimited"), "--wait"]);
+    }
+    let extra_us = if only == Some("users") { None } else { Some(calls(&cluster, args).await) };
+    if only != Some("calls") {
         entries(&cluster, args).await;
-        extra_us
-    };
-    beside_redis(directory, args, extra_us).await;
+    }
+    drop(cluster);
+    if let Some(extra_us) = extra_us {
+        beside_redis(directory, args, extra_us).await;
+    }
 }
 
 /// Measures the CPU time of a call on all nodes together. Returns how much the limits add. Units: microseconds.
 async fn calls(cluster: &Cluster, args: &Args) -> f64 {
     limit_everything(cluster);
-    for quota in ["max_requests_per_minute", "max_concurrent_requests"] {
-        cluster.ctl(&["tenant", "update", FREE, "--quota", &format!("{quota}=unlimited"), "--wait"]);
-    }
     let (limited, free) = (cluster.targets.clone(), cluster.sessions_of(1, CLIENTS).await);
     let (with, without) = ((cluster, &limited[..]), (cluster, &free[..]));
     let paired = Paired::measure("calls with limits and without", with, without, args).await;
@@ -93,35 +102,39 @@ fn limit_everything(cluster: &Cluster) {
     }
 }
 
-/// Measures the log entries at a fixed rate of calls: with a limit per minute and one per day for each user, and
-/// without limits.
+/// Measures a fixed rate of calls: with a limit per minute and one per day for each user, and without limits.
 async fn entries(cluster: &Cluster, args: &Args) {
-    let quick = args.measured < Duration::from_secs(1);
-    let count = if quick { USERS_QUICK } else { USERS };
+    let default = if args.measured < Duration::from_secs(1) { USERS_QUICK } else { USERS };
+    let count = args
+        .own
+        .get("--users")
+        .map_or(default, |count| count.parse().unwrap_or_else(|_| panic!("--users takes a number")));
     eprintln!("making {count} users …");
     let users = users::make(cluster, FREE, count).await;
-    let lasting = args.measured * if quick { 1 } else { 6 };
-    let mut table = Table::new(&["", "calls/s", "entries/s", "entries/call", "MiB/node", "failed"]);
-    for number in 0..USER_PAIRS {
-        for (what, limited) in [("two limits a user", true), ("no limits", false)] {
-            eprintln!("{count} users, {what}, {} of {USER_PAIRS} …", number + 1);
-            limit_users(cluster, limited);
-            let before = cluster.metric("only1mcp_raft_last_log_index").await;
-            let sample = paced_load::run(&users, CALLS_PER_SECOND, lasting).await;
-            let entries = cluster.metric("only1mcp_raft_last_log_index").await - before;
-            let seconds = sample.lasted.as_secs_f64();
-            let largest = cluster.pids().iter().filter_map(|pid| memory_mib(*pid)).fold(0.0, f64::max);
-            table.row(vec![
-                what.to_owned(),
-                format!("{:.0}", sample.answered as f64 / seconds),
-                format!("{:.1}", entries / seconds),
-                format!("{:.3}", entries / sample.answered as f64),
-                format!("{largest:.0}"),
-                sample.failed.to_string(),
-            ]);
-        }
+    let head = ["", "calls/s", "p50 ms", "p99 ms", "slowest ms", "entries/call", "MiB/node", "failed"];
+    let mut table = Table::new(&head);
+    for (what, limited) in
+        [("first allowances", Some(true)), ("second calls", None), ("no limits", Some(false))]
+    {
+        eprintln!("{count} users, {what} …");
+        limited.into_iter().for_each(|limited| limit_users(cluster, limited));
+        let before = cluster.metric("only1mcp_raft_last_log_index").await;
+        let mut sample = paced_load::run(&users, CALLS_PER_SECOND).await;
+        let entries = cluster.metric("only1mcp_raft_last_log_index").await - before;
+        let answered = sample.latencies.count() as f64;
+        let largest = cluster.pids().iter().filter_map(|pid| memory_mib(*pid)).fold(0.0, f64::max);
+        let mut row = vec![what.to_owned(), format!("{:.0}", answered / sample.lasted.as_secs_f64())];
+        row.extend(
+            [500, 990, 1_000].map(|thousandths| format!("{:.1}", sample.latencies.at_ms(thousandths))),
+        );
+        row.extend([
+            format!("{:.2}", entries / answered),
+            format!("{largest:.0}"),
+            sample.failed.to_string(),
+        ]);
+        table.row(row);
     }
-    println!("\n{count} users, {CALLS_PER_SECOND} calls a second asked for, {lasting:?} each\n");
+    println!("\n{count} users, {CALLS_PER_SECOND} calls a second asked for\n");
     table.print();
 }
 

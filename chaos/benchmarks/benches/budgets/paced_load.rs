@@ -1,62 +1,53 @@
-//! Load at a fixed rate from many users, who call in turn.
+//! Load at a fixed rate from many users. Like people, they call on time whether or not earlier calls have been answered.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
+use crate::common::Latencies;
 use crate::common::load::{Client, Target};
 
-/// The number of workers. Each has a connection to every node, and makes the calls of its share of the users.
-const WORKERS: usize = 16;
-
 pub struct Sample {
-    pub answered: usize,
+    /// Of the answered calls, from when each was due.
+    pub latencies: Latencies,
     pub failed: usize,
     pub lasted: Duration,
 }
 
-pub async fn run(users: &[Target], per_second: u32, lasting: Duration) -> Sample {
-    let began = Instant::now();
-    let pause = Duration::from_secs(1) * u32::try_from(WORKERS).unwrap() / per_second;
-    let mut workers = JoinSet::new();
-    for worker in 0..WORKERS {
-        let mine: Vec<Target> = users.iter().skip(worker).step_by(WORKERS).cloned().collect();
-        workers.spawn(async move {
-            let mut clients: HashMap<SocketAddr, Client> = HashMap::new();
-            let (mut answered, mut failed) = (0, 0);
-            let mut ticks = tokio::time::interval(pause);
-            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-            for user in mine.iter().cycle() {
-                ticks.tick().await;
-                if began.elapsed() >= lasting {
-                    break;
-                }
-                let mut client = match clients.remove(&user.address) {
-                    Some(client) => client,
-                    None => Client::connect(user.clone()).await,
-                };
-                client.act_as(user);
-                match client.call().await {
-                    Ok(()) => {
-                        answered += 1;
-                        clients.insert(user.address, client);
-                    }
-                    // The connection may be closed, so the next call opens a new one.
-                    Err(why) => {
-                        eprintln!("a call failed: {why}");
-                        failed += 1;
-                    }
-                }
-            }
-            (answered, failed)
+/// Makes one call for each user.
+pub async fn run(users: &[Target], per_second: u32) -> Sample {
+    let (began, mut calls) = (Instant::now(), JoinSet::new());
+    // Used in turn, so that the node closes none for being idle.
+    let idle = Arc::new(Mutex::new(HashMap::<SocketAddr, VecDeque<Client>>::new()));
+    for (number, user) in (0..).zip(users.iter().cloned()) {
+        let (due, idle) = (began + Duration::from_secs(number) / per_second, idle.clone());
+        tokio::time::sleep_until(due.into()).await;
+        calls.spawn(async move {
+            let open = idle.lock().get_mut(&user.address).and_then(VecDeque::pop_front);
+            let mut client = match open {
+                Some(client) => client,
+                None => Client::connect(user.clone()).await,
+            };
+            client.act_as(&user);
+            client.call().await?;
+            idle.lock().entry(user.address).or_default().push_back(client);
+            Ok::<_, String>(due.elapsed())
         });
     }
-    let (mut answered, mut failed) = (0, 0);
-    for (of_one, broken) in workers.join_all().await {
-        answered += of_one;
-        failed += broken;
+    let results = calls.join_all().await;
+    let mut sample = Sample { latencies: Latencies::default(), failed: 0, lasted: began.elapsed() };
+    for result in results {
+        match result {
+            Ok(took) => sample.latencies.add(took),
+            Err(why) => {
+                eprintln!("a call failed: {why}");
+                sample.failed += 1;
+            }
+        }
     }
-    Sample { answered, failed, lasted: began.elapsed() }
+    sample
 }

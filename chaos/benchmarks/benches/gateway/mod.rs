@@ -6,6 +6,7 @@
 
 mod beside;
 mod disk;
+mod features;
 pub mod paired;
 mod perf;
 mod production;
@@ -34,8 +35,8 @@ const BEFORE: &str = ", before";
 const PRODUCTION_CLIENTS_MAX: usize = 128;
 
 const FLAGS: [(&str, &str, &str); 13] = [
-    ("--only", "PART", "realistic or echo (both)"),
-    ("--rows", "LIST", "realistic: of 2kb, 50kb, 1mb and 1mb-uninspected (all)"),
+    ("--only", "PART", "realistic, echo, list or sink (all)"),
+    ("--rows", "LIST", "realistic: of 2kb, 50kb, 1mb, 1mb-uninspected and 1mb-100-rules (all)"),
     ("--programs", "LIST", "realistic: the absolute paths of builds, which are compared with the first"),
     (
         "--perf",
@@ -82,12 +83,12 @@ pub async fn main() -> ExitCode {
     }
     let only = run.args.own.get("--only").map(String::as_str);
     let plan = match only {
-        Some("echo") => Ok(None),
+        Some("echo" | "list" | "sink") => Ok(None),
         Some("realistic") | None => {
             realistic::Plan::new(&run.args, run.numbers("--clients", "32"), run.numbers("--rounds", "1")[0])
                 .map(Some)
         }
-        Some(_) => Err("--only takes realistic or echo".to_owned()),
+        Some(_) => Err("--only takes realistic, echo, list or sink".to_owned()),
     };
     match plan {
         Ok(Some(plan)) => tokio::select! {
@@ -161,7 +162,27 @@ impl Run {
     }
 
     async fn measure(&mut self, directory: &Path) {
-        let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
+        let (echo, only) = (echo::start().await, self.args.own.get("--only").cloned());
+        let is_selected = |part: &str| only.as_ref().is_none_or(|only| only == part);
+        if is_selected("echo") {
+            Box::pin(self.measure_echo(directory, echo)).await;
+        }
+        if is_selected("list") {
+            Box::pin(self.compare_lists(echo)).await;
+        }
+        if is_selected("sink") {
+            Box::pin(self.compare_sink(echo)).await;
+        }
+    }
+
+    /// Returns the builds to measure, each with the ending of its rows' names.
+    fn builds(&self) -> Vec<(String, &'static str)> {
+        let before = self.args.own.get("--before").map(|path| (path.clone(), BEFORE));
+        before.into_iter().chain([(program(&self.args).to_owned(), "")]).collect()
+    }
+
+    async fn measure_echo(&mut self, directory: &Path, echo: SocketAddr) {
+        let most = self.clients().into_iter().max().unwrap();
         let plain = |address| vec![Target::new(address, "echo"); most];
         self.add_rows("direct", &plain(echo), &[]).await;
         let nginx = Nginx::start(directory, echo).await;
@@ -198,12 +219,11 @@ impl Run {
         most: usize,
         beside: Option<&Beside>,
     ) {
-        let before = self.args.own.get("--before").map(|path| (path.as_str(), BEFORE));
         let mut builds = Vec::new();
-        for (program, label) in before.into_iter().chain([(program(&self.args), "")]) {
+        for (program, label) in self.builds() {
             let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
             let cluster =
-                Cluster::start_with(program, directory.path(), size, echo, most, Encryption::On).await;
+                Cluster::start_with(&program, directory.path(), size, echo, most, Encryption::On).await;
             cluster.set_limits();
             cluster.seal_mode("sealed").await;
             let route = format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" });

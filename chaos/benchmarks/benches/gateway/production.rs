@@ -101,7 +101,7 @@ pub async fn clients_with_token(with_key: &[Target]) -> Vec<Target> {
 }
 
 /// Sends every event of `acme` to a receiver that discards it. Returns the count of the bytes received.
-async fn attach_sink(cluster: &Cluster, directory: &Path) -> Arc<AtomicUsize> {
+pub async fn attach_sink(cluster: &Cluster, directory: &Path) -> Arc<AtomicUsize> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let received = Arc::new(AtomicUsize::new(0));

@@ -1,14 +1,13 @@
-//! The large cases: a long result, many sessions at work and at rest, and a list over many upstreams.
+//! The large cases: a long result, and many sessions at work and at rest.
 
 use std::net::SocketAddr;
 use std::path::Path;
 
 use crate::common::cluster::{Cluster, Encryption};
-use crate::common::load::{self, Client, LIST, Target};
+use crate::common::load::{self, Client, Target};
 use crate::common::nginx::Nginx;
 use crate::common::{Args, Table, memory_mib};
 
-const UPSTREAMS: usize = 50;
 const AT_WORK: usize = 1_000;
 
 pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize, args: &Args) -> Table {
@@ -44,14 +43,6 @@ pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: us
     };
     row("a result of 10 MB", own("bench__large")).await;
     row("1,000 sessions at work", cluster.sessions_of(0, AT_WORK).await).await;
-
-    for number in 1..UPSTREAMS {
-        cluster.ctl(&["upstream", "add", &format!("up{number}"), "--url", &format!("http://{echo}/mcp")]);
-    }
-    row("a list over 50 upstreams (nginx: one)", own(LIST)).await;
-    for number in 1..UPSTREAMS {
-        cluster.ctl(&["upstream", "remove", &format!("up{number}")]);
-    }
 
     eprintln!("{idle} idle sessions …");
     let (before, mut client) = (memory(), Client::connect(cluster.targets[0].clone()).await);

@@ -18,13 +18,15 @@ struct Row {
     name: &'static str,
     result_bytes: usize,
     is_inspected: bool,
+    more_rules: usize,
 }
 
-const ROWS: [Row; 4] = [
-    Row { name: "2kb", result_bytes: 2_000, is_inspected: true },
-    Row { name: "50kb", result_bytes: 50_000, is_inspected: true },
-    Row { name: "1mb", result_bytes: 1_000_000, is_inspected: true },
-    Row { name: "1mb-uninspected", result_bytes: 1_000_000, is_inspected: false },
+const ROWS: [Row; 5] = [
+    Row { name: "2kb", result_bytes: 2_000, is_inspected: true, more_rules: 0 },
+    Row { name: "50kb", result_bytes: 50_000, is_inspected: true, more_rules: 0 },
+    Row { name: "1mb", result_bytes: 1_000_000, is_inspected: true, more_rules: 0 },
+    Row { name: "1mb-uninspected", result_bytes: 1_000_000, is_inspected: false, more_rules: 0 },
+    Row { name: "1mb-100-rules", result_bytes: 1_000_000, is_inspected: true, more_rules: 100 },
 ];
 
 pub struct Plan {
@@ -78,13 +80,13 @@ impl Plan {
         println!("\nVerified the answers, and each node's seals, charges and inspection.");
     }
 
-    async fn run_row(&self, Row { name, result_bytes, is_inspected }: Row) {
+    async fn run_row(&self, Row { name, result_bytes, is_inspected, more_rules }: Row) {
         eprintln!("{name} …");
         let (temporary, documents) = (temp_dir(), Arc::new(Documents::new(result_bytes)));
         let directory = temporary.path();
         let (acceptor, tls) = certificate(directory);
         let upstream = upstream::start(acceptor, documents.clone()).await;
-        let setup = Setup { directory, tls, upstream, documents, is_inspected };
+        let setup = Setup { directory, tls, upstream, documents, is_inspected, more_rules };
         let mut routes = vec![Route::nginx(&setup).await];
         for (number, (name, program)) in self.builds.iter().enumerate() {
             routes.push(Route::node(&setup, name, program, &directory.join(number.to_string())).await);

@@ -30,6 +30,8 @@ pub struct Setup<'a> {
     pub upstream: SocketAddr,
     pub documents: Arc<Documents>,
     pub is_inspected: bool,
+    /// Rules besides the recommended ones.
+    pub more_rules: usize,
 }
 
 enum Server {
@@ -93,6 +95,14 @@ impl<'a> Route<'a> {
             cluster.apply_recommended_rules(directory);
         } else {
             ctl(&cluster, "inspection delete input-schema --tenant acme --wait");
+        }
+        for number in 0..setup.more_rules {
+            let patterns =
+                format!("--pattern (?i)project.n{number}x[0-9]+ --pattern [A-Z]{{3}}-{number}-[0-9]{{6}}");
+            let rule = format!(
+                "inspection put more-{number} {patterns} --detector secrets,payment_card --action observe"
+            );
+            ctl(&cluster, &format!("{rule} --tenant acme --wait"));
         }
         let target = Target { tool: "docs__read", ..target };
         Self { name, setup, server: Server::Node(Box::new(cluster)), target, calls: 0 }
