@@ -17,10 +17,11 @@ use crate::{peers, workspace};
 
 /// Benchmarks and their flags, which the binary's path follows. Small results get the most time: otherwise the counts of
 /// loops over bytes would make the code that runs once for each call look cold.
-const WORKLOADS: [(&str, &str); 4] = [
+const WORKLOADS: [(&str, &str); 5] = [
     ("gateway", "--only realistic --rows 2kb --seconds 8 --clients 1,32 --program"),
     ("gateway", "--only realistic --rows 50kb,1mb,1mb-uninspected --seconds 2 --clients 4 --program"),
-    // Replication, API keys, a sink and lists.
+    ("gateway", "--only list --seconds 1 --program"),
+    // Replication, API keys and a sink.
     (
         "gateway",
         "--only echo --seconds 2 --nodes 3 --clients 1,32 --production 32 --idle 1000 --stages 0 --program",
@@ -30,12 +31,18 @@ const WORKLOADS: [(&str, &str); 4] = [
 /// The first bytes of a merged profile. Source: LLVM, "Instrumentation Profile Format".
 const MAGIC: [u8; 8] = *b"\xfflprofi\x81";
 
-/// Builds and trains an instrumented binary. Returns the path of its profile.
+/// Builds and trains an instrumented binary, unless an earlier run has done so. Returns the path of its profile.
 pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
     let profdata = peers::ensure_profdata()?;
     peers::ensure_for_bench("gateway")?;
     let counts = crates.target.join("dist-counts");
     let binary = compile::product(release, crates, Pgo::Instrument(&counts))?;
+    // Outside the release's working directory, so that a failure in a later step does not cost the training.
+    let profile = crates.target.join("dist-trained.profdata");
+    if is_newer(&profile, &binary) {
+        say(&format!("this binary is trained already; delete {} to train it again", profile.display()));
+        return Ok(profile);
+    }
     // Build scripts and macros are instrumented too.
     tree::remove(&counts)?;
     say("training the instrumented binary, which takes a few minutes");
@@ -48,11 +55,23 @@ pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
             .env("ONLY1MCP_PEERS", peers::directory()?)
             .must()?;
     }
-    // Outside the release's working directory, so that a failure in a later step does not cost the training.
-    let profile = crates.target.join("dist-trained.profdata");
     merge(&profdata, &counts, &profile)?;
     say(&format!("`--pgo-profile {}` builds with this profile again", profile.display()));
     Ok(profile)
+}
+
+fn is_newer(file: &Path, than: &Path) -> bool {
+    let modified = |path: &Path| path.metadata().and_then(|about| about.modified()).ok();
+    modified(file).zip(modified(than)).is_some_and(|(file, than)| file > than)
+}
+
+/// Copies `profile` to `used` unless that has the same content. Cargo compiles everything again when the file is newer
+/// than its objects, and otherwise continues an interrupted build.
+pub fn install(profile: &[u8], used: &Path) -> Result<()> {
+    if std::fs::read(used).is_ok_and(|known| known == profile) {
+        return Ok(());
+    }
+    std::fs::write(used, profile).with_context(|| format!("cannot write {}", used.display()))
 }
 
 fn merge(profdata: &Path, counts: &Path, profile: &Path) -> Result<()> {
@@ -90,6 +109,24 @@ mod tests {
             println!("{}", if n == 1 { trained(n * 100_000) } else { untrained(n) });
         }
     "#;
+
+    #[test]
+    fn only_another_profile_makes_earlier_objects_outdated() {
+        let directory = tempfile::tempdir().unwrap();
+        let [used, object] = ["used", "object"].map(|name| directory.path().join(name));
+        let date = |path: &Path, seconds: u64| {
+            let at = std::time::UNIX_EPOCH + std::time::Duration::from_secs(seconds);
+            File::options().append(true).create(true).open(path).unwrap().set_modified(at).unwrap();
+        };
+        assert!(!is_newer(&used, &object));
+        install(b"first", &used).unwrap();
+        date(&used, 1);
+        date(&object, 2);
+        install(b"first", &used).unwrap();
+        assert!(!is_newer(&used, &object));
+        install(b"second", &used).unwrap();
+        assert!(is_newer(&used, &object) && fs::read(&used).unwrap() == b"second");
+    }
 
     #[test]
     fn file_that_is_no_profile_is_refused_with_advice() {

@@ -156,10 +156,11 @@ fn build(args: &DistArgs, release: &Release, crates: &Crates) -> Result<PathBuf>
         None if args.pgo => pgo::train(release, crates)?,
         None => return compile::product(release, crates, Pgo::Off),
     };
-    let (made, name) = (Tree::new(release.made.clone())?, format!("{}.profdata", release.stem()));
-    made.write(&name, fs::read(&profile).with_context(|| format!("cannot read {}", profile.display()))?)?;
-    // The copy is newer than any earlier build, so cargo cannot keep objects that another profile has optimized.
-    compile::product(release, crates, Pgo::Use(&made.root.join(name)))
+    let profile = fs::read(&profile).with_context(|| format!("cannot read {}", profile.display()))?;
+    let used = Tree::new(crates.target.clone())?.root.join("dist-used.profdata");
+    pgo::install(&profile, &used)?;
+    Tree::new(release.made.clone())?.write(&format!("{}.profdata", release.stem()), profile)?;
+    compile::product(release, crates, Pgo::Use(&used))
 }
 
 /// Writes and signs the checksums, moves everything to `out`, and prints each file with its size.
