@@ -122,7 +122,9 @@ async fn edits_leave_what_they_do_not_name(site: &mut Site) {
             .unwrap();
         site.cluster.ctl_text(&format!("apply -f {} --tenant acme", file.display())).await
     };
-    let statuses = async |site: &Site| fields(&site.ctl("price list --tool demo__kept").await, &["status"]);
+    // Without `--history`, a version that has just ended is listed until log time has passed its end.
+    let statuses =
+        async |site: &Site| fields(&site.ctl("price list --tool demo__kept --history").await, &["status"]);
     apply(site, 1, Some(start.to_string())).await;
     assert!(apply(site, 2, Some(start.to_string())).await.contains("to keep its history"));
     site.ctl("price set kept --line call=3").await;
