@@ -49,6 +49,8 @@ mod crash;
 mod crowd;
 mod damaged_voters;
 mod detection_rates;
+#[cfg(target_os = "linux")]
+mod disk_counts;
 mod disk_low;
 mod doctor;
 mod encryption;
@@ -103,6 +105,7 @@ mod permits;
 mod plan;
 mod policy;
 mod portable;
+mod preload;
 mod prices;
 mod privacy;
 mod proofs;

@@ -1,7 +1,6 @@
 //! A leader whose syncs hang steps aside, says why, and recovers.
 
 use std::os::unix::fs::{PermissionsExt as _, symlink};
-use std::process::Command;
 
 use serde_json::json;
 
@@ -15,17 +14,7 @@ const BASE_PORT: usize = 13_900;
 
 /// Builds the library that holds syncs while the symbolic link `link` exists, and returns its path.
 fn build_library(link: &str) -> String {
-    let (source, library) = (format!("{link}.c"), format!("{link}.so"));
-    let define = format!("-DLINK={link:?}");
-    std::fs::write(&source, include_str!("stalled_disk.c")).unwrap();
-    assert!(
-        Command::new("cc")
-            .args(["-shared", "-fPIC", &define, "-o", &library, &source])
-            .status()
-            .unwrap()
-            .success()
-    );
-    library
+    crate::preload::build_library(include_str!("stalled_disk.c"), link)
 }
 
 fn preload_library(site: &mut Site) {
