@@ -55,13 +55,17 @@ impl AgentId {
         Self::named(&format!("{SELF_REGISTERED}{client}"))
     }
 
+    pub fn is_self_registered(text: &str) -> bool {
+        text.starts_with(SELF_REGISTERED)
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
     /// A self-registered client chooses the end of its name, so only `*` and patterns with its prefix match it.
     pub fn matches(&self, pattern: &Glob) -> bool {
-        let is_eligible = !self.0.starts_with(SELF_REGISTERED)
+        let is_eligible = !Self::is_self_registered(&self.0)
             || pattern.as_str() == "*"
             || pattern.as_str().starts_with(SELF_REGISTERED.trim_end_matches(':'));
         is_eligible && pattern.matches(&self.0)
@@ -84,6 +88,13 @@ impl ApiKey {
     /// The agent of every request with this key. Without one, each token may name its own.
     pub fn agent(&self) -> Option<&AgentId> {
         self.login.as_ref().map_or_else(|| self.run()?.agent.as_ref(), |login| login.agent.as_ref())
+    }
+
+    /// Returns the name to show for `agent`, if this is a login of that self-registered client. `reveal` decrypts it.
+    pub fn name_of_agent(&self, agent: &str, reveal: impl FnOnce(&str) -> String) -> Option<String> {
+        let login =
+            self.login.as_ref().filter(|login| login.agent.as_ref().is_some_and(|own| &*own.0 == agent))?;
+        AgentId::is_self_registered(agent).then(|| format!("{} (self-registered)", reveal(&login.client)))
     }
 }
 

@@ -15,6 +15,7 @@ pub mod import;
 pub mod incident;
 pub mod inspection;
 pub mod models;
+mod offboard;
 mod pager;
 pub mod price_map;
 pub mod progress;

@@ -34,14 +34,19 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
     let requester = sees_names.then(|| visibility.person(&approval.principal)).flatten();
     let Approval { wanted, reason, answer, .. } =
         crate::subjects::open_approval(visibility.core, state, approval);
+    let agent = approval.agent.as_ref().map(ToString::to_string).unwrap_or_default();
+    let mut names = describe::names(visibility, named.filter(|_| sees_names));
+    let reveal = |name: &str| visibility.core.ports.personal.reveal(state, &approval.tenant, name);
+    let mut keys = state.keys_of(&approval.tenant, &approval.principal).filter(|_| sees_names);
+    names.extend(keys.find_map(|key| Some((agent.clone(), key.name_of_agent(&agent, reveal)?))));
     pb::ApprovalInfo {
         may_end: visibility.may_end(approval),
-        names: describe::names(visibility, named.filter(|_| sees_names)),
+        names,
         principal_email: requester.map(|person| person.email).unwrap_or_default(),
         tenant: approval.tenant.to_string(),
         id: approval.id.to_string(),
         principal: approval.principal.to_string(),
-        agent: approval.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
+        agent,
         kind: approval.wanted.kind().to_owned(),
         wanted: wanted.name().to_owned(),
         arguments_digest: digest.into(),

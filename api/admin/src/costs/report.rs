@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPORT_GROUPS_MAX};
-use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::model::{PeriodKind, Permission};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::{
@@ -16,10 +16,12 @@ use super::scope::{self, Scope};
 use super::source::PortSource;
 use super::{period, session};
 use crate::audit::read_record::record_cost_read;
+use crate::authority::RequiredAuthority::InTenant;
 use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::principals::groups::members;
 use crate::progress::Progress;
 
 pub(crate) async fn report(
@@ -39,12 +41,26 @@ pub(crate) async fn report(
     let query = Breakdown { from, to, by: &by, filter: &filter, limit };
     let compared = message.compare_with.map(|period| comparison(&query, period)).transpose()?;
     let groups_max = rows_max("groups_max", message.groups_max)?;
+    let is_of_group = !message.group_name.is_empty();
+    if is_of_group {
+        core.authorize_need(call, &view, &scope.tenant, &InTenant(Permission::GlobalRead))?;
+        if message.by() != pb::CostDimension::Principal || by.len() > 1 || compared.is_some() {
+            return Err(AdminError::invalid(
+                "group_name",
+                "needs a report by principal alone, without a comparison",
+            ));
+        }
+    }
     let _walk = core.long_reads.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));
     Progress::current().expect_until(to.min(history.now()).0);
     let mut report = add_up(&history, &query, message.by_call_date).await?;
+    if is_of_group {
+        let members = members(&view.state, &scope.tenant, &message.group_name);
+        report.groups.retain(|key| members.binary_search_by(|id| id.as_str().cmp(key)).is_ok());
+    }
     let mut previous = None;
     if let Some(compared) = &compared {
         Progress::current().expect_until(compared.to.min(history.now()).0);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use imbl::OrdMap;
-use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::ids::{PrincipalId, RecordId, RoleId, TenantId};
 use only1mcp_domain::model::{Provider, ScimGroup};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
@@ -48,6 +48,7 @@ impl Group<'_> {
             roles: self.mapped(&self.provider.roles),
             projects: self.mapped(&self.provider.projects),
             members: self.scim.map_or(0, |group| state.lookup.members(&group.tenant, &group.id).len() as u64),
+            added_members: Vec::new(),
         }
     }
 }
@@ -64,9 +65,17 @@ fn groups_of<'s>(state: &'s State, provider: &'s Provider) -> Vec<Group<'s>> {
     groups
 }
 
-fn is_member(state: &State, person: &PrincipalId, group: &Group<'_>) -> bool {
-    let user = state.scim_user(group.provider, person);
-    user.is_some_and(|user| user.value.groups.iter().any(|id| id == group.id()))
+/// Returns the ids of the members of the groups with this name, ascending.
+pub(crate) fn members<'s>(state: &'s State, tenant: &'s TenantId, name: &'s str) -> Vec<&'s PrincipalId> {
+    let (all, wanted) = (state.principals_of(tenant).map(|one| &one.id), BTreeSet::from([name]));
+    all.filter(|id| state.groups_among(tenant, id, &wanted).contains(name)).collect()
+}
+
+fn added_members(state: &State, tenant: &TenantId, roles: &[String]) -> Vec<String> {
+    let roles: Vec<RoleId> = roles.iter().filter_map(|id| RoleId::new(id).ok()).collect();
+    let ids = roles.iter().flat_map(|role| state.lookup.grants_to(tenant, role));
+    let grants = ids.filter_map(|id| Some(&state.grants.get(&(tenant.clone(), id.clone()))?.value));
+    grants.filter(|grant| state.adds_member(grant)).map(|grant| grant.principal.to_string()).collect()
 }
 
 fn providers<'s>(state: &'s State, tenant: &TenantId) -> Result<Vec<&'s Provider>, AdminError> {
@@ -83,13 +92,18 @@ pub(crate) async fn list(
     let view = core.read(call, message.consistency, &tenant).await?;
     let search = Search::parse(&message.search)?;
     let person: Option<PrincipalId> = wire::optional_id("principal", &message.principal)?;
-    let filters = [tenant.as_str(), &message.search, &message.principal, &message.id, &message.role];
+    let mut filters = vec![tenant.as_str(), &message.search, &message.principal, &message.id, &message.role];
+    filters.extend(Some(message.name.as_str()).filter(|name| !name.is_empty()));
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let state = &list.view.state;
-    let all = providers(state, &tenant)?.into_iter().flat_map(|provider| groups_of(state, provider));
-    let chosen = all.filter(|group| {
+    let all: Vec<_> =
+        providers(state, &tenant)?.into_iter().flat_map(|provider| groups_of(state, provider)).collect();
+    let names = || all.iter().map(|group| group.name).collect();
+    let own = person.as_ref().map(|person| state.groups_among(&tenant, person, &names()));
+    let chosen = all.iter().copied().filter(|group| {
         (message.id.is_empty() || group.id() == message.id)
-            && person.as_ref().is_none_or(|person| is_member(state, person, group))
+            && (message.name.is_empty() || group.name == message.name)
+            && own.as_ref().is_none_or(|own| own.contains(group.name))
             && (message.role.is_empty() || group.mapped(&group.provider.roles).contains(&message.role))
             && search.matches(&[group.name])
     });
@@ -99,7 +113,10 @@ pub(crate) async fn list(
     let start = list.after.clone().map(key).map_or(Bound::Unbounded, Bound::Excluded);
     let (rows, next_page_token) =
         list.take(&core.pins, &chosen, start, |_| true, |_| true, |(_, position)| position.clone());
-    let groups = rows.into_iter().map(|group| group.to_wire(state)).collect();
+    let mut groups: Vec<_> = rows.into_iter().map(|group| group.to_wire(state)).collect();
+    for group in groups.iter_mut().filter(|_| !message.name.is_empty()) {
+        group.added_members = added_members(state, &tenant, &group.roles);
+    }
     Ok(pb::ListGroupsResponse {
         read: core.read_info(&list.view),
         groups,

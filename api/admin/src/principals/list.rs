@@ -57,6 +57,7 @@ pub(crate) async fn list(
     }
     let order = OrderBy::parse(&message.order_by, &ORDERS)?;
     filters.extend(order.map(|_| message.order_by.as_str()));
+    filters.extend(Some(message.group_name.as_str()).filter(|name| !name.is_empty()));
     let newest = view.state.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let state = &list.view.state;
@@ -143,8 +144,8 @@ fn selected_ids(
     });
     let group = wire::optional_id::<RecordId>("group", &message.group)?;
     let members = group.map(|group| BTreeSet::from_iter(state.lookup.members(tenant, &group)));
-    Ok(match (holders, members) {
-        (Some(holders), Some(members)) => Some(&holders & &members),
-        (holders, members) => holders.or(members),
-    })
+    let by_name = Some(&message.group_name).filter(|name| !name.is_empty());
+    let by_name =
+        by_name.map(|name| super::groups::members(state, tenant, name).into_iter().cloned().collect());
+    Ok([holders, members, by_name].into_iter().flatten().reduce(|one, other| &one & &other))
 }

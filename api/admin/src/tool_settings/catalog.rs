@@ -1,4 +1,4 @@
-//! The tools of a tenant that the caller may know of.
+//! The tools and models of a tenant that the caller may know of.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -89,5 +89,15 @@ impl Catalog {
             }
         }
         found
+    }
+
+    /// Returns the declared models by name.
+    pub(super) fn models(&self, only: Option<&UpstreamId>) -> BTreeMap<String, Tool> {
+        let providers = self.scope.view.policy.model_providers(&self.scope.tenant).into_iter();
+        let names = providers
+            .filter(|provider| only.is_none_or(|id| *id == provider.id))
+            .flat_map(|provider| crate::outlook::known_items(&self.core, &self.scope.view, provider))
+            .flatten();
+        names.map(|name| (name.clone(), Tool::of_model(&name))).collect()
     }
 }

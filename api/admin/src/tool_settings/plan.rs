@@ -7,7 +7,7 @@ use only1mcp_analysis::tool_settings::{Plan, Scope, SettingsError, plan_change};
 use only1mcp_apply::limits_to_keep;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::{Glob, Permission};
+use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use pb::plan_tool_change_request::Change;
 
@@ -18,7 +18,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::records;
 
-/// The tools, and the groups, of one change.
+/// The tools, and the groups or members, of one change.
 const PLANNED_NAMES_MAX: usize = 1_000;
 
 pub(crate) async fn plan(
@@ -27,31 +27,38 @@ pub(crate) async fn plan(
     request: pb::PlanToolChangeRequest,
 ) -> Result<pb::PlanToolChangeResponse, AdminError> {
     let mut catalog = Catalog::open(core, call, &request.tenant).await?;
-    let is_price = matches!(request.change, Some(Change::SetPrice(_)));
+    let is_price = matches!(request.change, Some(Change::SetPrice(_) | Change::SetTokenPrices(_)));
     catalog.require(if is_price { Permission::CostView } else { Permission::GlobalRead })?;
     let (names, groups) = match &request.change {
         Some(Change::EditRole(edit)) => (
             [edit.add_tools.as_slice(), edit.remove_tools.as_slice()].concat(),
             edit.add_groups.len() + edit.remove_groups.len(),
         ),
+        Some(Change::EditGroup(edit)) => (
+            [edit.add_tools.as_slice(), edit.remove_tools.as_slice()].concat(),
+            [&edit.add_roles, &edit.remove_roles, &edit.add_members, &edit.remove_members]
+                .map(Vec::len)
+                .iter()
+                .sum(),
+        ),
         _ => (request.tools, 0),
     };
     if names.len().max(groups) > PLANNED_NAMES_MAX {
         return Err(AdminError::invalid(
             "tools",
-            format!("one change can name at most {PLANNED_NAMES_MAX} tools or groups"),
+            format!("one change can name at most {PLANNED_NAMES_MAX} tools, groups or members"),
         ));
     }
     let Scope { view, tenant, .. } = &catalog.scope;
-    let wanted: Vec<_> =
-        names.iter().filter_map(|name| Glob::new(name).ok()).map(Permission::ToolExecute).collect();
+    let wanted: Vec<_> = names.iter().filter_map(|name| catalog.scope.permission(name).ok()).collect();
     catalog.scope.limits = limits_to_keep(&view.state, &core.actor_in_context(call, view), tenant, &wanted);
     let upstreams: BTreeSet<_> =
         names.iter().filter_map(|name| UpstreamId::new(split_item(name)?.0).ok()).collect();
     let only = upstreams.first().filter(|_| upstreams.len() == 1).cloned();
     let (inventory, change) = (catalog.inventory(only.clone()).await?, request.change);
     let work = move |_: &dyn Fn() -> bool| {
-        let known = catalog.tools(inventory, only.as_ref());
+        let mut known = catalog.tools(inventory, only.as_ref());
+        known.append(&mut catalog.models(only.as_ref()));
         Ok(to_wire(&catalog, plan_change(&catalog.scope, &known, &names, change)?))
     };
     in_background(call, work).await

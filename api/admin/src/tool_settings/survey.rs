@@ -1,4 +1,4 @@
-//! `SurveyTools`: filters and orders all tools, and returns one page with their settings.
+//! `SurveyTools`: filters and orders all tools and models, and returns one page with their settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use only1mcp_analysis::tool_settings::{
 };
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{RoleId, UpstreamId};
-use only1mcp_domain::model::Permission;
+use only1mcp_domain::model::{Permission, Upstream};
 use only1mcp_domain::price::PriceBook;
 use only1mcp_proto::admin as pb;
 use prost::Message as _;
@@ -21,6 +21,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::search::Search;
+use crate::tools::Inventory;
 use crate::{prices, wire};
 
 const CALLERS_SHOWN: usize = 20;
@@ -55,6 +56,9 @@ pub(crate) async fn survey(
     if !request.status.is_empty() && !STATUSES.contains(&request.status.as_str()) {
         return Err(AdminError::invalid("status", format!("must be one of {}", STATUSES.join(", "))));
     }
+    if !["", "tool", "model", "all"].contains(&request.kind.as_str()) {
+        return Err(AdminError::invalid("kind", "must be tool, model or all"));
+    }
     if request.needs_approval.is_some() || !request.role.is_empty() || matches!(order, "callers" | "approval")
     {
         catalog.require(Permission::GlobalRead)?;
@@ -63,7 +67,7 @@ pub(crate) async fn survey(
         catalog.require(Permission::CostView)?;
     }
     let only: Option<UpstreamId> = wire::optional_id("upstream", &request.upstream)?;
-    let inventory = catalog.inventory(only.clone()).await?;
+    let inventory = if request.kind == "model" { None } else { Some(catalog.inventory(only.clone()).await?) };
     let work = move |is_wanted: &dyn Fn() -> bool| {
         let scope = &catalog.scope;
         let callers = catalog.may(Permission::GlobalRead).then(|| CallerFinder::new(scope)).transpose()?;
@@ -71,8 +75,12 @@ pub(crate) async fn survey(
         let (rules, statuses) = (RuleFinder::new(scope)?, StatusFinder::new(scope, &scope.view));
         let survey =
             Survey { catalog: &catalog, request: &request, rules, statuses, callers, prices, is_wanted };
-        let unavailable = inventory.unavailable();
-        let mut rows = survey.matching(catalog.tools(inventory, only.as_ref()).into_values().collect())?;
+        let unavailable = inventory.as_ref().map(Inventory::unavailable).unwrap_or_default();
+        let mut all = inventory.map(|inventory| catalog.tools(inventory, only.as_ref())).unwrap_or_default();
+        if survey.has_models() {
+            all.extend(catalog.models(only.as_ref()));
+        }
+        let mut rows = survey.matching(all.into_values().collect())?;
         survey.sort(&mut rows);
         Ok(pb::SurveyToolsResponse { unavailable, ..survey.page(rows)? })
     };
@@ -93,11 +101,24 @@ impl<'s> Survey<'s> {
         if (self.is_wanted)() { Ok(()) } else { Err(AdminError::Overloaded) }
     }
 
+    fn has_models(&self) -> bool {
+        matches!(self.request.kind.as_str(), "model" | "all")
+    }
+
+    fn upstreams(&self) -> Vec<&'s Arc<Upstream>> {
+        let mut all = self.catalog.scope.view.policy.upstreams(&self.catalog.scope.tenant);
+        all.retain(
+            |one| if one.is_model_provider() { self.has_models() } else { self.request.kind != "model" },
+        );
+        all
+    }
+
     /// By id. A description holds the name of a server whose id cannot express it.
     fn upstream_descriptions(&self) -> BTreeMap<&str, &str> {
         let may_view = self.catalog.may(Permission::ServerView);
-        let all = self.catalog.scope.view.policy.mcp_upstreams(&self.catalog.scope.tenant).into_iter();
-        all.filter(|upstream| may_view && !upstream.description.is_empty())
+        self.upstreams()
+            .into_iter()
+            .filter(|upstream| may_view && !upstream.description.is_empty())
             .map(|upstream| (upstream.id.as_str(), upstream.description.as_str()))
             .collect()
     }
@@ -149,7 +170,7 @@ impl<'s> Survey<'s> {
                     [on_every_call, on_some_calls].map(|rules| !approval_rules(&rules).is_empty());
                 Some(if always { 2 } else { i128::from(sometimes) })
             }
-            "price" => self.price(row).map(|price| price.per_call.0),
+            "price" => self.price(row).and_then(|price| Some(price.per_call?.0)),
             _ => None,
         };
         rows.sort_by_cached_key(|row| {
@@ -175,13 +196,18 @@ impl<'s> Survey<'s> {
                 Cursor::open(token, view, filter)?.after.parse().map_err(|_| AdminError::PageTokenStale)?
             }
         };
-        let upstreams = view.policy.mcp_upstreams(tenant);
+        let upstreams = self.upstreams();
         let may_modify = self.catalog.may(Permission::ServerModify);
         let own = upstreams.iter().filter(|upstream| may_modify && upstream.tenant == *tenant);
         let switchable: BTreeSet<&str> = own.map(|upstream| upstream.id.as_str()).collect();
         let mut response = pb::SurveyToolsResponse {
             total: u32::try_from(rows.len()).unwrap_or(u32::MAX),
             upstreams: upstreams.iter().map(|upstream| upstream.id.to_string()).collect(),
+            model_providers: upstreams
+                .iter()
+                .filter(|one| one.is_model_provider())
+                .map(|one| one.id.to_string())
+                .collect(),
             upstream_descriptions: self
                 .upstream_descriptions()
                 .into_iter()
@@ -219,6 +245,11 @@ impl<'s> Survey<'s> {
         let callers = self.callers_of(&row, if self.prices.is_some() { CALLERS_SHOWN } else { 0 });
         let (rules, price, (status, status_detail)) =
             (self.rules.of(&row), self.price(&row), self.status(&row));
+        let model = self.catalog.scope.priced_as(row.name());
+        let model = model.map(|(provider, model)| pb::ModelName {
+            provider: provider.to_owned(),
+            model: model.to_owned(),
+        });
         let mut listed = row.listed;
         for text in [&mut listed.title, &mut listed.description] {
             *text = text.chars().take(TEXT_CHARS).collect();
@@ -229,6 +260,7 @@ impl<'s> Survey<'s> {
             status: status.to_owned(),
             status_detail,
             price,
+            model,
             ..Default::default()
         };
         if self.callers.is_some() {

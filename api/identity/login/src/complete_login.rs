@@ -72,7 +72,13 @@ impl LoginStore {
                 }
                 Err(ProposalError::Rejected(why)) => {
                     self.port.failed(Some(attempt.provider), request.source, &why.to_string());
-                    return Err(LoginError::Refused(why.to_string()));
+                    return Err(LoginError::Refused(match why {
+                        Rejection::Invalid { problem, .. } if problem == "is disabled" => {
+                            "an administrator has disabled your access".to_owned()
+                        }
+                        Rejection::Invalid { field, problem } => format!("the {field} {problem}"),
+                        other => other.to_string(),
+                    }));
                 }
                 Err(ProposalError::Unavailable(why)) => {
                     tracing::warn!(code = "LOGIN_WAITS", why, "a login was not committed");

@@ -3,21 +3,34 @@
 use clap::Command;
 
 const HEADINGS: [(&str, &[&str]); 9] = [
-    ("Getting started", &["login", "logout", "whoami", "connect", "token", "run", "runs", "tools", "call"]),
-    ("Records of any kind", &["apply", "diff", "get", "edit", "delete", "export", "import", "schema"]),
     (
-        "Tenants, identities, MCP servers and models",
-        &["tenant", "principal", "provider", "key", "upstream", "model", "secret"],
+        "Everyday commands",
+        &[
+            "login",
+            "whoami",
+            "connect",
+            "tools",
+            "call",
+            "upstream",
+            "model",
+            "principal",
+            "key",
+            "role",
+            "grant",
+            "approval",
+            "budget",
+            "cost",
+            "audit",
+        ],
     ),
-    (
-        "Access control",
-        &["role", "grant", "restriction", "deny", "approval", "break-glass", "decide", "policy"],
-    ),
+    ("Logins and agents", &["logout", "token", "run", "runs"]),
+    ("Configuration files", &["apply", "diff", "get", "edit", "delete", "export", "import", "schema"]),
+    ("Access rules", &["restriction", "deny", "break-glass", "decide", "policy"]),
     ("Protection", &["inspection", "flow", "decoy", "alert"]),
-    ("Costs", &["budget", "price", "cost", "statement"]),
-    ("Reports and delivery", &["traffic", "sql", "dashboard", "schedule", "sink", "webhook"]),
-    ("Audit and compliance", &["audit", "recording", "compliance", "subject", "erasure"]),
-    ("Operations", &["cluster", "backup"]),
+    ("Prices and reports", &["price", "statement", "traffic", "sql", "dashboard", "schedule"]),
+    ("Connections to other systems", &["provider", "secret", "sink", "webhook"]),
+    ("Compliance", &["recording", "compliance", "subject", "erasure"]),
+    ("Operations", &["tenant", "cluster", "backup"]),
 ];
 
 const CONVENTIONS: &str = "Conventions:

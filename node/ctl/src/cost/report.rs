@@ -59,6 +59,9 @@ pub(crate) struct ReportArgs {
     /// Count each correction at the time of its call, and not when it was posted.
     #[arg(long)]
     call_date: bool,
+    /// Only the present members of the group with this name. Needs `--by principal`.
+    #[arg(long, value_name = "GROUP")]
+    members_of: Option<String>,
     /// The period, such as yesterday, last-month, 2026-11, 2026-Q3, FY2027, last-fiscal-quarter, 2026-04..2027-03 or
     /// 2026-11-01..=2026-11-15.
     #[arg(long, default_value = "this-month")]
@@ -183,6 +186,7 @@ fn request(
         from_ms: period.from_ms,
         to_ms: period.to_ms,
         by_call_date: args.call_date,
+        group_name: args.members_of.clone().unwrap_or_default(),
         by: first.by,
         tag: first.tag,
         then_by: by.collect(),

@@ -58,6 +58,8 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: ConditionalArgs,
     },
+    /// Offboards a person: ends their logins, keys and runs, and keeps them out. Their history stays findable by name.
+    Offboard(PrincipalRef),
     /// Ends all logins and console sessions of a person; their API keys remain valid.
     Logout {
         #[command(flatten)]
@@ -67,7 +69,10 @@ pub(crate) enum Command {
     },
     #[command(flatten)]
     Person(account_access::Command),
-    /// Deletes a principal with its keys and grants.
+    /// Deletes a principal with its keys and grants. For somebody who leaves, use `offboard`.
+    ///
+    /// A deleted person can log in again while their account at the identity provider exists, and the audit trail and
+    /// cost reports find them only by ID.
     Delete {
         #[command(flatten)]
         who: PrincipalRef,
@@ -100,6 +105,9 @@ pub(crate) struct ListArgs {
     /// Only the members of this SCIM group, by its id in `ctl principal groups`.
     #[arg(long, value_name = "ID")]
     group: Option<String>,
+    /// Only the members of the group with this name.
+    #[arg(long, value_name = "GROUP")]
+    members_of: Option<String>,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, Default)]
@@ -159,6 +167,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Update { who, fields, write } => update(session, who, write, |p| fields.set(p)).await,
         Command::Enable { who, write } => update(session, who, write, |p| p.enabled = true).await,
         Command::Disable { who, write } => update(session, who, write, |p| p.enabled = false).await,
+        Command::Offboard(who) => offboard(session, who).await,
         Command::Logout { who, write } => key::end_logins(session, who.tenant, who.id, write).await,
         Command::Person(command) => account_access::run(session, command).await,
         Command::Delete { who, write } => delete(session, who, write).await,
@@ -214,6 +223,16 @@ async fn update(
     session.report_write(&format!("principal {} is changed", who.id), result, json!({"principal": who.id}))
 }
 
+async fn offboard(session: &Session, who: PrincipalRef) -> anyhow::Result<()> {
+    let done = Box::pin(session.offboard(&who.tenant, &who.id)).await?;
+    let sentence = format!("{} is offboarded; API keys revoked: {}", who.id, done.revoked_keys.len());
+    let record = json!({"principal": done.principal, "revoked_keys": done.revoked_keys});
+    match done.result {
+        Some(result) => session.report_write(&sentence, Some(result), record),
+        None => session.printer.done(&sentence, &record),
+    }
+}
+
 async fn delete(session: &Session, who: PrincipalRef, write: ConditionalArgs) -> anyhow::Result<()> {
     // Afterwards the address names nobody, so the id is printed.
     let id = session.id_of(&who.tenant, &who.id).await?;
@@ -230,6 +249,7 @@ async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
         kind: args.kind.map(Kind::to_wire).unwrap_or_default(),
         role: args.role.clone().unwrap_or_default(),
         group: args.group.clone().unwrap_or_default(),
+        group_name: args.members_of.clone().unwrap_or_default(),
         ..Default::default()
     };
     let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();

@@ -162,7 +162,7 @@ pub(crate) fn model_name(provider: Option<String>, text: &str) -> anyhow::Result
     let named = named.filter(|(provider, model)| !provider.is_empty() && !model.is_empty());
     let (provider, model) = named.with_context(|| {
         format!(
-            "--model {text:?} names no provider: write PROVIDER/MODEL, such as openai/{text}, or add --provider"
+            "--model {text:?} is not of the form PROVIDER/MODEL, such as openai/gpt-4o. For a model of the gateway, use `priced_as` of `ctl model list --output json`"
         )
     })?;
     Ok(pb::ModelName { provider: provider.to_owned(), model: model.to_owned() })

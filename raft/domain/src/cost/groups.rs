@@ -1,13 +1,13 @@
 //! Finds the directory groups of a caller, for the budgets and attributions that depend on groups.
 //!
 //! SCIM reports all groups by name. Of a login, only fingerprints are stored, so those groups are found among the names
-//! that records have.
+//! that records have. An administrator adds further members by granting them the group's own role.
 
 use std::collections::BTreeSet;
 
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::{self, members_of_tenant, of_tenant};
-use crate::model::{Provider, ScimGroup};
+use crate::model::{Grant, Provider, Role, ScimGroup};
 use crate::state::State;
 
 /// Whether a name matches a pattern, in which one `*` stands for any text.
@@ -30,10 +30,37 @@ impl State {
         if in_use.is_empty() {
             return Vec::new();
         }
-        let providers = of_tenant(&self.plain.providers, tenant);
-        let all: BTreeSet<&str> =
-            providers.flat_map(|provider| self.groups_at(provider, principal, &in_use)).collect();
-        all.into_iter().map(str::to_owned).collect()
+        self.groups_among(tenant, principal, &in_use).into_iter().map(str::to_owned).collect()
+    }
+
+    /// Returns a principal's groups. Of those that only a login reported, it finds the ones that `wanted` matches.
+    pub fn groups_among<'s>(
+        &'s self,
+        tenant: &'s TenantId,
+        principal: &'s PrincipalId,
+        wanted: &BTreeSet<&'s str>,
+    ) -> BTreeSet<&'s str> {
+        let grants = self.lookup.grants_of(tenant, principal);
+        let grants = grants.filter_map(|id| Some(&self.grants.get(&(tenant.clone(), id.clone()))?.value));
+        let added: Vec<&str> =
+            grants.filter(|grant| self.adds_member(grant)).map(|grant| grant.role.as_str()).collect();
+        let mut all = BTreeSet::new();
+        for provider in of_tenant(&self.plain.providers, tenant) {
+            all.extend(self.groups_at(provider, principal, wanted));
+            let mappings = provider.roles.iter().take_while(|_| !added.is_empty());
+            for (key, _) in mappings.filter(|(key, role)| *key != "*" && added.contains(&role.as_str())) {
+                let provisioned = self.scim_groups(provider).find(|group| group.external_id == *key);
+                all.insert(provisioned.map_or(key, |group| &group.name));
+            }
+        }
+        all
+    }
+
+    /// Whether an administrator has added the grant's holder to a group with it.
+    pub fn adds_member(&self, grant: &Grant) -> bool {
+        grant.role.as_str().starts_with(Role::GROUP_PREFIX)
+            && !grant.is_from_group()
+            && grant.expires_at.is_none_or(|end| self.log_time < end)
     }
 
     fn groups_at<'s>(
@@ -95,6 +122,7 @@ impl State {
         (in_use.is_empty() && other.lookup.groups_in_use.is_empty())
             || (in_use.ptr_eq(&other.lookup.groups_in_use)
                 && self.subjects.ptr_eq(&other.subjects)
+                && self.grants.ptr_eq(&other.grants)
                 && records.providers.ptr_eq(&other.plain.providers)
                 && records.scim_users.ptr_eq(&other.plain.scim_users)
                 && records.scim_groups.ptr_eq(&other.plain.scim_groups))

@@ -66,7 +66,11 @@ impl Record for Principal {
         .listed(KindGroup::People, 10)
         .columns("kind email enabled projects")
         .main("id kind display_name email enabled projects")
-        .on_delete("Its grants and keys are deleted with it. To keep them, disable it instead.")
+        .on_delete(
+            "Deleting removes a person's roles, keys and name. The audit trail and cost reports then find them only by \
+             ID, and they can log in again while their account at the identity provider exists. To keep them out and \
+             their history findable, offboard them instead.",
+        )
         .page("people")
         .impact(ReplayImpact::Scoped);
     const BOUND: CountBound = (limits::principals_per_tenant_max, "principals in one tenant");

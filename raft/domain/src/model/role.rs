@@ -25,6 +25,13 @@ pub struct Role {
     pub created_by: String,
 }
 
+impl Role {
+    /// Begins the id of a group's own role. Whoever is granted that role directly is a member of the group.
+    pub const GROUP_PREFIX: &str = "group-";
+    /// Begins the id of a role with the tools that were given to one principal.
+    pub const PERSONAL_PREFIX: &str = "tools-of-";
+}
+
 /// Returns the built-in roles.
 pub fn built_in_roles() -> Vec<Role> {
     let role = |id: &str, name: &str, description: &str, permissions: Vec<Permission>| {

@@ -118,6 +118,12 @@ impl Groups {
         other.iter().try_for_each(|(key, _)| self.add(key, &Sums::default()))
     }
 
+    /// Drops the groups that are not wanted. Those that were not kept apart stay in the rest.
+    pub fn retain(&mut self, is_wanted: impl Fn(&str) -> bool) {
+        self.separate.retain(|key, _| is_wanted(key));
+        (self.without_key, self.has_empty_key, self.corrected_across) = Default::default();
+    }
+
     /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first.
     /// Errors: `Overflow`.
     pub fn list(self, max: usize, in_key_order: bool) -> Result<Listing, TotalsError> {

@@ -63,6 +63,9 @@ impl PendingLogin<'_> {
         let (approval, (arguments, arguments_status)) = (&case.approval, case.arguments());
         let requester = case.store.person(&case.view.state, &approval.tenant, &approval.principal);
         let decider = approval.decided_by.strip_prefix(&format!("{}/", approval.tenant));
+        let agent = approval.agent.as_ref().map_or("", |agent| agent.as_str());
+        let mut keys = case.view.state.keys_of(&approval.tenant, &approval.principal);
+        let agent_name = keys.find_map(|key| key.name_of_agent(agent, |name| case.reveal(name)));
         let view = ApprovalView {
             kind: approval.wanted.kind(),
             status: approval.status.name(),
@@ -70,7 +73,7 @@ impl PendingLogin<'_> {
             requester: case.person(approval.principal.as_str()),
             principal: approval.principal.as_str(),
             email: requester.as_ref().map_or("", |person| person.email.as_str()),
-            agent: approval.agent.as_ref().map_or("", |agent| agent.as_str()),
+            agent: agent_name.as_deref().unwrap_or(agent),
             reason: &case.reveal(&approval.reason),
             rule: html! { (approval.rule.as_str()) },
             approvers: String::new(),

@@ -13,12 +13,10 @@ use super::draft::Draft;
 use super::error::{SettingsError, in_field};
 use super::evaluator::{Evaluator, Simulation, grant};
 use super::groups::{Group, is_shared};
-use super::plan::pattern;
 use super::safeguards::PresentAccess;
 use super::scope::Tool;
 use super::status::{ENABLED, StatusFinder};
 
-pub(super) const PERSONAL_ROLE_PREFIX: &str = "tools-of-";
 const AT_ONCE: &str = "It applies at once.";
 
 pub(super) enum Grantee {
@@ -33,13 +31,7 @@ impl Grantee {
             None => Err(SettingsError::invalid("group", "choose a group, a role or a person")),
             Some(Kind::Group(group)) => Group::find(draft, group).map(Self::Group),
             Some(Kind::Role(id)) => Ok(Self::Role(draft.role(&in_field("role", RoleId::new(id))?)?.id)),
-            Some(Kind::Principal(id)) => {
-                let key = PrincipalId::new(id).ok().map(|id| (draft.scope.tenant.clone(), id));
-                let found = key.filter(|key| draft.state.principals.contains_key(key));
-                found
-                    .map(|(_, id)| Self::Principal(id))
-                    .ok_or_else(|| SettingsError::invalid("principal", "nobody has this email address or ID"))
-            }
+            Some(Kind::Principal(id)) => draft.principal(id).map(Self::Principal),
         }
     }
 
@@ -74,7 +66,7 @@ impl Grantee {
                     .grants_of(tenant, id)
                     .filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())));
                 let own = grants.map(|record| &record.value).find(|grant| {
-                    grant.role.as_str().starts_with(PERSONAL_ROLE_PREFIX)
+                    grant.role.as_str().starts_with(Role::PERSONAL_PREFIX)
                         && grant.expires_at.is_none()
                         && state.lookup.grant_count(tenant, &grant.role) == 1
                         && !is_shared(draft, &grant.role, 0)
@@ -93,11 +85,11 @@ impl Grantee {
                 "a built-in role cannot be changed: choose another role, or a group",
             )),
             Self::Principal(principal) => {
-                let id = draft.free_id("role", PERSONAL_ROLE_PREFIX, principal.as_str());
+                let id = draft.free_id("role", Role::PERSONAL_PREFIX, principal.as_str());
                 let mut role = draft.new_role(
                     &id,
                     &format!("Tools of {principal}"),
-                    "The tools that were given to one account.",
+                    "The tools and models that were given to one person or service account.",
                 )?;
                 role.constraints = draft.scope.limits.clone();
                 if role.constraints != Constraints::default() {
@@ -135,10 +127,10 @@ impl Grantee {
         };
         let mut permissions: BTreeSet<Permission> = role.permissions.iter().cloned().collect();
         for tool in remove {
-            permissions.remove(&Permission::ToolExecute(pattern(tool)?));
+            permissions.remove(&draft.scope.permission(tool.name())?);
         }
         for tool in add {
-            permissions.insert(Permission::ToolExecute(pattern(tool)?));
+            permissions.insert(draft.scope.permission(tool.name())?);
         }
         if permissions.len() > ROLE_PERMISSIONS_MAX {
             let problem = format!(

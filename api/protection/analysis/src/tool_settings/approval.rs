@@ -25,6 +25,7 @@ pub(super) fn require(
     for tool in tools {
         let rules = finder.of(tool);
         let present: Vec<_> = rules.on_every_call.iter().filter_map(|rule| rule.approval()).collect();
+        let others = || present.iter().filter(|rule| rule.approvers != approvers);
         if let Some(blocker) = rules.blocker() {
             draft.obstruct(
                 tool,
@@ -33,9 +34,23 @@ pub(super) fn require(
                     blocker.name().name
                 ),
             );
-        } else if let Some(other) = present.iter().find(|rule| rule.approvers != approvers) {
-            draft.obstruct(tool, format!("The restriction {} already requires approval, by other approvers. Change them in that rule.", other.id));
-        } else if present.is_empty() {
+        } else if let Some(wider) = others().find(|rule| !rule.tools.is_exact()) {
+            draft.obstruct(
+                tool,
+                format!(
+                    "The restriction {} has other approvers, and covers other tools too. Change that rule.",
+                    wider.id
+                ),
+            );
+        } else if !present.is_empty() {
+            for rule in others() {
+                draft.warn(format!("The present approvers of {} will be replaced.", tool.name()));
+                draft.put(ToolRestriction { approvers: approvers.clone(), ..(*rule).clone() });
+            }
+        } else {
+            if draft.scope.priced_as(tool.name()).is_some() {
+                draft.warn("An approval covers one request to a model. Coding agents rarely send the same request again, so they need a standing approval.");
+            }
             draft.put(ToolRestriction {
                 tenant: draft.scope.tenant.clone(),
                 id: in_field("rule", RuleId::new(draft.free_id("restriction", "approve-", tool.name())))?,

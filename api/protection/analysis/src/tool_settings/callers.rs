@@ -9,10 +9,8 @@ use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 
-use super::access::PERSONAL_ROLE_PREFIX;
 use super::error::SettingsError;
 use super::evaluator::{Evaluator, Simulation, lineage};
-use super::groups::GROUP_ROLE_PREFIX;
 use super::rules::ToolRules;
 use super::scope::{Scope, Tool};
 
@@ -60,7 +58,7 @@ impl<'s> CallerFinder<'s> {
                 by_role.entry(&role.id).or_default().push(position);
                 for permission in &role.permissions {
                     match permission {
-                        Permission::ToolExecute(glob) if glob.is_exact() => {
+                        Permission::ToolExecute(glob) | Permission::ModelUse(glob) if glob.is_exact() => {
                             by_tool.entry(glob.as_str()).or_default().push(position)
                         }
                         other => with_patterns.extend(other.allows_calls().then_some(position)),
@@ -134,19 +132,18 @@ fn candidates<'s>(
     let (mut groups, mut people, mut roles) = (Vec::new(), Vec::new(), Vec::new());
     for role in all_roles(state, tenant) {
         let (id, principal) = (role.id.as_str(), simulation.add_holder(std::slice::from_ref(&role.id))?);
+        let is_of_group = id.starts_with(Role::GROUP_PREFIX) && mapped.contains_key(id);
         let of_role = mapped.remove(id).into_iter().flatten();
         groups.extend(of_role.map(|grantee| Candidate { grantee, role, principal: principal.clone() }));
         let mut direct = grants_to(scope, &role.id)
             .filter(|grant| !grant.is_from_group() && grant.is_in_force(scope.view.now));
-        if id.starts_with(PERSONAL_ROLE_PREFIX) || id.starts_with(Approval::MADE_ID_PREFIX) {
+        if id.starts_with(Role::PERSONAL_PREFIX) || id.starts_with(Approval::MADE_ID_PREFIX) {
             people.extend(direct.map(|grant| Candidate {
                 grantee: Kind::Principal(grant.principal.to_string()),
                 role,
                 principal: grant.principal.clone(),
             }));
-        } else if !(id.starts_with(GROUP_ROLE_PREFIX) || BUILT_IN_ROLES.contains(&id))
-            || direct.next().is_some()
-        {
+        } else if !is_of_group && (!BUILT_IN_ROLES.contains(&id) || direct.next().is_some()) {
             roles.push(Candidate { grantee: Kind::Role(id.to_owned()), role, principal });
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::ids::RoleId;
+use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, Constraints, RecordName, Role};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -103,12 +103,22 @@ impl<'s> Draft<'s> {
         found.ok_or_else(|| SettingsError::invalid("role", format!("there is no role {id}")))
     }
 
+    /// Errors: `Invalid` if there is no such principal.
+    pub(super) fn principal(&self, id: &str) -> Result<PrincipalId, SettingsError> {
+        let key = PrincipalId::new(id).ok().map(|id| (self.scope.tenant.clone(), id));
+        let found = key.filter(|key| self.state.principals.contains_key(key)).map(|(_, id)| id);
+        found.ok_or_else(|| SettingsError::invalid("principal", "nobody has this email address or ID"))
+    }
+
     pub(super) fn obstruct(&mut self, tool: &Tool, why: impl Into<String>) {
         self.response.obstacles.insert(tool.name().to_owned(), why.into());
     }
 
     pub(super) fn warn(&mut self, text: impl Into<String>) {
-        self.response.warnings.push(text.into());
+        let text = text.into();
+        if !self.response.warnings.contains(&text) {
+            self.response.warnings.push(text);
+        }
     }
 
     pub(super) fn note(&mut self, text: impl Into<String>) {

@@ -1,7 +1,7 @@
 //! Changes what one group has. A provider maps a group to one role, so a group with tools of its own or several roles
 //! needs a role that nobody else has, which inherits from the others.
 
-use only1mcp_domain::ids::{RecordId, RoleId};
+use only1mcp_domain::ids::{GrantId, RecordId, RoleId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{BUILT_IN_ROLES, Protocol, Provider, Role};
 use only1mcp_domain::state::State;
@@ -9,10 +9,9 @@ use only1mcp_proto::admin as pb;
 
 use super::callers::grants_to;
 use super::draft::Draft;
-use super::error::SettingsError;
-use super::evaluator::lineage;
+use super::error::{SettingsError, in_field};
+use super::evaluator::{grant, lineage};
 
-pub(super) const GROUP_ROLE_PREFIX: &str = "group-";
 const EVERYONE: &str = "*";
 
 pub(super) struct Group {
@@ -50,15 +49,17 @@ impl Group {
         let mut providers: Vec<_> = of_tenant(&state.plain.providers, &scope.tenant).collect();
         providers.retain(|provider| wanted.provider.is_empty() || provider.id.as_str() == wanted.provider);
         let is_known = providers.iter().any(knows);
-        providers.retain(
-            |provider| if is_known { knows(provider) } else { provider.protocol() != Protocol::Password },
-        );
+        let has_single_sign_on = providers.iter().any(|provider| provider.protocol() != Protocol::Password);
+        providers.retain(|provider| match is_known {
+            true => knows(provider),
+            false => provider.protocol() != Protocol::Password || !has_single_sign_on,
+        });
         let provider = match providers.as_slice() {
             [provider] => *provider,
             [] => {
                 return Err(SettingsError::invalid(
                     "group",
-                    "groups come from an identity provider: set up single sign-on first",
+                    "a group belongs to an identity provider: set up single sign-on or invite a person first",
                 ));
             }
             _ => {
@@ -73,6 +74,12 @@ impl Group {
                 "The identity provider {} is disabled, so its groups give nothing until it is enabled.",
                 provider.id
             ));
+        }
+        if name == EVERYONE
+            && ["github", "google"].contains(&&*provider.preset)
+            && !provider.known_people_only
+        {
+            draft.warn("Anyone can open an account at this identity provider. Unless it admits only your company, strangers get what this group has.");
         }
         if !is_known
             && let Some(similar) =
@@ -130,7 +137,8 @@ impl Group {
     pub(super) fn own_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
         let is_own = |role: &Role| {
             !is_shared(draft, &role.id, 1)
-                && grants_to(draft.scope, &role.id).all(|grant| grant.is_from_group())
+                && (role.id.as_str().starts_with(Role::GROUP_PREFIX)
+                    || grants_to(draft.scope, &role.id).all(|grant| grant.is_from_group()))
         };
         Ok(self.mappings(draft)?.into_iter().map(|(_, role)| role).find(is_own))
     }
@@ -139,16 +147,20 @@ impl Group {
     pub(super) fn map_to_new_role(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
         let name = if self.name == EVERYONE { "Everyone" } else { &self.name };
         let mut role = draft.new_role(
-            &draft.free_id("role", GROUP_ROLE_PREFIX, name),
+            &draft.free_id("role", Role::GROUP_PREFIX, name),
             name,
-            "The roles and tools of one group.",
+            "The roles, tools and models of one group.",
         )?;
         let (key, present) = self.mappings(draft)?.into_iter().next().unzip();
         role.inherits_from.extend(present.map(|present| present.id));
         let mut provider = self.provider(draft)?.clone();
         let reaches_logins = key.is_some() && provider.extends_logins(&draft.state);
+        let reports_groups = provider.protocol() != Protocol::Password;
         provider.roles.insert(key.unwrap_or_else(|| self.name.clone()), role.id.to_string());
         draft.put(provider);
+        if !reports_groups && self.name != EVERYONE {
+            return Ok(role);
+        }
         draft.note(match self.is_provisioned {
             true => "It applies to provisioned members at once.",
             false if reaches_logins => "It applies at once to members who have the group's previous role.",
@@ -168,7 +180,38 @@ impl Group {
     }
 
     fn group_role(&self, draft: &Draft<'_>) -> Result<Option<Role>, SettingsError> {
-        Ok(self.own_role(draft)?.filter(|role| role.id.as_str().starts_with(GROUP_ROLE_PREFIX)))
+        Ok(self.own_role(draft)?.filter(|role| role.id.as_str().starts_with(Role::GROUP_PREFIX)))
+    }
+
+    pub(super) fn group_role_or_new(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
+        let role = self.group_role(draft)?.map_or_else(|| self.map_to_new_role(draft), Ok)?;
+        draft.put(role.clone());
+        Ok(role)
+    }
+
+    pub(super) fn add_member(&self, draft: &mut Draft<'_>, id: &str) -> Result<(), SettingsError> {
+        let (scope, principal, role) = (draft.scope, draft.principal(id)?, self.group_role_or_new(draft)?.id);
+        if !grants_to(scope, &role).any(|one| one.principal == principal && draft.state.adds_member(one)) {
+            let id = in_field(
+                "grant",
+                GrantId::new(draft.free_id("grant", "member-", &format!("{principal} {role}"))),
+            )?;
+            draft.put(grant(&scope.tenant, id, &principal, &role));
+        }
+        Ok(())
+    }
+
+    pub(super) fn remove_member(&self, draft: &mut Draft<'_>, id: &str) -> Result<(), SettingsError> {
+        let (scope, principal, mappings) = (draft.scope, draft.principal(id)?, self.mappings(draft)?);
+        let grants = mappings.iter().flat_map(|(_, role)| grants_to(scope, &role.id));
+        for grant in grants.filter(|grant| grant.principal == principal) {
+            if grant.is_from_group() {
+                draft.warn("The identity provider reports them as a member. To end that, remove them there.");
+            } else if draft.state.adds_member(grant) {
+                draft.delete("grant", grant.id.as_str());
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn add_role(&self, draft: &mut Draft<'_>, role: &RoleId) -> Result<(), SettingsError> {
@@ -176,10 +219,7 @@ impl Group {
             draft.note(format!("{} already has the role.", self.name));
             return Ok(());
         }
-        let mut own = match self.group_role(draft)? {
-            Some(own) => own,
-            None => self.map_to_new_role(draft)?,
-        };
+        let mut own = self.group_role_or_new(draft)?;
         own.inherits_from.push(role.clone());
         draft.put(own);
         Ok(())

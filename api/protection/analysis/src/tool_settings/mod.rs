@@ -1,5 +1,5 @@
-//! The settings of tools by tool rather than by record. The finders read them. `plan.rs` turns a change into ordinary
-//! records, and checks with the evaluator that they have the intended effect.
+//! The settings of tools and models, one by one rather than by record. The finders read them. `plan.rs` turns a change
+//! into ordinary records, and checks with the evaluator that they have the intended effect.
 
 mod access;
 mod approval;

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::ids::{RoleId, UpstreamId};
-use only1mcp_domain::model::{Approval, Glob};
+use only1mcp_domain::model::{Approval, Glob, Role};
+use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
 use pb::plan_tool_change_request::Change;
 
-use super::access::{Grantee, PERSONAL_ROLE_PREFIX};
+use super::access::Grantee;
 use super::draft::{Draft, Plan};
 use super::error::{SettingsError, in_field};
-use super::groups::{GROUP_ROLE_PREFIX, Group};
+use super::groups::Group;
 use super::scope::{Scope, Tool};
 use super::{approval, price};
 
@@ -22,7 +23,7 @@ pub fn plan_change(
     change: Option<Change>,
 ) -> Result<Plan, SettingsError> {
     let mut draft = Draft::new(scope);
-    let tools = if matches!(change, Some(Change::EditRole(_))) {
+    let tools = if matches!(change, Some(Change::EditRole(_) | Change::EditGroup(_))) {
         Vec::new()
     } else {
         resolve(&mut draft, known, names)
@@ -39,7 +40,15 @@ pub fn plan_change(
             in_field("require_approval", (!role.is_empty()).then(|| RoleId::new(&role)).transpose())?,
         ),
         Some(Change::DropApproval(true)) => approval::stop_requiring(&mut draft, &tools),
-        Some(Change::SetPrice(amount)) => price::set(&mut draft, &tools, &amount),
+        Some(Change::SetPrice(amount)) => {
+            price::set(&mut draft, &tools, &[("set_price", Meter::Call, &amount)])
+        }
+        Some(Change::SetTokenPrices(pb::TokenPrices { input, output })) => price::set(
+            &mut draft,
+            &tools,
+            &[("input", Meter::UncachedInput, &input), ("output", Meter::Output, &output)],
+        ),
+        Some(Change::EditGroup(edit)) => edit_group(&mut draft, known, &edit),
         Some(Change::EditRole(edit)) => edit_role(&mut draft, known, &edit),
     }?;
     Ok(draft.finish())
@@ -59,7 +68,7 @@ fn resolve(draft: &mut Draft<'_>, known: &BTreeMap<String, Tool>, names: &[Strin
                 tool,
                 "A rule with this name would also match other tools. Rename the tool at its upstream.",
             ),
-            None => draft.obstruct(&Tool::unlisted(name), "No upstream lists this tool."),
+            None => draft.obstruct(&Tool::unlisted(name), "No upstream has this tool or model."),
         }
     }
     tools
@@ -76,7 +85,7 @@ fn edit_role(
         return Err(SettingsError::invalid("name", "enter a name for the role"));
     } else {
         let id = draft.free_id("role", "", &edit.name);
-        let is_reserved = [GROUP_ROLE_PREFIX, PERSONAL_ROLE_PREFIX, Approval::MADE_ID_PREFIX]
+        let is_reserved = [Role::GROUP_PREFIX, Role::PERSONAL_PREFIX, Approval::MADE_ID_PREFIX]
             .iter()
             .any(|prefix| id.starts_with(prefix));
         let id = if is_reserved { draft.free_id("role", "role-", &edit.name) } else { id };
@@ -84,14 +93,7 @@ fn edit_role(
         draft.put(role.clone());
         role
     };
-    let is_whole_upstream =
-        |name: &String| name.strip_suffix("__*").is_some_and(|id| UpstreamId::new(id).is_ok());
-    let (whole, single): (Vec<_>, Vec<_>) = edit.add_tools.iter().cloned().partition(is_whole_upstream);
-    let mut add = resolve(draft, known, &single);
-    add.extend(whole.iter().map(|name| Tool::unlisted(name)));
-    let remove =
-        edit.remove_tools.iter().map(|name| known.get(name).cloned().unwrap_or_else(|| Tool::unlisted(name)));
-    Grantee::Role(role.id.clone()).change(draft, add, remove.collect())?;
+    edit_tools(draft, known, &Grantee::Role(role.id.clone()), &edit.add_tools, &edit.remove_tools)?;
     for group in &edit.remove_groups {
         Group::find(draft, group)?.remove_role(draft, &role.id)?;
     }
@@ -100,4 +102,42 @@ fn edit_role(
     }
     draft.response.role = role.id.to_string();
     Ok(())
+}
+
+fn edit_group(
+    draft: &mut Draft<'_>,
+    known: &BTreeMap<String, Tool>,
+    edit: &pb::GroupEdit,
+) -> Result<(), SettingsError> {
+    let group = Group::find(draft, &edit.group.clone().unwrap_or_default())?;
+    if !group.is_known {
+        group.group_role_or_new(draft)?;
+    }
+    for id in &edit.remove_roles {
+        group.remove_role(draft, &in_field("role", RoleId::new(id))?)?;
+    }
+    for id in &edit.add_roles {
+        let role = draft.role(&in_field("role", RoleId::new(id))?)?;
+        group.add_role(draft, &role.id)?;
+    }
+    edit.remove_members.iter().try_for_each(|id| group.remove_member(draft, id))?;
+    edit.add_members.iter().try_for_each(|id| group.add_member(draft, id))?;
+    edit_tools(draft, known, &Grantee::Group(group), &edit.add_tools, &edit.remove_tools)
+}
+
+/// `add` can also name all tools or models of an upstream.
+fn edit_tools(
+    draft: &mut Draft<'_>,
+    known: &BTreeMap<String, Tool>,
+    grantee: &Grantee,
+    add: &[String],
+    remove: &[String],
+) -> Result<(), SettingsError> {
+    let is_whole_upstream =
+        |name: &String| name.strip_suffix("__*").is_some_and(|id| UpstreamId::new(id).is_ok());
+    let (whole, single): (Vec<_>, Vec<_>) = add.iter().cloned().partition(is_whole_upstream);
+    let mut add = resolve(draft, known, &single);
+    add.extend(whole.iter().map(|name| Tool::unlisted(name)));
+    let remove = remove.iter().map(|name| known.get(name).cloned().unwrap_or_else(|| Tool::unlisted(name)));
+    grantee.change(draft, add, remove.collect())
 }

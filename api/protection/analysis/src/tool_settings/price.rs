@@ -1,4 +1,5 @@
-//! Reads and sets the price per call. A change adds an entry, so that past calls keep theirs when costs are repaired.
+//! Reads and sets the price of a tool's calls or of a model's tokens. A change adds an entry, so that past calls keep
+//! theirs when costs are repaired.
 
 use std::sync::Arc;
 
@@ -19,14 +20,22 @@ use super::scope::{Scope, Tool};
 use super::status::{NO_PRICE, StatusFinder};
 
 pub struct ToolPrice<'s> {
-    /// The tool's own entry, or else that of its model.
+    /// A tool's own entry, or else that of its model.
     pub record: &'s Versioned<Arc<PriceEntry>>,
-    pub per_call: PicoUsd,
+    /// `None` for a model.
+    pub per_call: Option<PicoUsd>,
 }
 
 /// Returns the price that a call would get now; `None` if nobody has set one.
 pub fn price_in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Option<ToolPrice<'s>> {
     let (Scope { view, tenant, .. }, none) = (scope, &Amounts::default());
+    if let Some((provider, model)) = scope.priced_as(tool) {
+        let entry = book.model_price(tenant, provider, model, view.now)?;
+        return Some(ToolPrice {
+            record: view.state.price_version(tenant, &entry.id, entry.version)?,
+            per_call: None,
+        });
+    }
     let request = QuoteRequest {
         tenant,
         tool,
@@ -43,39 +52,66 @@ pub fn price_in_force<'s>(scope: &'s Scope, book: &PriceBook, tool: &str) -> Opt
         (record.value.id.as_str() == FREE_CALLS, !matches!(record.value.subject, PriceSubject::Tool(_)))
     })?;
     let nothing = Meter::ALL.into_iter().fold(*none, |usage, meter| usage.with(meter, 0));
-    Some(ToolPrice { record, per_call: quote.cost(&nothing.with(Meter::Call, 1)).unwrap_or_default().total })
+    let per_call = Some(quote.cost(&nothing.with(Meter::Call, 1)).unwrap_or_default().total);
+    Some(ToolPrice { record, per_call })
 }
 
-pub(super) fn set(draft: &mut Draft<'_>, tools: &[Tool], amount: &str) -> Result<(), SettingsError> {
-    let amount = Exact::parse(amount).ok().filter(|amount| *amount <= Exact::from(PRICE_MAX));
-    let amount = amount.ok_or_else(|| {
-        SettingsError::invalid("set_price", format!("enter a decimal amount from 0 to {PRICE_MAX}"))
-    })?;
+/// `amounts` has the request's field, the meter and the amount: that of a call, or those of a million tokens.
+pub(super) fn set(
+    draft: &mut Draft<'_>,
+    tools: &[Tool],
+    amounts: &[(&'static str, Meter, &str)],
+) -> Result<(), SettingsError> {
+    let mut new_lines = Vec::new();
+    for &(field, meter, text) in amounts {
+        let price = Exact::parse(text).ok().filter(|amount| *amount <= Exact::from(PRICE_MAX));
+        let price = price.ok_or_else(|| {
+            SettingsError::invalid(field, format!("enter a decimal amount from 0 to {PRICE_MAX}"))
+        })?;
+        new_lines.push(PriceLine {
+            meter,
+            tier_from: 0,
+            unit: if meter.is_token() { 1_000_000 } else { 1 },
+            price,
+        });
+    }
+    let is_new = |line: &PriceLine| new_lines.iter().any(|new| new.meter == line.meter);
     let scope = draft.scope;
     let (view, book) = (&scope.view, PriceBook::of(&scope.view.state));
     let scheduled: Vec<_> =
         of_tenant(&view.state.prices, &scope.tenant).filter(|entry| entry.valid_from > view.now).collect();
     for tool in tools {
+        let is_model = scope.priced_as(tool.name()).is_some();
+        if is_model != new_lines.iter().any(|line| line.meter.is_token()) {
+            draft.obstruct(tool, "A model has prices for tokens, and a tool has a price for each call.");
+            continue;
+        }
         let present = price_in_force(scope, &book, tool.name()).map(|price| &*price.record.value);
-        let present = present.filter(|entry| matches!(entry.subject, PriceSubject::Tool(_)));
-        let entry = successor(draft, tool, present, amount)?;
+        let present = present.filter(|entry| is_model || matches!(entry.subject, PriceSubject::Tool(_)));
+        let entry = successor(draft, tool, present, &new_lines)?;
         if let Some(present) = present {
-            let (id, currency) = (&present.id, present.currency);
-            if currency == Currency::USD && (&present.lines, &present.free) == (&entry.lines, &entry.free) {
+            let (id, currency, name) = (&present.id, present.currency, tool.name());
+            let has_lines = entry.lines.iter().all(|line| present.lines.contains(line));
+            if currency == Currency::USD
+                && has_lines
+                && present.lines.len() == entry.lines.len()
+                && present.free == entry.free
+            {
                 continue;
             }
-            if currency != Currency::USD && entry.lines.iter().any(|line| line.meter != Meter::Call) {
+            let keeps_rates = !entry.lines.iter().all(is_new) || !entry.variants.is_empty();
+            if currency != Currency::USD && keeps_rates {
                 draft.obstruct(
                     tool,
                     format!("Its price {id} also charges for usage, in {currency}. Change that price."),
                 );
                 continue;
             }
-            if present.lines.iter().any(|line| line.meter == Meter::Call && line.tier_from > 0) {
-                draft.warn(format!(
-                    "The volume tiers of the price {id} will no longer apply to {}.",
-                    tool.name()
-                ));
+            if present.lines.iter().any(|line| is_new(line) && line.tier_from > 0) {
+                draft.warn(format!("The volume tiers of the price {id} will no longer apply to {name}."));
+            }
+            if is_model && keeps_rates {
+                draft.warn(format!("The other rates of {name}, such as those of cached input or long prompts, stay as they are."));
             }
         }
         if let Some(later) = scheduled.iter().find(|later| later.subject == entry.subject) {
@@ -103,20 +139,25 @@ fn successor(
     draft: &Draft<'_>,
     tool: &Tool,
     present: Option<&PriceEntry>,
-    price: Exact,
+    new_lines: &[PriceLine],
 ) -> Result<PriceEntry, SettingsError> {
     let (mut lines, mut free) =
         present.map(|entry| (entry.lines.clone(), entry.free.clone())).unwrap_or_default();
-    lines.retain(|line| line.meter != Meter::Call);
-    free.retain(|meter| *meter != Meter::Call);
-    match price.is_zero() {
-        true => free.push(Meter::Call),
-        false => lines.push(PriceLine { meter: Meter::Call, tier_from: 0, unit: 1, price }),
+    for new in new_lines {
+        lines.retain(|line| line.meter != new.meter);
+        free.retain(|meter| *meter != new.meter);
+        if new.price.is_zero() { free.push(new.meter) } else { lines.push(new.clone()) }
     }
+    let subject = match draft.scope.priced_as(tool.name()) {
+        Some((provider, model)) => {
+            PriceSubject::Model { provider: provider.to_owned(), model: model.to_owned() }
+        }
+        None => PriceSubject::Tool(pattern(tool)?),
+    };
     Ok(PriceEntry {
         id: in_field("price", PriceId::new(draft.free_id("price", "", tool.name())))?,
         tenant: draft.scope.tenant.clone(),
-        subject: PriceSubject::Tool(pattern(tool)?),
+        subject,
         currency: Currency::USD,
         valid_from: draft.scope.view.now,
         validity: Default::default(),
@@ -124,7 +165,7 @@ fn successor(
         version: 0,
         lines,
         free,
-        variants: Vec::new(),
-        token_limits: Default::default(),
+        variants: present.map(|entry| entry.variants.clone()).unwrap_or_default(),
+        token_limits: present.map(|entry| entry.token_limits).unwrap_or_default(),
     })
 }
