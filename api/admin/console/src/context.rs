@@ -101,6 +101,11 @@ impl Context {
         self.caller.methods.iter().any(|method| method == rpc.name)
     }
 
+    /// Returns whether the caller may read and write the records of a kind.
+    pub(crate) fn may_write(&self, kind: &str) -> bool {
+        self.kinds.iter().any(|one| one.name == kind && one.may_read && one.may_create)
+    }
+
     pub(crate) fn has(&self, permission: &Permission) -> bool {
         self.caller.permissions.iter().any(|name| name == permission.name())
     }

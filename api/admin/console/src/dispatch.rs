@@ -143,7 +143,12 @@ impl Console {
         } else if let Some(query) = zone::resolve(&query) {
             return Ok(Redirect::to(&with_query(request.uri.path(), query.iter())).into_response());
         }
-        let calendar = ReportingCalendar::new(&caller.reporting_zone, caller.fiscal_year_start);
+        // Today and yesterday are the viewer's. Longer periods are those of the tenant's reports.
+        let is_relative_day =
+            ["period", "since"].iter().any(|name| ["today", "yesterday"].contains(&query.get(name)));
+        let viewer = zone::of_viewer(&request.headers);
+        let zone = viewer.iana_name().filter(|_| is_relative_day).unwrap_or(&caller.reporting_zone);
+        let calendar = ReportingCalendar::new(zone, caller.fiscal_year_start);
         let progress_id = crate::widgets::random_id();
         let ctx = Context {
             // Pages name the zone that they use, and the tenant's form must stay reachable.

@@ -57,6 +57,7 @@ pub(crate) fn render(ctx: &Context, page: &Page, notice: Option<&str>) -> Markup
             (sidebar(ctx, page, &appearance))
             div.workspace {
                 (top_bar(ctx, page, &appearance))
+                (navigation::section_tabs(ctx, page))
                 main.content.stack #main tabindex="-1" {
                     (heading(page))
                     @if let Some(notice) = notice { (callout(Tone::Success, notice)) }
@@ -93,7 +94,7 @@ fn sidebar(ctx: &Context, page: &Page, appearance: &Appearance) -> Markup {
                     a.icon-button href=(url) aria-label="Switch tenant" title="Switch tenant" { (icon(icons::LuChevronsUpDown)) }
                 }
             }
-            (navigation::render(ctx, page))
+            (navigation::sidebar(ctx, page))
             div.account {
                 span.avatar aria-hidden="true" { (initial(name)) }
                 span.account-name title=(caller.principal) { bdi { (name) } span.subtext { (caller.roles.join(", ")) } }
@@ -149,8 +150,8 @@ fn palette(ctx: &Context) -> Markup {
                 input type="search" name="q" aria-label="Search" autocomplete="off"
                     placeholder="Go to a page, search by name, or paste an ID";
                 div.palette-results {
-                    @for entry in menu::listed().filter(|entry| entry.is_open_to(ctx)) {
-                        a href=(ctx.url(entry.path)) data-keywords=(entry.keywords) { (icon(entry.icon)) (entry.label) }
+                    @for (section, entry) in menu::all().filter(|(_, entry)| entry.is_open_to(ctx)) {
+                        a href=(ctx.url(entry.path)) data-keywords=(entry.keywords) { (icon(section.icon)) (entry.label) }
                     }
                     button { (icon(icons::LuSearch)) "Search everything" }
                 }

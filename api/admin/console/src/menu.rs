@@ -1,4 +1,4 @@
-//! The pages that people navigate to: their place in the sidebar, and the words that find them.
+//! The entries of the sidebar, the pages that belong to each, and the words that find them.
 
 use http::Method;
 use only1mcp_design::{Icon, icons};
@@ -8,7 +8,6 @@ use crate::context::Context;
 pub(crate) struct Entry {
     pub(crate) path: &'static str,
     pub(crate) label: &'static str,
-    pub(crate) icon: Icon,
     /// What else people call the page or do on it, in lower case.
     pub(crate) keywords: &'static str,
 }
@@ -19,218 +18,232 @@ impl Entry {
     }
 }
 
-const fn entry(path: &'static str, label: &'static str, icon: Icon, keywords: &'static str) -> Entry {
-    Entry { path, label, icon, keywords }
+/// One entry of the sidebar. It leads to the first of its tabs that the caller may open.
+pub(crate) struct Section {
+    pub(crate) label: &'static str,
+    pub(crate) icon: Icon,
+    pub(crate) tabs: &'static [Entry],
+    /// Further pages, which a search finds.
+    pub(crate) others: &'static [Entry],
 }
 
-/// The pages of daily work, which are never folded away.
-pub(crate) static PINNED: &[Entry] = &[
-    entry("overview", "Overview", icons::LuGauge, "home traffic latency needs attention"),
-    entry(
-        "tools",
-        "Tools",
-        icons::LuWrench,
-        "give group access allow permissions require approval set price disable",
-    ),
-    entry("approvals", "Approvals", icons::LuInbox, "requests inbox pending approve reject"),
-    entry("audit", "Audit log", icons::LuScrollText, "logs events trail history activity refusals denied"),
-    entry("costs", "Costs", icons::LuCoins, "spending usage billing tokens cost center"),
-];
+const fn page(path: &'static str, label: &'static str, keywords: &'static str) -> Entry {
+    Entry { path, label, keywords }
+}
 
-/// The collapsible groups of the sidebar. The first is open unless another has the current page.
-pub(crate) static GROUPS: [(&str, &[Entry]); 8] = [
-    (
-        "Set up",
-        &[
-            entry("first-steps", "First steps", icons::LuListChecks, "getting started setup onboarding"),
-            entry(
-                "add-server",
-                "Add server",
-                icons::LuPlus,
-                "mcp.json upstream import register connect connector",
+pub(crate) static SECTIONS: [Section; 18] = [
+    Section {
+        label: "Overview",
+        icon: icons::LuGauge,
+        tabs: &[page("overview", "Overview", "home traffic latency needs attention")],
+        others: &[],
+    },
+    Section {
+        label: "First steps",
+        icon: icons::LuListChecks,
+        tabs: &[page("first-steps", "First steps", "getting started setup onboarding")],
+        others: &[],
+    },
+    Section {
+        label: "Tools and models",
+        icon: icons::LuWrench,
+        tabs: &[
+            page(
+                "tools",
+                "Tools and models",
+                "give access allow permissions require approval approvers set price disable",
             ),
-            entry(
-                "sso",
-                "Single sign-on",
-                icons::LuLogIn,
-                "sso oidc openid connect oauth saml idp identity provider login redirect uri url callback okta microsoft entra azure ad google workspace auth0 keycloak",
-            ),
-            entry(
-                "invite",
-                "Invite a person",
-                icons::LuUserPlus,
-                "invitation user member colleague teammate people",
-            ),
-            entry("add-budget", "Add budget", icons::LuWallet, "spending limit cap"),
-            entry(
-                "notify",
-                "Send alerts",
-                icons::LuBellRing,
-                "slack microsoft teams email chat webhook notifications",
-            ),
-            entry("records", "Configuration", icons::LuSlidersHorizontal, "settings yaml"),
+            page("playground", "Playground", "try test call tool"),
         ],
-    ),
-    (
-        "Servers and models",
-        &[
-            entry(
-                "upstreams",
-                "Upstreams",
-                icons::LuServer,
-                "mcp servers connectors backends integrations health",
-            ),
-            entry("models", "Models", icons::LuBrain, "llm ai providers openai anthropic claude gpt ollama"),
-            entry("playground", "Playground", icons::LuFlaskConical, "try test call tool"),
-        ],
-    ),
-    (
-        "People and access",
-        &[
-            entry(
+        others: &[],
+    },
+    Section {
+        label: "Upstreams",
+        icon: icons::LuServer,
+        tabs: &[page("upstreams", "Upstreams", "mcp servers connectors backends integrations health")],
+        others: &[page("add-server", "Add an upstream", "mcp.json server import register connect connector")],
+    },
+    Section {
+        label: "Model providers",
+        icon: icons::LuBrain,
+        tabs: &[page("models", "Model providers", "llm ai openai anthropic claude gpt ollama aliases")],
+        others: &[page("models/-/new", "Add a model provider", "llm")],
+    },
+    Section {
+        label: "People and login",
+        icon: icons::LuUsers,
+        tabs: &[
+            page(
                 "people",
                 "People",
-                icons::LuUsers,
-                "users members service accounts agents offboard remove delete disable reset password",
+                "users members service accounts offboard remove delete disable reset password",
             ),
-            entry("roles", "Roles", icons::LuIdCard, "rbac permissions"),
-            entry(
+            page(
+                "sso",
+                "Single sign-on",
+                "sso oidc openid connect oauth saml idp identity provider login redirect uri url callback okta microsoft entra azure ad google workspace auth0 keycloak",
+            ),
+            page("keys", "API keys", "tokens credentials revoke rotate own keys self-service"),
+            page("runs", "Runs", "agents tasks stop"),
+        ],
+        others: &[
+            page("invite", "Invite a person", "invitation user member colleague teammate people"),
+            page("people/-/new", "Add a service account", "bot agent"),
+        ],
+    },
+    Section {
+        label: "Groups and roles",
+        icon: icons::LuUsersRound,
+        tabs: &[
+            page("groups", "Groups", "teams departments members scim provisioning"),
+            page("roles", "Roles", "rbac permissions"),
+            page("access", "Access explorer", "explain why who can"),
+        ],
+        others: &[],
+    },
+    Section {
+        label: "Approvals",
+        icon: icons::LuInbox,
+        tabs: &[page("approvals", "Approvals", "requests inbox pending approve reject")],
+        others: &[
+            page("me/access", "Request access", "break glass emergency temporary"),
+            page("approvals/history", "History of approvals", ""),
+        ],
+    },
+    Section {
+        label: "Costs",
+        icon: icons::LuCoins,
+        tabs: &[
+            page("costs", "Costs", "spending usage billing tokens cost center"),
+            page("dashboards", "Dashboards", "charts"),
+            page("statements", "Statements", "invoices chargeback showback billing close month"),
+            page("sql", "SQL", "query queries analytics"),
+        ],
+        others: &[],
+    },
+    Section {
+        label: "Budgets and prices",
+        icon: icons::LuWallet,
+        tabs: &[
+            page("budgets", "Budgets", "spending limits caps quotas forecast"),
+            page("prices", "Prices", "pricing rates history"),
+        ],
+        others: &[page("add-budget", "Add a budget", "spending limit cap")],
+    },
+    Section {
+        label: "Audit trail",
+        icon: icons::LuScrollText,
+        tabs: &[page("audit", "Audit trail", "logs events history activity refusals denied")],
+        others: &[
+            page("audit/live", "Live audit events", "tail"),
+            page("audit/chain", "Integrity of the audit trail", "verify hash proof checkpoint"),
+        ],
+    },
+    Section {
+        label: "Protection",
+        icon: icons::LuShieldCheck,
+        tabs: &[page(
+            "protection",
+            "Protection",
+            "guardrails dlp pii redaction masking prompt injection inspection secrets waf",
+        )],
+        others: &[],
+    },
+    Section {
+        label: "Alerts and sinks",
+        icon: icons::LuBell,
+        tabs: &[
+            page("alerts", "Alerts", "notifications alarms anomaly anomalies"),
+            page("notify", "Send alerts", "slack microsoft teams email chat webhook notifications"),
+            page("sinks", "Sinks", "siem splunk datadog elastic syslog s3 slack teams pagerduty export logs"),
+            page("sinks/schedules", "Scheduled reports", "cron parquet"),
+        ],
+        others: &[],
+    },
+    Section {
+        label: "Compliance",
+        icon: icons::LuFileText,
+        tabs: &[
+            page("compliance", "Controls", "soc 2 soc2 iso 27001 hipaa gdpr frameworks"),
+            page("compliance/reports", "Reports", ""),
+            page("compliance/packs", "Evidence packs", "auditor"),
+            page("compliance/reviews", "Access reviews", "campaigns certification recertification"),
+            page("compliance/privacy", "Privacy", "gdpr dsar erase erasure data subject"),
+            page("compliance/data-access", "Data access", "hipaa phi patient disclosures"),
+            page("compliance/incidents", "Incidents", "breach investigation"),
+        ],
+        others: &[],
+    },
+    Section {
+        label: "Cluster",
+        icon: icons::LuNetwork,
+        tabs: &[page("cluster", "Cluster", "nodes health status leader upgrade version")],
+        others: &[
+            page("cluster/backups", "Backups", "restore recovery"),
+            page("cluster/keys", "Encryption keys", "kms hsm"),
+            page("cluster/capacity", "Capacity", "disk"),
+        ],
+    },
+    Section {
+        label: "Tenants",
+        icon: icons::LuBuilding2,
+        tabs: &[page("tenants", "Tenants", "organizations customers quotas")],
+        others: &[],
+    },
+    Section {
+        label: "My workspace",
+        icon: icons::LuUserRound,
+        tabs: &[
+            page("me/tools", "My tools", ""),
+            page("me/models", "My models", ""),
+            page("me/connect", "Connect a client", "mcp endpoint url claude cursor vs code vscode"),
+            page("me/keys", "My keys", "api tokens"),
+            page("me/logins", "My logins", "sessions connections"),
+            page("me/runs", "My runs", ""),
+            page("me/calls", "My calls", "refusals usage"),
+            page("me/spend", "My spend", "rate limits budget"),
+            page("me/data", "My data", "download export"),
+        ],
+        others: &[],
+    },
+    Section {
+        label: "Advanced",
+        icon: icons::LuSlidersHorizontal,
+        tabs: &[page("records", "Advanced", "configuration settings yaml")],
+        others: &[
+            page("secrets", "Secret references", "vault manager"),
+            page(
                 "records/restriction",
                 "Restrictions",
-                icons::LuHand,
-                "approval rules approvers rate limiting ratelimit throttle policy policies",
+                "approval rules rate limiting ratelimit throttle policy policies",
             ),
-            entry("keys", "API keys", icons::LuKeyRound, "tokens credentials revoke rotate runs"),
-            entry("access", "Access explorer", icons::LuScanSearch, "explain why who can"),
-        ],
-    ),
-    (
-        "Security",
-        &[
-            entry("alerts", "Alerts", icons::LuBell, "notifications alarms anomaly anomalies"),
-            entry(
-                "protection",
-                "Protection",
-                icons::LuShieldCheck,
-                "guardrails dlp pii redaction masking prompt injection inspection secrets waf",
+            page(
+                "records/login_policy",
+                "Login policy",
+                "mfa 2fa two second factor passkey totp session timeout branding logo",
             ),
-        ],
-    ),
-    (
-        "Compliance",
-        &[
-            entry(
-                "compliance",
-                "Controls",
-                icons::LuListChecks,
-                "soc 2 soc2 iso 27001 hipaa gdpr frameworks",
+            page("records/provider", "Identity providers", "ldap active directory scim password"),
+            page(
+                "records/network_rule",
+                "Network rules",
+                "ip address allowlist whitelist blocklist cidr firewall country",
             ),
-            entry("compliance/reports", "Reports", icons::LuFileText, ""),
-            entry("compliance/packs", "Evidence packs", icons::LuPackageCheck, "auditor"),
-            entry(
-                "compliance/reviews",
-                "Access reviews",
-                icons::LuUserCheck,
-                "campaigns certification recertification",
-            ),
-            entry("compliance/privacy", "Privacy", icons::LuFileUser, "gdpr dsar erase erasure data subject"),
-            entry(
-                "compliance/data-access",
-                "Data access",
-                icons::LuUserSearch,
-                "hipaa phi patient disclosures",
-            ),
-            entry("compliance/incidents", "Incidents", icons::LuSiren, "breach investigation"),
-        ],
-    ),
-    (
-        "Finance",
-        &[
-            entry("budgets", "Budgets", icons::LuWallet, "spending limits caps quotas forecast"),
-            entry("records/price", "Prices", icons::LuTag, "pricing rates"),
-            entry(
-                "statements",
-                "Statements",
-                icons::LuReceiptText,
-                "invoices chargeback showback billing close month",
-            ),
-            entry("sql", "SQL", icons::LuDatabase, "query queries analytics"),
-        ],
-    ),
-    (
-        "Operations",
-        &[
-            entry("cluster", "Cluster", icons::LuNetwork, "nodes health status leader upgrade version"),
-            entry("tenants", "Tenants", icons::LuBuilding2, "organizations customers quotas"),
-            entry(
-                "sinks",
-                "Sinks",
-                icons::LuSend,
-                "siem splunk datadog elastic syslog s3 slack teams pagerduty export logs",
+            page("records/deny", "Deny rules", "block tool blocklist denylist policy policies"),
+            page("records/sender", "Mail and SMS senders", "smtp email server"),
+            page(
+                "records/tenant",
+                "Tenant settings",
+                "quotas reporting time zone timezone fiscal year residency",
             ),
         ],
-    ),
-    (
-        "My workspace",
-        &[
-            entry("me/tools", "My tools", icons::LuWrench, ""),
-            entry("me/models", "My models", icons::LuSparkles, ""),
-            entry("me/keys", "My keys", icons::LuKeyRound, "api tokens"),
-            entry("me/calls", "My usage", icons::LuActivity, "refusals"),
-            entry("me/data", "My data", icons::LuDownload, "download export"),
-        ],
-    ),
+    },
 ];
 
-/// The pages that only a search lists.
-static UNLISTED: &[Entry] = &[
-    entry("me/access", "Request access", icons::LuHand, "break glass emergency temporary"),
-    entry("me/connect", "Connect a client", icons::LuPlug, "mcp endpoint url claude cursor vs code vscode"),
-    entry("me/logins", "My logins", icons::LuLogIn, "sessions connections"),
-    entry("me/spend", "My spend", icons::LuCoins, "rate limits budget"),
-    entry("approvals/history", "History of approvals", icons::LuHistory, ""),
-    entry("people/-/new", "Add a service account", icons::LuUserPlus, "bot agent"),
-    entry("models/-/new", "Add a model provider", icons::LuPlus, "llm"),
-    entry("groups", "Groups", icons::LuUsersRound, "teams scim provisioning"),
-    entry("audit/live", "Live audit events", icons::LuScrollText, "tail"),
-    entry("audit/chain", "Audit log integrity", icons::LuScrollText, "verify hash proof checkpoint"),
-    entry("dashboards", "Dashboards", icons::LuChartColumn, "charts"),
-    entry("sinks/schedules", "Scheduled reports", icons::LuSend, "cron parquet"),
-    entry("secrets", "Secret references", icons::LuKeyRound, "vault manager"),
-    entry("cluster/backups", "Backups", icons::LuDatabase, "restore recovery"),
-    entry("cluster/keys", "Encryption keys", icons::LuKeyRound, "kms hsm"),
-    entry("cluster/capacity", "Capacity", icons::LuGauge, "disk"),
-    entry(
-        "records/login_policy",
-        "Login policy",
-        icons::LuLogIn,
-        "mfa 2fa two second factor passkey totp session timeout branding logo",
-    ),
-    entry("records/provider", "Identity providers", icons::LuLogIn, "ldap active directory scim password"),
-    entry(
-        "records/network_rule",
-        "Network rules",
-        icons::LuNetwork,
-        "ip address allowlist whitelist blocklist cidr firewall country",
-    ),
-    entry("records/deny", "Deny rules", icons::LuHand, "block tool blocklist denylist policy policies"),
-    entry("records/sender", "Mail and SMS senders", icons::LuSend, "smtp email server"),
-    entry(
-        "records/tenant",
-        "Tenant settings",
-        icons::LuBuilding2,
-        "quotas reporting time zone timezone fiscal year residency",
-    ),
-];
-
-/// Returns the entries of the sidebar.
-pub(crate) fn listed() -> impl Iterator<Item = &'static Entry> {
-    PINNED.iter().chain(GROUPS.iter().flat_map(|(_, entries)| *entries))
-}
-
-/// Returns the entries that a search can find.
-pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {
-    listed().chain(UNLISTED)
+/// Returns every page that a search can find, with its section.
+pub(crate) fn all() -> impl Iterator<Item = (&'static Section, &'static Entry)> {
+    SECTIONS
+        .iter()
+        .flat_map(|section| section.tabs.iter().chain(section.others).map(move |entry| (section, entry)))
 }
 
 #[cfg(test)]
@@ -239,7 +252,7 @@ mod tests {
 
     #[test]
     fn every_entry_leads_to_a_page() {
-        for entry in all() {
+        for (_, entry) in all() {
             let (_, params) = crate::route::find(&Method::GET, entry.path).expect(entry.path);
             for (name, value) in params.iter() {
                 assert!(name == "kind" && only1mcp_files::kind_named(value).is_ok(), "{}", entry.path);

@@ -1,4 +1,4 @@
-//! Shows people by name, where the caller may see names.
+//! Shows people and self-registered agents by name, where the caller may see names.
 
 use std::collections::{BTreeMap, BTreeSet};
 

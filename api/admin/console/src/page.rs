@@ -11,7 +11,7 @@ pub(crate) struct Page {
     pub(crate) status: StatusCode,
     /// The pages above this one, as text and URL.
     pub(crate) breadcrumbs: Vec<(String, String)>,
-    /// The path of the menu entry to highlight, if it is not a prefix of the page's path.
+    /// The path of the tab to highlight, if it is not a prefix of the page's path.
     pub(crate) menu: Option<&'static str>,
     pub(crate) description: Markup,
     pub(crate) badges: Vec<Markup>,

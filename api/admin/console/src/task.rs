@@ -49,6 +49,22 @@ pub(crate) enum Step {
     Rejected(Rejection),
 }
 
+impl Step {
+    /// Finishes a task that a button on the page `back` has started, and that has no form to show again.
+    pub(crate) fn or_page(self, ctx: &Context, back: &str, notice: &str) -> Outcome {
+        let url = ctx.return_url(back).unwrap_or_else(|| ctx.url(""));
+        match self {
+            Self::Saved(saved) => saved.redirect(url, notice),
+            Self::Confirm(page) => page.reply(),
+            Self::Rejected(rejection) if rejection.callout.0.is_empty() => Reply::redirect(url, ""),
+            Self::Rejected(rejection) => {
+                let content = html! { (rejection.callout) div.actions { a.button href=(url) { "Back" } } };
+                Page::new("Nothing was saved").status(rejection.status).add(content).reply()
+            }
+        }
+    }
+}
+
 pub(crate) struct Saved {
     pub(crate) response: pb::ApplyResponse,
     /// An earlier submission of this form made the change. Ids that were derived now may name nothing.

@@ -5,6 +5,8 @@ use maud::{Markup, Render, html};
 use only1mcp_design::{Card, code_block, dialog, icon, icons};
 
 use crate::context::Context;
+use crate::params::segment;
+use crate::records::kind_title;
 use crate::session::CSRF_FIELD;
 
 /// The form field that makes each rendering of a form a write of its own.
@@ -58,6 +60,14 @@ impl Context {
     /// `primary` or `small`.
     pub(crate) fn link_button(&self, path: &str, class: &str, content: impl Render) -> Markup {
         html! { @if let Some(url) = self.link(path, &[]) { a class={ "button " (class) } href=(url) { (content) } } }
+    }
+
+    /// A button to a record under Advanced, or without `id` to the list of its kind. No task page opens an editor itself.
+    pub(crate) fn advanced(&self, kind: &str, id: &str) -> Markup {
+        match id {
+            "" => self.link_button(&format!("records/{kind}"), "", format!("Advanced: {}", kind_title(kind))),
+            id => self.link_button(&format!("records/{kind}/{}", segment(id)), "", "Advanced settings"),
+        }
     }
 
     /// A button that asks before it posts to `path`, or nothing if the caller may not. `class` is empty, or has `danger`

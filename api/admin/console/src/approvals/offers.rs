@@ -113,7 +113,7 @@ async fn list(ctx: &Context, offers: &[pb::OfferInfo], note: Markup) -> Outcome 
         ),
         false => Empty::new(icons::LuSearchX, "No offer matches", "Try another word."),
     };
-    let create = ctx.link_button("new/access_offer", "", "Create an access offer");
+    let create = ctx.advanced("access_offer", "");
     page = page.add(with_table(Card::new("Roles and tools"), ctx, &ordinary, empty.action(create)));
     if !emergency.is_empty() {
         let card = Card::new("Break-glass")

@@ -66,7 +66,7 @@ impl Request {
             requester: words::person(ctx, approval, &approval.principal),
             principal: &approval.principal,
             email: &approval.principal_email,
-            agent: &approval.agent,
+            agent: approval.names.get(&approval.agent).unwrap_or(&approval.agent),
             reason: &approval.reason,
             rule: html! { (rule) span.subtext { (visible(&details.rule_description)) } },
             approvers,

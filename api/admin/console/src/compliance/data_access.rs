@@ -25,7 +25,6 @@ const PATH: &str = "compliance/data-access";
 /// The fields of the search, which the form for its next page repeats.
 const FIELDS: [&str; 5] = ["class", "subject", "from", "to", "unknown"];
 /// The kinds of records that the report depends on, and their labels.
-const RELATED: [(&str, &str); 2] = [("data_declaration", "Data declarations"), ("agreement", "Agreements")];
 const UNATTRIBUTED: &str = "The answers of the following calls yielded no subject, or only some. Whether they returned \
     this person's data is unknown. Check the pointers in their tools' declarations.";
 
@@ -45,8 +44,8 @@ async fn show(ctx: &Context) -> Outcome {
             "Lists the calls that named a patient or customer in the data that is declared for their tools.",
         )
         .add(form(ctx, class));
-    for (kind, label) in RELATED {
-        page = page.action(ctx.link_button(&format!("records/{kind}"), "", label));
+    for kind in ["data_declaration", "agreement"] {
+        page = page.action(ctx.advanced(kind, ""));
     }
     if !is_posted {
         return page.reply();

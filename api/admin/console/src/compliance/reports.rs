@@ -59,7 +59,7 @@ async fn list(ctx: &Context) -> Outcome {
     }
     let page = Page::new("Reports")
         .description("The SQL reports and the controls of this tenant's compliance frameworks.")
-        .action(ctx.link_button("new/framework", "", html! { (icon(icons::LuPlus)) "New framework" }))
+        .action(ctx.advanced("framework", ""))
         .add(panel(ctx.list(table).nouns("report", "reports")));
     frameworks.iter().fold(page, |page, framework| page.add(framework_card(ctx, framework))).reply()
 }
@@ -96,9 +96,8 @@ fn framework_card(ctx: &Context, framework: &Framework) -> Card {
             bullets(&control.evidence),
         ]);
     }
-    let record = format!("records/framework/{}", segment(framework.id.as_str()));
     Card::new(framework.id.as_str())
-        .action(ctx.link_button(&record, "small", "Open record"))
+        .action(ctx.advanced("framework", framework.id.as_str()))
         .flush(html! { div.card-body { (settings) } @if !framework.controls.is_empty() { (table) } })
 }
 

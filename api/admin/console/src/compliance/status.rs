@@ -1,7 +1,7 @@
 //! The status of checks and controls, and the outside evidence.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Stat, Table, Tone, badge, callout, format, icon, icons, stats, tabs};
+use only1mcp_design::{Card, Empty, Stat, Table, Tone, badge, callout, format, icons, stats, tabs};
 use only1mcp_domain::model::CheckStatus;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::controls_methods::GET_CONTROL_STATUS;
@@ -33,16 +33,12 @@ async fn show(ctx: &Context) -> Outcome {
     let links = links.map(|(name, id)| (name, ctx.url_with(PATH, &[(FRAMEWORK_PARAM, id)]), id == framework));
     let mut page = Page::new("Controls")
         .description(&status.notice)
-        .action(ctx.link_button(
-            "new/evidence_document",
-            "primary",
-            html! { (icon(icons::LuPlus)) "Attach evidence" },
-        ))
+        .action(ctx.advanced("evidence_document", ""))
         .add(tabs("Standards", links));
     if !status.monitored {
         let text = html! {
             "Changes of status are not recorded, because this tenant has no framework. "
-            (ctx.link_button("new/framework", "small", "Add a framework"))
+            (ctx.advanced("framework", ""))
         };
         page = page.add(callout(Tone::Warning, text));
     }

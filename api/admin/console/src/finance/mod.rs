@@ -8,6 +8,7 @@ pub(crate) mod money;
 mod sql;
 mod statements;
 
+pub(crate) use budgets::GroupBudgets;
 pub(crate) use sql::{PARAMETER_PREFIX, parameters_in, result_card, result_csv};
 
 use crate::route::Route;

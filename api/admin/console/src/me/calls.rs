@@ -8,11 +8,11 @@ use only1mcp_domain::time::DAY_MS;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
-use super::frame::USAGE;
 use super::keys::{name, own_keys};
 use super::tools::request_access;
 use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
+use crate::page::Page;
 use crate::reasons;
 use crate::reply::{Outcome, Reply};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
@@ -49,8 +49,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         return Ok(Reply::Fragment(card(ctx).await?));
     }
     let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);
-    USAGE
-        .page(ctx, DESCRIPTION)
+    Page::new("My calls")
+        .description(DESCRIPTION)
         .add(ctx.filters(outcomes.value(ctx.query.get("outcome"))))
         .add(deferred("your calls", &ctx.here_with(&[(FRAGMENT_PARAM, "list")])))
         .reply()

@@ -5,10 +5,9 @@ use only1mcp_client::connect::{Endpoint, McpClient, origin};
 use only1mcp_design::{Card, Field, Tone, callout, code_block, copyable, facts};
 use only1mcp_proto::admin as pb;
 
-use super::frame::TOOLS;
-use super::tools::DESCRIPTION;
 use crate::context::Context;
 use crate::error::ConsoleError;
+use crate::page::Page;
 use crate::reply::Outcome;
 use crate::text::with_code;
 use crate::widgets::ctl_command;
@@ -85,8 +84,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         ("Transport", html! { "Streamable HTTP" }),
         ("Authentication", authentication),
     ]));
-    TOOLS
-        .page(ctx, DESCRIPTION)
+    Page::new("Connect a client")
+        .description("Give your editor or agent the tools that your roles allow.")
         .add(ctx.filters(choices))
         .add(html! { div.stack.narrow { (warning) (setup) (other) } })
         .reply()

@@ -7,9 +7,9 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::ApiKeyInfo;
 use only1mcp_text::visible;
 
-use super::frame::KEYS;
 use crate::context::Context;
 use crate::error::ConsoleError;
+use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::security::{leak_fields, revoke_key, runs};
@@ -40,7 +40,8 @@ pub(super) fn last_used(ctx: &Context, key: &ApiKeyInfo) -> Markup {
 pub(super) fn obstacle(own: &pb::ListOwnKeysResponse) -> Option<String> {
     let is = |refusal: OwnKeyRefusal| own.cannot_create == refusal.code();
     Some(if is(OwnKeyRefusal::Disabled) {
-        "Your organization does not let people create their own keys. Ask an administrator for one."
+        "People cannot create their own keys in this tenant. Connect your client with a login instead, or ask an \
+         administrator to allow own keys on the page API keys."
             .to_owned()
     } else if is(OwnKeyRefusal::NotAPerson) {
         "Only people create their own keys. An administrator creates those of a service account.".to_owned()
@@ -115,7 +116,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         0 => String::new(),
         max => format!("{} of {max} keys of your own in use", own.keys_valid),
     };
-    KEYS.page(ctx, DESCRIPTION)
+    Page::new("My keys").description(DESCRIPTION)
         .action(create("primary"))
         .add(html! { @if let Some(text) = obstacle.as_ref().filter(|_| !keys.is_empty()) { (callout(Tone::Neutral, text)) } })
         .add(panel(ctx.list(table).nouns("key", "keys").note(&summary)))
@@ -123,7 +124,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 }
 
 pub(super) async fn show_runs(ctx: &Context) -> Outcome {
-    KEYS.page(ctx, runs::DESCRIPTION).add(runs::own(ctx).await?).reply()
+    Page::new("My runs").description(runs::DESCRIPTION).add(runs::own(ctx).await?).reply()
 }
 
 fn status(record: &pb::KeyRecord) -> Markup {

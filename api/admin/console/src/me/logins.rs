@@ -6,10 +6,10 @@ use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
 use only1mcp_proto::admin as pb;
 
 use super::connect::endpoints;
-use super::frame::KEYS;
 use super::keys::{DESCRIPTION, has_ended, last_used, name, own_keys, revoke_button};
 use crate::context::Context;
 use crate::error::ConsoleError;
+use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 
@@ -30,7 +30,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     };
     let logins = Card::new("Logins").note("The clients and browsers that you are logged in with.");
     let connected = Card::new("Connected upstreams").note("Services whose tools use your own account there.");
-    KEYS.page(ctx, DESCRIPTION)
+    Page::new("My logins")
+        .description(DESCRIPTION)
         .action(account)
         .add(logins.flush(ctx.list(login_table(ctx, &own.records)).nouns("login", "logins")))
         .add(connected.flush(

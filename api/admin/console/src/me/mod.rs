@@ -3,7 +3,6 @@
 mod calls;
 mod connect;
 mod data;
-mod frame;
 mod keys;
 mod limits;
 mod logins;

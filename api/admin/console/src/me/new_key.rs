@@ -8,7 +8,6 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
 use super::connect;
-use super::frame::KEYS;
 use super::keys::{obstacle, own_keys};
 use crate::context::Context;
 use crate::error::ConsoleError;
@@ -27,7 +26,9 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 
 async fn form(ctx: &Context, error: Option<ConsoleError>) -> Result<Page, ConsoleError> {
     let own = own_keys(ctx).await?;
-    let page = KEYS.child(ctx, TITLE).status(error.as_ref().map(ConsoleError::status).unwrap_or_default());
+    let page = Page::new(TITLE)
+        .parent("My keys", ctx.url("me/keys"))
+        .status(error.as_ref().map(ConsoleError::status).unwrap_or_default());
     if let Some(text) = obstacle(&own) {
         let back = ctx.link_button("me/keys", "", "Back to my keys");
         return Ok(page.add(panel(Empty::new(icons::LuLock, "You cannot create a key", &text).action(back))));
@@ -84,7 +85,8 @@ pub(super) async fn create(ctx: &Context) -> Outcome {
         Err(status) if only1mcp_client::error_code(&status) == "SECRET_NOT_RECOVERABLE" => {
             let text = "A key is shown only once. If you did not copy it, revoke it and create another.";
             let state = Empty::new(icons::LuKeyRound, "This key was already created", text);
-            KEYS.child(ctx, TITLE)
+            Page::new(TITLE)
+                .parent("My keys", ctx.url("me/keys"))
                 .add(panel(state.action(ctx.link_button("me/keys", "", "Back to my keys"))))
                 .reply()
         }
@@ -109,7 +111,7 @@ fn shown_once(ctx: &Context, created: &pb::CreateKeyResponse, configured_address
             }
         }
     };
-    KEYS.child(ctx, "Your new key").add(html! {
+    Page::new("Your new key").parent("My keys", ctx.url("me/keys")).add(html! {
         div.stack.narrow {
             (key)
             (Card::new("Connect a client").body(clients))

@@ -12,11 +12,11 @@ use only1mcp_text::visible;
 use rust_decimal::Decimal;
 
 use super::calls::DESCRIPTION;
-use super::frame::USAGE;
 use super::limits;
 use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::finance::money::{above_caveat, amount, total_text, with_caveat};
+use crate::page::Page;
 use crate::reply::{Outcome, Reply};
 use crate::widgets::deferred;
 
@@ -38,7 +38,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         callout(Tone::Neutral, text)
     };
     let limits = limits::list(ctx).await?;
-    let (page, card) = (USAGE.page(ctx, DESCRIPTION), limits::card(ctx, &limits));
+    let (page, card) = (Page::new("My spend").description(DESCRIPTION), limits::card(ctx, &limits));
     let page = if limits.is_empty() { page.add(spend).add(card) } else { page.add(card).add(spend) };
     page.reply()
 }

@@ -9,11 +9,11 @@ use only1mcp_text::{Layout, visible, visible_json};
 use pb::outlook::Status;
 use serde_json::Value;
 
-use super::frame::TOOLS;
 use super::tools::{outlooks, request_access};
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::outlook;
+use crate::page::Page;
 use crate::reply::Outcome;
 
 /// The values of an `enum` that are named. The schema has all.
@@ -46,8 +46,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let parameters = Card::new("Parameters")
         .flush(parameters(&serde_json::from_str(&tool.input_schema_json).unwrap_or_default()))
         .body(html! { details { summary { "JSON Schema" } (code_block("JSON Schema", &schema)) } });
-    TOOLS
-        .child(ctx, &visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
+    Page::new(&visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
+        .parent("My tools", ctx.url("me/tools"))
         .badge(outlook::badge(outlook))
         .action(action)
         .add(explanation(ctx, outlook))

@@ -5,11 +5,11 @@ use only1mcp_design::{Empty, Field, Table, Tone, callout, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
-use super::frame::TOOLS;
 use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::outlook;
+use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::widgets::{PAGE_PARAM, deferred, panel};
@@ -60,8 +60,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         return Ok(Reply::Fragment(list(ctx).await?));
     }
     let search = Field::input("search", "q", "Search").placeholder("Name or description");
-    TOOLS
-        .page(ctx, DESCRIPTION)
+    Page::new("My tools")
+        .description(DESCRIPTION)
         .action(ctx.link_button("me/access", "", "Request access"))
         .add(ctx.filters(search.value(ctx.query.get("q"))))
         .add(deferred("tools", &ctx.here_with(&[(FRAGMENT_PARAM, "list")])))

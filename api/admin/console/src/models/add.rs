@@ -65,8 +65,8 @@ fn page(ctx: &Context, revision: u64, rejection: &Rejection) -> Outcome {
     let card = Card::new("").body(ctx.post_form(PATH, fields(ctx, revision, rejection)));
     Page::new("Add a model provider")
         .status(rejection.status)
-        .parent("Models", ctx.url("models"))
-        .description("The gateway requests its list of models and looks up their prices. No model is called.")
+        .parent("Model providers", ctx.url("models"))
+        .description("The gateway requests its list of models, and calls none. In the next step you import or enter their prices.")
         .add(html! { div.stack.narrow { (card) } })
         .reply()
 }

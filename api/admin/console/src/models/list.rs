@@ -38,9 +38,9 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         ..request.clone()
     };
     let (all, list) = (ctx.admin.list_all(of_all).await?, ctx.admin.call_once(request).await?);
-    let add = |class| ctx.link_button(add::PATH, class, html! { (icon(icons::LuPlus)) "Add provider" });
+    let add = |class| ctx.link_button(add::PATH, class, html! { (icon(icons::LuPlus)) "Add model provider" });
     let spend = ctx.link("costs", &[("request_type", "model"), ("by", "model")]);
-    let mut page = Page::new("Models")
+    let mut page = Page::new("Model providers")
         .description(
             "The model APIs behind the gateway, under the same roles, budgets and audit trail as tools.",
         )
@@ -86,7 +86,6 @@ fn card(ctx: &Context, provider: &Provider) -> Card {
 fn aliases(ctx: &Context, entries: &[Entry], all: &[pb::UpstreamRecord]) -> Card {
     let mut table = Table::new("Model aliases").column("Alias").column("Models");
     entries.iter().filter_map(|entry| alias_row(ctx, entry, all)).for_each(|row| table.push(row));
-    let create = ctx.link("new/model_alias", &[("return", "models")]);
     let empty = Empty::new(
         icons::LuShuffle,
         "No aliases",
@@ -94,7 +93,7 @@ fn aliases(ctx: &Context, entries: &[Entry], all: &[pb::UpstreamRecord]) -> Card
     );
     Card::new("Aliases")
         .note("The lowest priority with a healthy model gets the traffic, and shares it by weight.")
-        .action(html! { @if let Some(url) = create { a.button.small href=(url) { "Add alias" } } })
+        .action(ctx.advanced("model_alias", ""))
         .flush(ctx.list(table.empty(empty)).nouns("alias", "aliases"))
 }
 

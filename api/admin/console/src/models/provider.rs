@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_client::models::{Provider, SyncOptions, Synced};
-use only1mcp_design::{Card, Tone, badge, callout, format};
+use only1mcp_design::{Tone, badge, callout, format};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -54,8 +54,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 pub(super) fn page(ctx: &Context, provider: &Provider, notice: Markup, rejection: &Rejection) -> Outcome {
     let id = provider.upstream.id.as_str();
     let effect = html! {
-        p { "This tests the provider and declares every model that it lists. Roles with "
-            code { "ModelUse(" (id) "__*)" } " can use the new ones immediately." }
+        p { "This tests the model provider and declares every model that it lists. Whoever may use all its models can use the new ones at once." }
         (ctl_command(&["model", "provider", "sync", id, "--all", "--tenant", &ctx.tenant]))
     };
     let buttons = html! {
@@ -64,38 +63,18 @@ pub(super) fn page(ctx: &Context, provider: &Provider, notice: Markup, rejection
             (ctx.confirm(&path(id), "", "Discover models", &format!("Discover the models of {id}?"), effect))
         }
         (ctx.link_button(&upstreams::path(id), "", "Settings"))
+        @if let Some(url) = ctx.link("tools", &[("upstream", id)]) { a.button href=(url) { "Who has access" } }
     };
     Page::new(id)
         .status(rejection.status)
-        .parent("Models", ctx.url("models"))
+        .parent("Model providers", ctx.url("models"))
         .badge(badges(ctx, provider))
         .description(summary(provider))
         .action(buttons)
         .add(notice)
         .add(import::card(ctx, provider, rejection))
-        .add(panel(ctx.list(models_table(ctx, id, &provider.rows())).nouns("model", "models")))
-        .add(access(ctx, id))
+        .add(panel(models_table(ctx, id, &provider.rows())))
         .reply()
-}
-
-fn access(ctx: &Context, id: &str) -> Card {
-    let (role, permission) = (format!("{id}-user"), format!("ModelUse({id}__*)"));
-    let create = ctx.link(
-        "new/role",
-        &[("id", &role), ("permissions", &permission), ("return", &format!("roles/{role}"))],
-    );
-    // Each tenant grants a shared provider's models itself.
-    let is_shared_from_here = ctx.tenant == "system";
-    Card::new("Access").body(html! {
-        p {
-            "To use these models, people and agents need a role with " code { (permission) }
-            @if is_shared_from_here { " in their own tenant" } ". Permissions for tools do not include models."
-        }
-        div.actions {
-            @if let Some(url) = create.filter(|_| !is_shared_from_here) { a.button href=(url) { "Create a role" } }
-            (ctx.link_button("me/models", "", "Connect a client"))
-        }
-    })
 }
 
 pub(super) async fn discover(ctx: &Context) -> Outcome {

@@ -2,11 +2,12 @@
 
 use maud::{Markup, html};
 use only1mcp_client::models::ModelRow;
-use only1mcp_design::{Empty, Table, Tone, badge, format, icons};
-use only1mcp_proto::admin::prices_methods::PUT_PRICE;
+use only1mcp_design::{Empty, Selection, Table, Tone, badge, format, icons};
 use only1mcp_text::visible;
 
 use crate::context::Context;
+use crate::list::List;
+use crate::tools::{controls, set_price_link};
 use crate::upstreams::tone_and_label;
 
 /// A limit; 0 is unknown.
@@ -14,7 +15,7 @@ pub(crate) fn tokens(max: u64) -> Markup {
     html! { @if max == 0 { span.muted { "Unknown" } } @else { (format::count(max)) } }
 }
 
-pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> Table {
+pub(crate) fn models_table<'c>(ctx: &'c Context, provider: &str, rows: &[ModelRow]) -> List<'c> {
     let mut table = Table::new(&format!("Models of {provider}"))
         .column("Model")
         .column("Health")
@@ -23,13 +24,8 @@ pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> 
         .number("Output limit")
         .actions();
     for row in rows {
-        let item = [("tool", row.model.as_str())];
-        let links = [
-            ("Set price", new_price(ctx, row, &super::path(provider))),
-            ("Spend", ctx.link("costs", &item)),
-            ("Access", ctx.link("access", &item)),
-        ];
-        table.push([
+        let spend = ctx.link("costs", &[("tool", &row.model)]);
+        table.push_selectable(Selection { value: &row.model, label: &row.model, is_checked: false }, [
             html! {
                 code { (row.model) }
                 @if !row.enabled { " " (badge(Tone::Neutral, "Disabled")) }
@@ -40,13 +36,14 @@ pub(crate) fn models_table(ctx: &Context, provider: &str, rows: &[ModelRow]) -> 
             tokens(row.context_tokens_max.unwrap_or_default()),
             tokens(row.output_tokens_max.unwrap_or_default()),
             html! {
-                @for (text, url) in links {
-                    @if let Some(url) = url { a.button.small href=(url) aria-label={ (text) ": " (row.model) } { (text) } " " }
-                }
+                (set_price_link(ctx, &row.model)) " "
+                @if let Some(url) = spend { a.button.small href=(url) aria-label={ "Spend: " (row.model) } { "Spend" } }
             },
         ]);
     }
-    table.empty(Empty::new(icons::LuBrain, "No models yet", "Only declared models can be called."))
+    let table =
+        table.empty(Empty::new(icons::LuBrain, "No models yet", "Only declared models can be called."));
+    ctx.list(table).named(provider).nouns("model", "models").bulk("tools", controls(ctx, false))
 }
 
 pub(super) fn health(status: Option<&str>, detail: &str) -> Markup {
@@ -68,22 +65,4 @@ fn price(row: &ModelRow) -> Markup {
         "Input\u{a0}" (rate(row.input_rate.as_deref())) ", output\u{a0}" (rate(row.output_rate.as_deref()))
         @if row.rates_vary { span.subtext { "Other rates apply to some requests" } }
     }
-}
-
-/// Returns the URL of the form for a missing price, in which only the amounts are left to enter.
-fn new_price(ctx: &Context, row: &ModelRow, back: &str) -> Option<String> {
-    let (provider, model) =
-        row.priced_as.split_once('/').filter(|_| row.price.is_none() && ctx.may(&PUT_PRICE))?;
-    let fields = [
-        ("id", row.model.as_str()),
-        ("subject", "model"),
-        ("subject.model.provider", provider),
-        ("subject.model.model", model),
-        ("lines.0.meter", "uncached_input"),
-        ("lines.0.unit", "1000000"),
-        ("lines.1.meter", "output"),
-        ("lines.1.unit", "1000000"),
-        ("return", back),
-    ];
-    ctx.link("new/price", &fields)
 }

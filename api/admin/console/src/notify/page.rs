@@ -34,7 +34,7 @@ fn form(ctx: &Context, sinks: &[pb::SinkStatus], all: &[Subscription], rejection
             button.button.primary { (icon(icons::LuSend)) "Send test message and save" }
             (ctx.link_button("alerts", "", "Cancel"))
         }
-        p.muted { "For Jira, ServiceNow or a SIEM, " (ctx.anchor("new/sink", "create a sink")) "." }
+        p.muted { "Sinks for Jira, ServiceNow or a SIEM are under " (ctx.anchor("records/sink", "Advanced")) "." }
     };
     Page::new("Send alerts")
         .description("Get alerts and approval requests in chat, by email or on a pager.")

@@ -6,8 +6,8 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::{Schedule, ScheduleState};
 
 use super::findings::sentence;
-use super::sinks::{frame, new_button};
 use crate::context::Context;
+use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::time::relative_or_never;
@@ -23,8 +23,7 @@ pub(super) async fn list(ctx: &Context) -> Outcome {
     };
     let statuses = ctx.admin.call_once(request).await?.schedules;
     let text = "Add a schedule to send a cost report, a dashboard or the result of a query every day, week or month.";
-    let empty = Empty::new(icons::LuCalendarClock, "No schedules yet", text)
-        .action(new_button(ctx, "schedule", PATH, ""));
+    let empty = Empty::new(icons::LuCalendarClock, "No schedules yet", text);
     let table =
         Table::new("Schedules").column("Schedule").column("Status").column("Frequency").column("Sinks");
     let mut table = table.column("Last run").column("Next run").actions().empty(empty);
@@ -46,8 +45,9 @@ pub(super) async fn list(ctx: &Context) -> Outcome {
             run_button(ctx, &schedule.id),
         ]);
     }
-    frame(ctx, PATH)
-        .action(new_button(ctx, "schedule", PATH, "primary"))
+    Page::new("Scheduled reports")
+        .description("A schedule sends a report to a sink after each period.")
+        .action(ctx.advanced("schedule", ""))
         .add(panel(ctx.list(table).nouns("schedule", "schedules")))
         .reply()
 }

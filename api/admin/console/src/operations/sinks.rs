@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icon, icons, tabs};
+use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icons};
 use only1mcp_proto::admin as pb;
 
 use super::findings::sentence;
@@ -19,22 +19,6 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(45);
 /// A sink counts as behind if its oldest event is overdue for longer.
 const LAG_MS_MAX: u64 = 60_000;
 
-/// Returns a page with the heading and tabs that sinks and schedules share.
-pub(super) fn frame(ctx: &Context, current: &str) -> Page {
-    let links = [("Sinks", "sinks"), ("Schedules", "sinks/schedules")];
-    Page::new("Sinks and schedules")
-        .description("Sinks receive audit events, alerts and reports. Schedules send reports to them.")
-        .add(tabs("Sinks and schedules", links.map(|(text, path)| (text, ctx.url(path), path == current))))
-}
-
-/// A link to the form for a new record, which leads back to this page.
-pub(super) fn new_button(ctx: &Context, kind: &str, back: &str, class: &str) -> Markup {
-    let url = ctx
-        .link(&format!("new/{kind}"), &[("return", back)])
-        .filter(|_| ctx.may(&pb::sinks_methods::TEST_SINK));
-    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "New " (kind) } } }
-}
-
 pub(super) async fn list(ctx: &Context) -> Outcome {
     page(ctx, Markup::default()).await?.reply()
 }
@@ -43,7 +27,11 @@ async fn page(ctx: &Context, notice: Markup) -> Result<Page, ConsoleError> {
     let sinks = crate::notify::sinks(ctx).await?;
     let text =
         "Add a sink to stream the audit trail to a SIEM, or to send alerts and reports by email or chat.";
-    let empty = Empty::new(icons::LuSend, "No sinks yet", text).action(new_button(ctx, "sink", "sinks", ""));
+    let empty = Empty::new(icons::LuSend, "No sinks yet", text).action(ctx.link_button(
+        "notify",
+        "",
+        "Send alerts to a chat",
+    ));
     let table = Table::new("Sinks")
         .column("Sink")
         .column("Status")
@@ -67,8 +55,9 @@ async fn page(ctx: &Context, notice: Markup) -> Result<Page, ConsoleError> {
             test_button(ctx, sink),
         ]);
     }
-    Ok(frame(ctx, "sinks")
-        .action(new_button(ctx, "sink", "sinks", "primary"))
+    Ok(Page::new("Sinks")
+        .description("Sinks receive audit events, alerts and reports.")
+        .action(ctx.advanced("sink", ""))
         .add(notice)
         .add(panel(ctx.list(table).nouns("sink", "sinks"))))
 }

@@ -91,10 +91,10 @@ fn settings(ctx: &Context, tenant: &Tenant) -> Card {
     let networks =
         tenant.network_config.as_ref().map(|config| config.ip_allowlist.join(", ")).unwrap_or_default();
     let billing = tenant.billing_account.clone().unwrap_or_default();
-    let edit = format!("records/tenant/{}/edit", segment(&tenant.id));
+    let edit = format!("records/tenant/{}", segment(&tenant.id));
     let may_edit = ctx.may(&pb::tenants_methods::UPDATE_TENANT) && tenant.status() != TenantStatus::Closed;
     Card::new("Settings")
-        .action(html! { @if may_edit { a.button.small href=(console_url(&tenant.id, &edit)) { "Edit" } } })
+        .action(html! { @if may_edit { a.button.small href=(console_url(&tenant.id, &edit)) { "Advanced settings" } } })
         .body(facts([
             ("ID", copyable(&tenant.id)),
             ("Tier", html! { (tier_text(tenant.tier())) }),

@@ -2,8 +2,8 @@
 
 use futures_util::future::try_join_all;
 use maud::html;
-use only1mcp_design::{Card, Tone, badge};
-use only1mcp_domain::price::FREE_CALLS;
+use only1mcp_design::{Card, Tone, badge, copyable};
+use only1mcp_domain::model::Role;
 use only1mcp_files::to_complete_value;
 use only1mcp_proto::admin as pb;
 use serde_json::Value;
@@ -27,35 +27,49 @@ struct Step {
     is_done: fn(&[Value]) -> bool,
 }
 
-const STEPS: [Step; 8] = [
+const STEPS: [Step; 7] = [
     Step {
-        title: "Add a server",
-        text: "Paste its URL or your mcp.json. Its tools appear behind the gateway.",
+        title: "Add an upstream",
+        text: "Paste an MCP server's URL or your mcp.json. Its tools appear behind the gateway.",
         path: "add-server",
-        action: "Add server",
+        action: "Add upstream",
         kind: "upstream",
-        is_done: |upstreams| {
-            upstreams.iter().any(|upstream| !upstream.get("models").is_some_and(Value::is_object))
-        },
+        is_done: |upstreams| upstreams.iter().any(|upstream| !is_model_provider(upstream)),
+    },
+    Step {
+        title: "Add a model provider",
+        text: "Enter its API key, which callers never see, and import the prices of its models.",
+        path: "models/-/new",
+        action: "Add model provider",
+        kind: "upstream",
+        is_done: |upstreams| upstreams.iter().any(is_model_provider),
     },
     Step {
         title: "Set up single sign-on",
-        text: "People log in with their company account, and their groups decide their roles.",
+        text: "People log in with their company account, and connect their own clients.",
         path: "sso",
         action: "Set up single sign-on",
         kind: "provider",
         is_done: |providers| providers.iter().any(|provider| text(provider, "type") != "password"),
     },
     Step {
-        title: "Give a group its tools",
-        text: "Nobody can call a tool until one of their roles allows it.",
-        path: "tools",
-        action: "Choose tools",
+        title: "Give a group its tools, models and budget",
+        text: "Nobody can call anything until one of their groups or roles allows it.",
+        path: "groups",
+        action: "Choose a group",
         kind: "role",
-        is_done: |roles| roles.iter().flat_map(|role| list(role, "permissions")).any(names_one_tool),
+        is_done: |roles| roles.iter().any(is_of_group),
     },
     Step {
-        title: "Require approval for risky tools",
+        title: "Connect an agent",
+        text: "Copy the settings for Claude Code, Cursor or another client, and make the first call.",
+        path: "me/connect",
+        action: "Connect a client",
+        kind: "",
+        is_done: |_| false,
+    },
+    Step {
+        title: "Optional: require approval for risky tools",
         text: "A call waits until a second person approves it.",
         path: "tools",
         action: "Require approval",
@@ -63,40 +77,23 @@ const STEPS: [Step; 8] = [
         is_done: |rules| rules.iter().any(|rule| rule.get("require_approval") == Some(&Value::Bool(true))),
     },
     Step {
-        title: "Set prices",
-        text: "Cost reports and budgets count what each call costs.",
-        path: "tools",
-        action: "Set prices",
-        kind: "price",
-        is_done: |prices| prices.iter().any(|price| text(price, "id") != FREE_CALLS),
-    },
-    Step {
-        title: "Send alerts to your team",
+        title: "Optional: send alerts to your team",
         text: "Alerts and approval requests reach Slack or another channel.",
         path: "notify",
         action: "Send alerts",
         kind: "alert",
         is_done: |alerts| alerts.iter().any(|alert| list(alert, "sinks").next().is_some()),
     },
-    Step {
-        title: "Invite a person",
-        text: "Give a colleague a role, such as a second administrator who can approve your calls.",
-        path: "invite",
-        action: "Invite a person",
-        kind: "grant",
-        is_done: |grants| {
-            grants.iter().zip(grants.iter().skip(1)).any(|(a, b)| a.get("principal") != b.get("principal"))
-        },
-    },
-    Step {
-        title: "Make the first call",
-        text: "Call a tool as yourself, from your editor or in the playground. Every rule applies.",
-        path: "playground",
-        action: "Open the playground",
-        kind: "",
-        is_done: |_| false,
-    },
 ];
+/// The only step in `system`, which is for operators.
+const TENANT_STEP: [Step; 1] = [Step {
+    title: "Create a tenant for your company",
+    text: "This tenant is for the operators of the cluster. People, upstreams and budgets belong in one of their own.",
+    path: "tenants/-/new",
+    action: "Create a tenant",
+    kind: "",
+    is_done: |_| false,
+}];
 
 fn text<'r>(record: &'r Value, field: &str) -> &'r str {
     record.get(field).and_then(Value::as_str).unwrap_or_default()
@@ -106,9 +103,13 @@ fn list<'r>(record: &'r Value, field: &str) -> impl Iterator<Item = &'r str> + u
     record.get(field).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// The roles of a new tenant have only patterns.
-fn names_one_tool(permission: &str) -> bool {
-    permission.starts_with("ToolExecute(") && !permission.contains('*')
+fn is_model_provider(upstream: &Value) -> bool {
+    upstream.get("models").is_some_and(Value::is_object)
+}
+
+fn is_of_group(role: &Value) -> bool {
+    text(role, "id").starts_with(Role::GROUP_PREFIX)
+        && list(role, "permissions").chain(list(role, "inherits_from")).next().is_some()
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
@@ -118,25 +119,28 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .and_then(|period| period.counts)
         .is_some_and(|counts| counts.calls > 0);
     Page::new("First steps")
-        .description("From an empty tenant to its first call. Only the server is required.")
+        .description("From an empty tenant to a company whose agents use its tools and models.")
         .add(html! { div.narrow { (card(ctx, "", has_calls).await?) } })
         .reply()
 }
 
 pub(super) async fn card(ctx: &Context, title: &str, has_calls: bool) -> Result<Card, ConsoleError> {
-    let records = try_join_all(STEPS.map(|step| Box::pin(records(ctx, step.kind)))).await?;
+    let all: &[Step] = if ctx.tenant == "system" { &TENANT_STEP } else { &STEPS };
+    let records = try_join_all(all.iter().map(|step| Box::pin(records(ctx, step.kind)))).await?;
     let is_done = |step: &Step, records: &[Value]| {
-        if step.kind.is_empty() { has_calls } else { (step.is_done)(records) }
+        if step.path == "me/connect" { has_calls } else { (step.is_done)(records) }
     };
     let steps: Vec<_> =
-        STEPS.iter().zip(&records).map(|(step, records)| (step, is_done(step, records))).collect();
+        all.iter().zip(&records).map(|(step, records)| (step, is_done(step, records))).collect();
     let next = steps.iter().position(|(step, is_done)| !is_done && ctx.link(step.path, &[]).is_some());
     Ok(Card::new(title).flush(html! {
         ol.first-steps {
             @for (index, (step, is_done)) in steps.into_iter().enumerate() {
                 li {
                     div { strong { (step.title) } @if is_done { " " (badge(Tone::Success, "Done")) } p.muted { (step.text) } }
-                    @if step.kind.is_empty() { (ctx.link_button("me/connect", "", "Connect a client")) }
+                    @if step.path == "me/connect" && ctx.caller.tenant != ctx.tenant {
+                        (copyable(&format!("{}/t/{}/mcp", ctx.gateway_origin.as_deref().unwrap_or("https://GATEWAY"), ctx.tenant)))
+                    }
                     (ctx.link_button(step.path, if next == Some(index) { "primary" } else { "" }, step.action))
                 }
             }

@@ -90,8 +90,8 @@ fn caveats(ctx: &Context, summary: &pb::SummarizeCallsResponse) -> Markup {
         @if summary.missing_hours > 0 {
             (callout(Tone::Warning, html! {
                 strong { "These figures are incomplete. " }
-                "This node is still summarizing the audit trail, and has "
-                (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of it left."
+                "This node is still summarizing the audit trail, and has not reached "
+                (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of this period yet."
             }))
             (deferred("the rest", &ctx.here_with(&[(FRAGMENT_PARAM, "rest")])))
         }

@@ -42,7 +42,7 @@ pub(super) async fn unpriced(ctx: &Context) -> Findings {
                 if lacks_price { "" } else { " or usage bound" }
             ),
             detail: format!("A hard limit refuses {}.", some_of(items().map(|item| &item.name), total)),
-            url: if is_model { ctx.link("models", &[]) } else { ctx.link("tools", &[("status", status)]) },
+            url: ctx.link("tools", &[("kind", if is_model { "model" } else { "tool" }), ("status", status)]),
         }));
     }
     let unlisted = &found.upstreams_not_listed;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Selection, Table, Tone, badge, format, icon, icons};
+use only1mcp_design::{Card, Empty, Field, Selection, Table, Tone, badge, format, icons};
 use only1mcp_domain::model::Approval;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -16,8 +16,14 @@ use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::names::{Names, foreign_actor};
 use crate::params::segment;
+use crate::reply::Outcome;
+use crate::security::period::moment;
+use crate::task::{self, Task};
 use crate::time::last_use_of;
-use crate::widgets::PAGE_PARAM;
+use crate::widgets::{NONCE_FIELD, PAGE_PARAM};
+use crate::zone::time_input;
+
+pub(super) const PATH: &str = "grants";
 
 /// Whose grants are listed, by id.
 #[derive(Clone, Copy)]
@@ -30,6 +36,8 @@ pub(super) struct Grants<'a> {
     side: Side<'a>,
     list: pb::ListGrantsResponse,
     names: Names,
+    /// The ids and names of the roles that a person can be granted.
+    roles: Vec<(String, String)>,
 }
 
 impl<'a> Grants<'a> {
@@ -50,7 +58,9 @@ impl<'a> Grants<'a> {
             ids.insert(grant.principal.clone());
             ids.extend(creator_in_tenant(grant).map(str::to_owned));
         }
-        Ok(Self { side, names: Names::load(ctx, ids).await, list })
+        let needs_roles = matches!(side, Side::OfPerson(_)) && ctx.may_write("grant");
+        let roles = if needs_roles { Box::pin(crate::tools::role_choices(ctx)).await? } else { Vec::new() };
+        Ok(Self { side, names: Names::load(ctx, ids).await, list, roles })
     }
 
     /// Adds the table and the button for a new grant to `card`.
@@ -60,7 +70,7 @@ impl<'a> Grants<'a> {
                 "Role",
                 ("principal", id),
                 person::path(id),
-                Empty::new(icons::LuIdCard, "No roles", "Without a role, this account can do nothing."),
+                Empty::new(icons::LuIdCard, "No roles", "Nothing is allowed without a role."),
             ),
             Side::OfRole(id) => (
                 "Holder",
@@ -69,7 +79,7 @@ impl<'a> Grants<'a> {
                 Empty::new(
                     icons::LuUsers,
                     "Nobody holds this role",
-                    "Grant it to a person, or map a group to it in an identity provider.",
+                    "Grant it to a person, or give it to a group.",
                 ),
             ),
         };
@@ -78,26 +88,36 @@ impl<'a> Grants<'a> {
             .column("Granted by")
             .column("Last use")
             .column("Expires")
-            .actions()
             .empty(empty);
         for record in &self.list.records {
             let Some(grant) = &record.grant else { continue };
-            let revoke =
-                ctx.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
-            let label = format!("Revoke {} from {}", grant.role, self.names.text(&grant.principal));
             let name = format!("{}: {}", visible(self.names.text(&grant.principal)), grant.role);
             table.push_selectable(Selection { value: &grant.id, label: &name, is_checked: false }, [
                 html! { (self.subject(ctx, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
                 html! { (self.creator(ctx, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
                 usage(ctx, &record.usage.clone().unwrap_or_default()),
                 validity(ctx, grant, record.expired),
-                html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
             ]);
         }
         let revoke = html! { button.button.small.danger { "Revoke selected" } };
-        let create = ctx.link("new/grant", &[field, ("return", &here)]);
-        card.action(html! { @if let Some(url) = create { a.button.small href=(url) { (icon(icons::LuPlus)) "Grant role" } } })
-            .flush(ctx.list(table).nouns("grant", "grants").bulk("delete/grant", revoke).next(&self.list.next_page_token))
+        let typed = match self.side {
+            Side::OfPerson(_) => Field::select("role", "Role", self.roles.iter().cloned()),
+            Side::OfRole(_) => {
+                Field::text("principal", "Person").hint("An email address, or the ID of a service account.")
+            }
+        };
+        let content = html! {
+            input type="hidden" name=(field.0) value=(field.1);
+            input type="hidden" name="return" value=(here);
+            (typed.required())
+            (time_input("expires", "Expires", None).hint("Optional."))
+        };
+        card.action(ctx.confirm(PATH, "small", "Grant role", "Grant a role", content)).flush(
+            ctx.list(table)
+                .nouns("grant", "grants")
+                .bulk("delete/grant", revoke)
+                .next(&self.list.next_page_token),
+        )
     }
 
     fn subject(&self, ctx: &Context, grant: &m::Grant) -> Markup {
@@ -120,6 +140,18 @@ impl<'a> Grants<'a> {
             _ => html! { (foreign_actor(&grant.created_by)) },
         }
     }
+}
+
+pub(super) async fn create(ctx: &Context) -> Outcome {
+    let [principal, role] = ["principal", "role"].map(|name| ctx.form.get(name).to_owned());
+    let expires_at_ms = Some(moment(ctx.form.get("expires"), ctx.now_ms)?).filter(|ms| *ms > 0);
+    // The id stays in the audit trail, so it does not name the person.
+    let id = format!("{}-{:.8}", task::slug(&role, "grant"), ctx.form.get(NONCE_FIELD));
+    let mut task = Task::new(ctx, "Grant the role?");
+    let grant =
+        m::Grant { tenant: ctx.tenant.clone(), id, principal, role, expires_at_ms, ..Default::default() };
+    task.create(pb::record::Kind::Grant(grant));
+    task.save(&[]).await?.or_page(ctx, ctx.form.get("return"), "The role was granted.")
 }
 
 fn creator_in_tenant(grant: &m::Grant) -> Option<&str> {

@@ -1,15 +1,14 @@
-//! The groups of identity providers, with the roles and projects that they give.
+//! The list of groups.
 
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Table, format, icons};
+use only1mcp_design::{Card, Empty, Field, Table, format, icons};
 use only1mcp_proto::admin as pb;
-use only1mcp_text::visible;
 
-use super::{list, roles};
+use super::{group, roles};
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
-use crate::params::segment;
+use crate::page::Page;
 use crate::reply::Outcome;
 use crate::widgets::{PAGE_PARAM, panel};
 
@@ -22,29 +21,34 @@ pub(super) async fn list(
     Ok(ctx.admin.call_once(request).await?)
 }
 
-pub(super) fn name(group: &pb::GroupInfo) -> String {
-    if group.id.is_empty() && group.name == "*" {
-        "Everybody who logs in".to_owned()
-    } else {
-        visible(&group.name)
-    }
-}
-
-/// The group's name, linked to its members if they are stored.
-fn link(ctx: &Context, group: &pb::GroupInfo) -> Markup {
-    html! {
-        @if group.id.is_empty() { bdi { (name(group)) } }
-        @else { a href=(ctx.url_with("people", &[("group", &group.id)])) { bdi { (name(group)) } } }
-    }
-}
-
 /// The first page of some groups, separated by commas.
 pub(super) fn links(ctx: &Context, found: &pb::ListGroupsResponse) -> Markup {
     let more = found.total.saturating_sub(found.groups.len() as u64);
     html! {
-        @for (position, group) in found.groups.iter().enumerate() { @if position > 0 { ", " } (link(ctx, group)) }
+        @for (position, one) in found.groups.iter().enumerate() {
+            @if position > 0 { ", " } (group::link(ctx, &one.provider, &one.name))
+        }
         @if more > 0 { " and " (format::count(more)) " more" }
     }
+}
+
+/// Opens the page of a group, which is stored when something is saved there.
+async fn add_form(ctx: &Context) -> Result<Markup, ConsoleError> {
+    let mut providers = crate::sso::providers(ctx).await?;
+    if !crate::tools::may_change_access(ctx) || providers.is_empty() {
+        return Ok(Markup::default());
+    }
+    providers.sort_by_key(|(one, _)| !crate::sso::is_single_sign_on(one));
+    let choices = providers.iter().map(|(one, _)| (one.id.clone(), crate::sso::title(one)));
+    let hint = "As your identity provider spells it. The name * stands for everybody who logs in.";
+    let form = html! {
+        form.filters method="get" action=(ctx.url(group::PATH)) {
+            (Field::text("name", "Name of the group").hint(hint).required())
+            @if providers.len() > 1 { (Field::select("provider", "Identity provider", choices)) }
+            button.button.primary { "Add group" }
+        }
+    };
+    Ok(html! { (Card::new("Add a group").body(form)) })
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
@@ -54,36 +58,32 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),
         ..Default::default()
     };
-    let found = list(ctx, filter).await?;
+    let (found, add) = tokio::try_join!(Box::pin(list(ctx, filter)), Box::pin(add_form(ctx)))?;
     let empty = match search.is_empty() {
         true => Empty::new(
             icons::LuUsersRound,
             "No groups yet",
-            "Groups come from your identity provider. Map their names to roles in the provider's record, or provision them with SCIM.",
+            "A test login lists the groups that your identity provider reports.",
         )
-        .action(ctx.link_button("records/provider", "", "Identity providers")),
+        .action(ctx.link_button("sso", "", "Single sign-on")),
         false => Empty::new(icons::LuSearchX, "No group matches", "Check the spelling, or reset the search."),
     };
     let mut table = Table::new("Groups")
         .column("Group")
-        .column("Provider")
-        .column("Roles")
+        .column("Identity provider")
+        .column("Role")
         .column("Projects")
-        .column("Members")
-        .actions()
         .empty(empty);
-    for group in &found.groups {
-        let provider = format!("records/provider/{}", segment(&group.provider));
+    for one in &found.groups {
         table.push([
-            link(ctx, group),
-            ctx.anchor(&provider, &group.provider),
-            html! { @if group.roles.is_empty() { span.muted { "None" } } (roles::links(ctx, &group.roles)) },
-            html! { (group.projects.join(", ")) },
-            html! { @if group.id.is_empty() { span.muted { "Known only at login" } } @else { (format::count(group.members)) } },
-            ctx.link_button(&format!("{provider}/edit"), "small", "Edit mapping"),
+            group::link(ctx, &one.provider, &one.name),
+            html! { (one.provider) },
+            html! { @if one.roles.is_empty() { span.muted { "None" } } (roles::links(ctx, &one.roles)) },
+            html! { (one.projects.join(", ")) },
         ]);
     }
-    let mut page = list::frame(ctx);
+    let mut page =
+        Page::new("Groups").description("Open a group to choose its tools, models and budget.").add(add);
     if found.total > 0 || !search.is_empty() {
         page = page
             .add(ctx.filters(Field::input("search", "q", "Search").value(search).placeholder("Group name")));

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Selection, Table, Tone, badge, icon, icons};
+use only1mcp_domain::agent::AgentId;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
@@ -39,7 +40,7 @@ fn describe(key: &m::ApiKeyInfo) -> Markup {
     html! {
         bdi { (visible(&login.client)) }
         span.subtext { "Through " (login.provider) @if login.second_factor { ", with a second factor" } }
-        @if let Some(agent) = &login.agent { span.subtext { "Agent " bdi { (visible(agent)) } } }
+        @if let Some(agent) = login.agent.as_ref().filter(|id| !AgentId::is_self_registered(id)) { span.subtext { "Agent " bdi { (visible(agent)) } } }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use http::Method;
 use maud::{Markup, html};
-use only1mcp_design::{Empty, Field, Selection, Table, format, icon, icons, tabs};
+use only1mcp_design::{Empty, Field, Selection, Table, format, icon, icons};
 use only1mcp_domain::limits::PAGE_LOOKED_AT_MAX;
 use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
@@ -31,16 +31,12 @@ fn order(ctx: &Context) -> &'static ServerOrder {
     if is_large { &NEWEST_FIRST } else { &BY_NAME }
 }
 
-/// Returns the head that people and groups share.
-pub(super) fn frame(ctx: &Context) -> Page {
-    let tab = |(label, path)| Some((label, ctx.link(path, &[])?, ctx.path == path));
+fn frame(ctx: &Context) -> Page {
     Page::new("People")
-        .menu("people")
-        .description("People and service accounts, and the groups that give them roles.")
+        .description("The people and service accounts that can call the gateway.")
         .action(ctx.link_button(super::import::PATH, "", "Import"))
         .action(ctx.link_button("people/-/new", "", "Add service account"))
         .action(ctx.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
-        .add(tabs("People", [("Accounts", "people"), ("Groups", "groups")].into_iter().filter_map(tab)))
 }
 
 async fn search(ctx: &Context) -> Result<pb::ListPrincipalsResponse, ConsoleError> {
@@ -74,7 +70,7 @@ async fn group_name(ctx: &Context) -> Result<Option<String>, ConsoleError> {
         return Ok(None);
     }
     let found = groups::list(ctx, pb::ListGroupsRequest { id: id.to_owned(), ..Default::default() }).await?;
-    Ok(Some(found.groups.first().map_or_else(|| visible(id), groups::name)))
+    Ok(Some(found.groups.first().map_or_else(|| visible(id), |group| visible(&group.name))))
 }
 
 fn filters(ctx: &Context, roles: &[pb::RoleRecord], group: Option<String>) -> Markup {
@@ -126,11 +122,11 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     } else {
         Empty::new(
             icons::LuUsers,
-            "No accounts yet",
+            "No people yet",
             "People appear at their first login or through SCIM. You can also add them here.",
         )
     };
-    let mut table = Table::new("Accounts")
+    let mut table = Table::new("People")
         .column("Name")
         .column("Type")
         .column("Roles")
@@ -148,13 +144,14 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let actions = html! {
         button.button.small name="action" value="enable" { "Enable selected" }
         button.button.small.danger name="action" value="disable" { "Disable selected" }
+        button.button.small.danger name="action" value="offboard" { "Offboard selected" }
         @if ctx.may_request(&Method::POST, "delete/principal") {
             button.button.small.danger formaction=(ctx.url("delete/principal")) { "Delete selected" }
         }
     };
     let list = ctx
         .list(table)
-        .nouns("account", "accounts")
+        .nouns("person", "people")
         .sorted_by_server(Some(order(ctx)))
         .total(found.total)
         .next(&found.next_page_token)

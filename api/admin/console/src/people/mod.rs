@@ -1,10 +1,11 @@
-//! People and service accounts, their groups, and roles. Changes of roles and grants lead to the editor of records,
-//! which shows what they would have changed in past calls.
+//! People and service accounts, their groups, and roles.
 
 mod account;
 mod add;
 mod conditions;
 mod grants;
+mod group;
+mod group_members;
 mod groups;
 mod import;
 mod invite;
@@ -23,6 +24,7 @@ use only1mcp_proto::admin::{principals_methods as rpc, roles_methods};
 
 use crate::route::Route;
 
+pub(crate) use group::link as group_link;
 pub(crate) use permissions::permission_list;
 pub(crate) use person::name;
 pub(crate) use roles::{list as list_roles, role_name};
@@ -44,6 +46,11 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("people/{id}/credential", |ctx| Box::pin(account::submit(ctx)))
             .needs(&rpc::RESET_CREDENTIAL),
         Route::get("groups", |ctx| Box::pin(groups::show(ctx))).needs(&rpc::LIST_GROUPS),
+        Route::get(group::PATH, |ctx| Box::pin(group::show(ctx))).needs(&rpc::LIST_GROUPS),
+        Route::post(group::PATH, |ctx| Box::pin(group::submit(ctx)))
+            .needs(&rpc::LIST_GROUPS)
+            .guard(|ctx, _| crate::tools::may_change_access(ctx)),
+        Route::post(grants::PATH, |ctx| Box::pin(grants::create(ctx))).guard(|ctx, _| ctx.may_write("grant")),
         Route::get("roles", |ctx| Box::pin(roles::show(ctx))).needs(&roles_methods::LIST_ROLES),
         Route::get("roles/{id}", |ctx| Box::pin(role::show(ctx))).needs(&roles_methods::GET_ROLE),
         Route::post("roles/{id}", |ctx| Box::pin(role_form::submit(ctx)))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Tone, badge, callout, copyable, facts, format, icon, icons};
+use only1mcp_design::{Card, SELECTED_FIELD, Tone, badge, callout, copyable, facts, format, icon, icons};
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -169,20 +169,23 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             div.stack { (profile(principal, groups::links(ctx, &groups), attribution)) (related(ctx, id)) (account) }
         }
     };
-    let edit = ctx.link_button(
-        &format!("records/principal/{}/edit", segment(id)),
-        "",
-        html! { (icon(icons::LuPencil)) "Edit" },
-    );
-    let disabled = callout(Tone::Warning, "This account is disabled. All its keys and logins are refused.");
+    let disabled = callout(Tone::Warning, format!("{name} is disabled, and cannot log in or use a key."));
     Page::new(&name)
         .parent("People", ctx.url("people"))
         .description(
             html! { (kind(principal)) @if !principal.email.is_empty() { " · " (visible(&principal.email)) } },
         )
         .badge(status(principal))
-        .action(edit)
+        .action(ctx.advanced("principal", id))
         .action(security::disable_person_button(ctx, id, &self::name(principal), principal.enabled))
+        .action(ctx.post_form(
+            "people/-/status",
+            html! {
+                input type="hidden" name=(SELECTED_FIELD) value=(id);
+                (crate::bulk::return_field(ctx))
+                button.button.danger name="action" value="offboard" { "Offboard" }
+            },
+        ))
         .add(html! { @if !principal.enabled { (disabled) } })
         .add(content)
         .reply()

@@ -1,7 +1,7 @@
 //! One role: its tools, groups, permissions, inheritance, conditions and holders.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Empty, Table, Tone, badge, copyable, facts, format, icon, icons};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, copyable, facts, format, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
@@ -11,7 +11,6 @@ use super::{conditions, groups, permissions, role_groups, role_tools, roles};
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
-use crate::params::segment;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 
@@ -125,17 +124,12 @@ pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
             div.stack { (Card::new("Details").body(details)) (conditions_card(role, &found.ancestors)) }
         }
     };
-    let edit = ctx.link_button(
-        &format!("records/role/{}/edit", segment(id)),
-        "",
-        html! { (icon(icons::LuPencil)) "Edit" },
-    );
     Page::new(&roles::role_name(role))
         .status(rejection.status)
         .parent("Roles", ctx.url("roles"))
         .description(visible(&role.description))
         .badge(html! { @if record.built_in { (badge(Tone::Neutral, "Built-in")) } })
-        .action(html! { @if !record.built_in { (edit) } })
+        .action(html! { @if !record.built_in { (ctx.advanced("role", id)) } })
         .add(content)
         .reply()
 }

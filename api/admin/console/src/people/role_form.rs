@@ -27,7 +27,7 @@ pub(super) struct Checkboxes<'a> {
 }
 
 /// Returns the values that the person checked, and those that they unchecked.
-fn changes(ctx: &Context, name: &str) -> [BTreeSet<String>; 2] {
+pub(super) fn changes(ctx: &Context, name: &str) -> [BTreeSet<String>; 2] {
     let values = |name: &str| ctx.form.all(name).map(str::to_owned).collect::<BTreeSet<_>>();
     let (now, before) = (values(name), values(&format!("had_{name}")));
     [&now - &before, &before - &now]
@@ -69,7 +69,7 @@ async fn new_page(ctx: &Context, rejection: &Rejection) -> Outcome {
     Page::new("Create role")
         .parent("Roles", ctx.url("roles"))
         .status(rejection.status)
-        .description(html! { "For administrative permissions, models and conditions, use the " (ctx.anchor("new/role", "full editor")) "." })
+        .description(html! { "Administrative permissions and conditions are under " (ctx.anchor("records/role", "Advanced")) "." })
         .add(html! { div.narrow { (ctx.post_form(NEW_PATH, content)) } })
         .reply()
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use maud::html;
 use only1mcp_design::{Card, format};
+use only1mcp_domain::model::Role;
 use only1mcp_proto::admin as pb;
 
 use super::role_form::Checkboxes;
@@ -12,7 +13,6 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::rejection::Rejection;
-use crate::sso::GROUP_ROLE_PREFIX;
 use crate::tools::{GroupChoices, group_name};
 
 pub(super) const FIELD: &str = "mapping";
@@ -28,11 +28,11 @@ pub(super) fn parse(value: &str) -> pb::ProviderGroup {
 pub(super) async fn card(ctx: &Context, role: &str, rejection: &Rejection) -> Result<Card, ConsoleError> {
     let (choices, found) = tokio::try_join!(
         Box::pin(GroupChoices::load(ctx)),
-        Box::pin(roles::list(ctx, GROUP_ROLE_PREFIX, WINDOW_ROWS, ""))
+        Box::pin(roles::list(ctx, Role::GROUP_PREFIX, WINDOW_ROWS, ""))
     )?;
     let heirs = found.records.iter().filter_map(|record| record.role.as_ref());
     let heirs = heirs.filter(|heir| {
-        heir.id.starts_with(GROUP_ROLE_PREFIX) && heir.inherits_from.iter().any(|id| id == role)
+        heir.id.starts_with(Role::GROUP_PREFIX) && heir.inherits_from.iter().any(|id| id == role)
     });
     let giving: BTreeSet<&str> = heirs.map(|heir| heir.id.as_str()).chain([role]).collect();
     let groups: BTreeMap<String, &pb::GroupInfo> =

@@ -28,8 +28,8 @@ pub(super) fn show(ctx: &Context) -> Outcome {
             }
         }
     };
-    Page::new("Configuration")
-        .description("Every record of this tenant. A change shows its diff and its effect on past calls before it is saved.")
+    Page::new("Advanced")
+        .description("Every setting of this tenant, as the records that ctl apply takes. A change shows its diff and its effect on past calls before it is saved.")
         .action(ctx.link_button("secrets", "", "Secret references"))
         .add(cards)
         .reply()

@@ -49,7 +49,8 @@ impl RecordKind {
     pub(super) fn plural_noun(self) -> String {
         let noun = self.noun();
         let ending = if noun.ends_with("alias") { "es" } else { "s" };
-        noun.strip_suffix("cy").map_or_else(|| format!("{noun}{ending}"), |stem| format!("{stem}cies"))
+        let stem = noun.strip_suffix('y').filter(|stem| !stem.ends_with('e'));
+        stem.map_or_else(|| format!("{noun}{ending}"), |stem| format!("{stem}ies"))
     }
 
     /// For a heading, as `Deny rules`.
@@ -72,8 +73,7 @@ impl RecordKind {
     /// Starts a page below this kind's list.
     pub(super) fn page(self, ctx: &Context, title: &str) -> Page {
         let mut page = Page::new(title).menu("records");
-        for (text, path) in
-            [("Configuration".to_owned(), "records".to_owned()), (self.plural(), self.list_path())]
+        for (text, path) in [("Advanced".to_owned(), "records".to_owned()), (self.plural(), self.list_path())]
         {
             if let Some(url) = ctx.link(&path, &[]) {
                 page = page.parent(&text, url);

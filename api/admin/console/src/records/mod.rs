@@ -18,7 +18,6 @@ mod pickers;
 mod problems;
 mod references;
 mod rehearsal;
-mod repeated_groups;
 mod replay;
 mod review;
 mod save;

@@ -35,7 +35,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             "Allowed prefixes:" @for prefix in &status.prefixes { " " code { (prefix) } }
         }
     };
-    let mut page = Page::new("Secret references").menu("records").parent("Configuration", ctx.url("records"));
+    let mut page = Page::new("Secret references").parent("Advanced", ctx.url("records"));
     if !status.unreadable_upstreams.is_empty() {
         let names = status.unreadable_upstreams.join(", ");
         page = page.add(callout(

@@ -102,11 +102,6 @@ async fn proceed(
         && ![SAVE, REHEARSE].contains(&operation)
     {
         (custom::of(target.kind.name()).complete)(draft);
-        if let Some(split) =
-            crate::sso::RepeatedGroups::split(draft).filter(|_| target.kind.name() == "provider")
-        {
-            return Box::pin(super::repeated_groups::save(target, state, split)).await;
-        }
     }
     let mut record = record(target, state).map_err(Feedback::problems)?;
     match operation {

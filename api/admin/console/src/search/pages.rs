@@ -6,7 +6,7 @@ use only1mcp_proto::admin as pb;
 
 use super::results::Hit;
 use crate::context::Context;
-use crate::menu::{self, Entry};
+use crate::menu::{self, Entry, Section};
 use crate::params::segment;
 use crate::records::kind_title;
 
@@ -41,25 +41,28 @@ fn describes(text: &str, query: &str) -> bool {
 }
 
 /// Those that match by their label come first.
-fn entries(query: &str) -> Vec<&'static Entry> {
-    let matches =
-        |entry: &&Entry| describes(&format!("{} {} {}", entry.label, entry.path, entry.keywords), query);
+fn entries(query: &str) -> Vec<(&'static Section, &'static Entry)> {
+    let matches = |(_, entry): &(_, &Entry)| {
+        describes(&format!("{} {} {}", entry.label, entry.path, entry.keywords), query)
+    };
     let mut found: Vec<_> = menu::all().filter(matches).collect();
-    found.sort_by_key(|entry| !describes(entry.label, query));
+    found.sort_by_key(|(_, entry)| !describes(entry.label, query));
     found
 }
 
 pub(super) fn pages(ctx: &Context, query: &str) -> Vec<Hit> {
     let entries = entries(query);
-    let page = |entry: &&Entry| Some(Hit::new(ctx.link(entry.path, &[])?, entry.icon, entry.label, ""));
+    let page = |(section, entry): &(&Section, &Entry)| {
+        Some(Hit::new(ctx.link(entry.path, &[])?, section.icon, entry.label, ""))
+    };
     let list = |kind: &pb::list_kinds_response::Kind| {
         let (title, path) = (kind_title(&kind.name), format!("records/{}", segment(&kind.name)));
         if !describes(&format!("{title} {}", kind.name), query)
-            || entries.iter().any(|entry| entry.path == path)
+            || entries.iter().any(|(_, entry)| entry.path == path)
         {
             return None;
         }
-        let note = format!("Configuration, {}", format::quantity(kind.count, "record", "records"));
+        let note = format!("Advanced, {}", format::quantity(kind.count, "record", "records"));
         Some(Hit::new(ctx.link(&path, &[])?, icons::LuFileText, &title, &note))
     };
     entries.iter().filter_map(page).chain(ctx.kinds.iter().filter_map(list)).collect()
@@ -115,14 +118,15 @@ mod tests {
             ("set up OIDC", "sso"),
             ("Okta", "sso"),
             ("Slack", "notify"),
-            ("MCP servers", "add-server"),
+            ("MCP servers", "upstreams"),
+            ("own keys", "keys"),
             ("invite a user", "invite"),
             ("rate-limits", "records/restriction"),
             ("2FA", "records/login_policy"),
             ("create API key", "keys"),
             ("add", "add-server"),
         ] {
-            assert_eq!(entries(query).first().map(|entry| entry.path), Some(path), "{query}");
+            assert_eq!(entries(query).first().map(|(_, entry)| entry.path), Some(path), "{query}");
         }
         assert!(entries("zebra").is_empty() && entries("?").is_empty());
     }

@@ -2,11 +2,11 @@
 
 use maud::{Markup, html};
 use only1mcp_client::PAGE_SIZE;
-use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, format, icon, icons};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, format, icons};
 use only1mcp_domain::model::AlertSource;
-use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::model::{Alert, AlertInstance};
+use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
 
 use crate::context::Context;
@@ -15,6 +15,7 @@ use crate::notify;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
+use crate::task::{self, Task};
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
 
 /// More than a tenant can have.
@@ -54,14 +55,13 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .description(
             "Alerts watch the audit log and notify sinks. Replay one over the past before you enable it.",
         )
-        .action(ctx.link_button("notify", "", "Add destination"))
-        .action(new_button(ctx, &[], "primary", "New alert"))
+        .action(ctx.advanced("alert", ""))
         .add(unheard(ctx, &alerts, &sinks))
         .add(firing)
         .add(Card::new("Alerts").flush(ctx.list(alert_table(ctx, &alerts, &sinks)).nouns("alert", "alerts")));
     // The kind exists from the same feature level as the watches.
     if ctx.kinds.iter().any(|kind| kind.name == "decoy") {
-        let decoys = ctx.link_button("records/decoy", "small", "Manage decoys");
+        let decoys = ctx.advanced("decoy", "");
         page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(ctx)));
     }
     page.add(ctl_command(&["alert", "list", "--tenant", &ctx.tenant])).reply()
@@ -220,16 +220,23 @@ fn replay_button(ctx: &Context, parameter: &str, name: &str) -> Markup {
     html! { @if let Some(url) = url { a.button.small href=(url) aria-label={ "Replay " (name) } { "Replay" } } }
 }
 
-/// A link to the form for an alert with this watch.
+/// A button that creates an alert with this watch and its default settings.
 pub(super) fn create_button(ctx: &Context, watch: AlertSource, class: &str) -> Markup {
-    let id = watch.name().replace('_', "-");
-    new_button(ctx, &[("id", id.as_str()), ("watch", watch.name())], class, "Create alert")
+    ctx.post_form(
+        "alerts",
+        html! { button class={ "button " (class) } name="watch" value=(watch.name()) { "Create alert" } },
+    )
 }
 
-fn new_button(ctx: &Context, fields: &[(&str, &str)], class: &str, label: &str) -> Markup {
-    let mut query = fields.to_vec();
-    query.push(("return", "alerts"));
-    let may_create = ctx.kinds.iter().any(|kind| kind.name == "alert" && kind.may_create);
-    let url = ctx.link("new/alert", &query).filter(|_| may_create);
-    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) (label) } } }
+pub(super) async fn create(ctx: &Context) -> Outcome {
+    let watch = ctx.form.get("watch").to_owned();
+    let id = Box::pin(task::free_id(ctx, "alert", &watch)).await?;
+    let alert = m::Alert { tenant: ctx.tenant.clone(), id, watch, enabled: true, ..Default::default() };
+    let mut task = Task::new(ctx, "Create the alert?");
+    task.create(task::plain(m::plain_record::Kind::Alert(alert)));
+    task.save(&[]).await?.or_page(
+        ctx,
+        "alerts",
+        "The alert was created. Choose under Send alerts whom it notifies.",
+    )
 }

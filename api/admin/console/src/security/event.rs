@@ -14,6 +14,7 @@ use super::sentence::{Narrator, acting_node};
 use super::{chain, disable_person_button, findings, keys, rows};
 use crate::context::Context;
 use crate::error::ConsoleError;
+use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reasons;
@@ -211,9 +212,11 @@ pub(super) async fn actor_card(ctx: &Context, event: &Event) -> Markup {
         @if let Some(key) = &key { (keys::revoke_button(ctx, key)) }
         @if let Some(is_enabled) = is_enabled { (disable_person_button(ctx, principal, &person.name, is_enabled)) }
     };
-    let agent = html! { @if let Some(agent) = event.content.detail("agent") { code { (visible(agent)) } } };
+    let agent = event.content.detail("agent").unwrap_or_default();
+    let names = Names::load(ctx, [agent.to_owned()].into()).await;
+    let agent = html! { @if !agent.is_empty() { bdi title=(agent) { (visible(names.text(agent))) } } };
     let who = [
-        ("Account", account),
+        ("Caller", account),
         ("Agent", agent),
         ("Impersonated by", impersonator),
         ("Credential", credential),

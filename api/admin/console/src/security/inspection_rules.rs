@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_client::PAGE_SIZE;
 use only1mcp_client::inspection::{PLACEHOLDER_RULE, checks_of, decode_rule, places_of};
-use only1mcp_design::{Empty, Table, Tone, badge, icon, icons, tabs};
+use only1mcp_design::{Empty, Table, Tone, badge, icons, tabs};
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::model::{InspectionAction, InspectionRule};
 use only1mcp_proto::admin as pb;
@@ -19,12 +19,7 @@ use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 pub(super) const KIND: &str = "inspection_rule";
 /// Other kinds of records that protect calls, and their labels.
-const RELATED: [(&str, &str); 4] = [
-    ("checker", "External checkers"),
-    ("tool_label", "Tool labels"),
-    ("mask", "Masks"),
-    ("network_rule", "Network rules"),
-];
+const RELATED: [&str; 4] = ["checker", "tool_label", "mask", "network_rule"];
 
 pub(super) fn may_read(ctx: &Context) -> bool {
     ctx.kinds.iter().any(|kind| kind.name == KIND && kind.may_read)
@@ -105,8 +100,7 @@ pub(super) async fn fetch_records(
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let (records, next) = fetch_records(ctx, KIND, WINDOW_ROWS, ctx.query.get(PAGE_PARAM)).await?;
-    let new = ctx.link_button(&format!("new/{KIND}"), "primary", html! { (icon(icons::LuPlus)) "New rule" });
-    let text = "No call is inspected. Apply the recommended rules under “Rule sets”, or create a rule.";
+    let text = "No call is inspected. Apply the recommended rules under “Rule sets”, or write your own under Advanced.";
     let mut table = Table::new("Inspection rules")
         .column("Rule")
         .column("Action")
@@ -117,12 +111,12 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .actions()
         .empty(Empty::new(icons::LuShieldCheck, "No inspection rules", text));
     decode(records)?.iter().for_each(|rule| table.push(cells(ctx, rule)));
-    let related = html! { div.actions { @for (kind, label) in RELATED {
-        @if kind != "network_rule" || ctx.tenant == "system" { (ctx.link_button(&format!("records/{kind}"), "small", label)) }
+    let related = html! { div.actions { @for kind in RELATED {
+        @if kind != "network_rule" || ctx.tenant == "system" { (ctx.advanced(kind, "")) }
     } } };
     page(ctx)
-        .action(ctx.link_button(super::rule_sets::PATH, "", "Rule sets"))
-        .action(new)
+        .action(ctx.advanced(KIND, ""))
+        .action(ctx.link_button(super::rule_sets::PATH, "primary", "Rule sets"))
         .add(panel(ctx.list(table).nouns("rule", "rules").next(&next)))
         .add(related)
         .add(ctl_command(&["inspection", "list", "--tenant", &ctx.tenant]))

@@ -83,12 +83,12 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     });
     let page = Page::new("API keys")
         .description("Every key and login of this tenant. A revocation is enforced on all nodes before it is confirmed.")
-        .action(ctx.link_button("runs", "", "Runs"))
         .action(html! {
             @if let Some(url) = ctx.link("keys/new", &[("principal", ctx.query.get("principal"))]) {
                 a.button.primary href=(url) { (icon(icons::LuPlus)) "Create key" }
             }
         })
+        .add(Box::pin(super::own_keys::card(ctx)).await?)
         .add(filters);
     let person = match Person::of_query(ctx).await {
         Ok(person) => person,

@@ -18,6 +18,7 @@ mod inspection_rules;
 mod inspection_trial;
 mod keys;
 mod live;
+pub(crate) mod own_keys;
 pub(crate) mod period;
 mod person;
 mod recording;
@@ -70,6 +71,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("audit/chain/keys", |ctx| Box::pin(chain::keys(ctx))).needs(&GET_SIGNERS),
         // Alerts are read with the permission of sinks, and their instances with that of a replay.
         Route::get("alerts", |ctx| Box::pin(alerts::show(ctx))).needs(&LIST_SINKS).needs(&REPLAY_ALERT),
+        Route::post("alerts", |ctx| Box::pin(alerts::create(ctx))).guard(|ctx, _| ctx.may_write("alert")),
         Route::get("alerts/replay", |ctx| Box::pin(alert_replay::show(ctx))).needs(&REPLAY_ALERT),
         Route::get("access", |ctx| Box::pin(explorer::show(ctx))).needs(&WHO_CAN),
         Route::get("protection", |ctx| Box::pin(inspection_rules::show(ctx)))
@@ -92,6 +94,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("protection/try", |ctx| Box::pin(inspection_trial::show(ctx)))
             .guard(|ctx, _| inspection_rules::may_read(ctx)),
         Route::get("keys", |ctx| Box::pin(keys::show(ctx))).needs(&LIST_KEYS),
+        Route::post(own_keys::PATH, |ctx| Box::pin(own_keys::submit(ctx)))
+            .guard(|ctx, _| ctx.may_write("login_policy")),
         Route::get("runs", |ctx| Box::pin(runs::show(ctx))).needs(&LIST_KEYS),
         Route::post("runs/{id}/stop", |ctx| Box::pin(runs::stop(ctx))).needs(&REVOKE_KEY),
         Route::get("keys/new", |ctx| Box::pin(keys::choose_owner(ctx))).needs(&CREATE_KEY),

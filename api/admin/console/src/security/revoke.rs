@@ -74,22 +74,19 @@ pub(crate) fn disable_person_button(
     let (verb, label, class, effect) = match is_enabled {
         true => (
             "disable",
-            "Disable account",
+            "Disable",
             "small danger",
-            "is refused on every node, with every key and login. Roles are kept, and you can enable the account again.",
+            "is refused on every node, with every key and login. Roles and keys are kept, so this can be undone.",
         ),
-        false => (
-            "enable",
-            "Enable account",
-            "small",
-            "regains all roles, and keys that are still valid work again.",
-        ),
+        false => {
+            ("enable", "Enable", "small", "regains all roles, and keys that are still valid work again.")
+        }
     };
     let name = visible(if name.is_empty() { principal_id } else { name });
     let content = html! {
         p { strong { bdi { (name) } } " " @if name != principal_id { code { (principal_id) } " " } (effect) }
         @if is_enabled && ctx.caller.tenant == ctx.tenant && ctx.caller.principal == principal_id {
-            (callout(Tone::Warning, "This is your own account. Another administrator would have to enable it."))
+            (callout(Tone::Warning, "This is you. Only another administrator could enable you again."))
         }
         (return_field(ctx))
         (ctl_command(&["principal", verb, principal_id, "--tenant", &ctx.tenant, "--wait"]))
@@ -133,7 +130,7 @@ pub(super) async fn set_enabled(ctx: &Context, is_enabled: bool) -> Outcome {
 /// INVARIANT: P4
 pub(super) fn report(ctx: &Context, wait: Wait, change: &str) -> Outcome {
     if wait == Wait::Everywhere {
-        let notice = format!("{change}. Every node has applied the change or has stopped admitting calls.");
+        let notice = format!("{change}. It is in effect on all nodes.");
         return Reply::redirect(return_url(ctx), notice);
     }
     let warning = html! {

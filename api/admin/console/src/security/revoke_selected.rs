@@ -1,4 +1,4 @@
-//! Revokes the selected keys, and disables or enables the selected accounts. One refusal does not stop the others.
+//! Revokes the selected keys, and offboards, disables or enables the selected people. One refusal does not stop the others.
 
 use futures_util::future::{BoxFuture, join_all};
 use maud::{Markup, html};
@@ -24,14 +24,22 @@ const REVOKE: BulkAction<'static> = BulkAction {
 const DISABLE: BulkAction<'static> = BulkAction {
     verb: "Disable",
     participle: "disabled",
-    nouns: ("account", "accounts"),
+    nouns: ("person", "people"),
     effect: "They are refused on every node, with every key and login. Their roles are kept.",
+    is_destructive: true,
+};
+const OFFBOARD: BulkAction<'static> = BulkAction {
+    verb: "Offboard",
+    participle: "offboarded",
+    nouns: ("person", "people"),
+    effect: "Their logins, keys and runs end on every node. They cannot log in again, even if their account at the \
+             identity provider stays active. The audit trail and cost reports keep finding them by name.",
     is_destructive: true,
 };
 const ENABLE: BulkAction<'static> = BulkAction {
     verb: "Enable",
     participle: "enabled",
-    nouns: ("account", "accounts"),
+    nouns: ("person", "people"),
     effect: "They regain all roles, and keys that are still valid work again.",
     is_destructive: false,
 };
@@ -131,9 +139,10 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
     let (action, is_enabled) = match ctx.form.get("action") {
         "enable" => (ENABLE, true),
         "disable" => (DISABLE, false),
+        "offboard" => (OFFBOARD, false),
         _ => {
             return Err(ConsoleError::Invalid(
-                "Choose whether to enable or disable the accounts.".to_owned(),
+                "Choose whether to enable, disable or offboard them.".to_owned(),
             ));
         }
     };
@@ -154,7 +163,8 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
             continue;
         };
         let name = people::name(&principal);
-        if principal.enabled == is_enabled {
+        let offboards = action.verb == OFFBOARD.verb;
+        if principal.enabled == is_enabled && !offboards {
             items.push(Item {
                 id,
                 name,
@@ -168,7 +178,10 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
         let options = Some(pb::WriteOptions { wait: true, if_revision: Some(revision), ..options });
         let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
         let send = Box::pin(async move {
-            Progress::after_write(ctx.admin.call(request).await.map(|response| response.result))
+            Progress::after_write(match offboards {
+                true => Box::pin(ctx.admin.offboard(&ctx.tenant, id)).await.map(|done| done.result),
+                false => ctx.admin.call(request).await.map(|response| response.result),
+            })
         });
         writes.push(PendingWrite { position: items.len(), is_own: is_caller(ctx, id), send });
         items.push(Item { id, name, progress: Progress::Ready });
@@ -185,9 +198,7 @@ pub(super) async fn accounts(ctx: &Context) -> Outcome {
         }
     };
     if writes.iter().any(|write| write.is_own) {
-        warnings.push(
-            "Your own account is among them. Another administrator would have to enable it.".to_owned(),
-        );
+        warnings.push("You are among them. Only another administrator could enable you again.".to_owned());
     }
     action.confirmation(
         ctx,

@@ -1,26 +1,31 @@
-//! One identity provider: the result of a test login, the roles of its groups, and its URLs.
+//! One identity provider: the result of a test login, its groups, and its URLs.
+
+use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, Tone, badge, callout, facts};
+use only1mcp_design::{Card, Table, Tone, badge, callout, facts};
 use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
-use super::group_roles::Roles;
 use super::providers::{load, path, title, type_name};
-use super::{addresses, mapping, test_login};
+use super::{addresses, test_login};
 use crate::context::Context;
 use crate::page::Page;
-use crate::params::segment;
-use crate::rejection::Rejection;
+use crate::people::group_link;
 use crate::reply::Outcome;
 
 pub(super) fn status(provider: &m::Provider) -> Markup {
     if provider.enabled { badge(Tone::Success, "Enabled") } else { badge(Tone::Neutral, "Disabled") }
 }
 
-pub(super) fn edit_button(ctx: &Context, id: &str, class: &str) -> Markup {
-    let url = ctx.link(&format!("records/provider/{}/edit", segment(id)), &[("return", &path(id))]);
-    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { "Edit settings" } } }
+/// Only the types that can be added here have a form of their own.
+pub(super) fn edit_button(ctx: &Context, provider: &m::Provider, class: &str) -> Markup {
+    match provider.r#type.as_str() {
+        "" | "oidc" | "saml" => {
+            ctx.link_button(&format!("{}/settings", path(&provider.id)), class, "Edit settings")
+        }
+        _ => ctx.advanced("provider", &provider.id),
+    }
 }
 
 pub(super) fn settings(ctx: &Context, provider: &m::Provider) -> Card {
@@ -33,25 +38,35 @@ pub(super) fn settings(ctx: &Context, provider: &m::Provider) -> Card {
         ("Email domains", html! { (provider.mail_domains.join(", ")) }),
     ]);
     Card::new("Settings")
-        .action(ctx.link_button(
-            &format!("records/provider/{}", segment(&provider.id)),
-            "small",
-            "Full record",
-        ))
+        .action(ctx.advanced("provider", &provider.id))
         .body(html! { (known) (addresses::urls(ctx, provider)) })
 }
 
-pub(super) async fn show(ctx: &Context) -> Outcome {
-    Box::pin(page(ctx, &Rejection::default())).await
+/// `reported` are the groups of a test login.
+fn groups(ctx: &Context, provider: &m::Provider, reported: &[String]) -> Card {
+    let mut seen = BTreeSet::new();
+    let names = reported.iter().chain(provider.roles.keys()).map(String::as_str).chain(["*"]);
+    let mut table = Table::new("Groups").column("Group").column("Access");
+    for name in names.filter(|name| seen.insert(*name)) {
+        let status = if provider.roles.contains_key(name) {
+            badge(Tone::Success, "Has access")
+        } else {
+            html! { span.muted { "None yet" } }
+        };
+        table.push([group_link(ctx, &provider.id, name), status]);
+    }
+    Card::new("Groups")
+        .note("Open a group to choose its tools, models and budget. A test login lists the groups of one person.")
+        .action(ctx.link_button("groups", "small", "Add a group"))
+        .flush(ctx.list(table).nouns("group", "groups"))
 }
 
-pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
+pub(super) async fn show(ctx: &Context) -> Outcome {
     let (provider, _) = load(ctx).await?;
-    let roles = Roles::load(ctx).await?;
     let report = test_login::report(ctx, &provider);
     let result = match &report {
-        Some(report) => Box::pin(test_login::result(ctx, &provider, &roles, report)).await?,
-        None if test_login::encrypted_report(ctx).is_empty() => Markup::default(),
+        Some(report) => test_login::result(ctx, &provider, report),
+        None if ctx.query.get(test_login::REPORT_PARAM).is_empty() => Markup::default(),
         None => callout(
             Tone::Warning,
             "This test has expired, or was started in another session. Test the login again.",
@@ -60,17 +75,15 @@ pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let reported = report.map(|report| report.groups).unwrap_or_default();
     let content = html! {
         div.with-aside {
-            div.stack { (result) (mapping::card(ctx, &provider, &roles, &reported, rejection)) }
+            div.stack { (result) (groups(ctx, &provider, &reported)) }
             (settings(ctx, &provider))
         }
     };
     Page::new(&title(&provider))
-        .status(rejection.status)
         .parent("Single sign-on", ctx.url("sso"))
         .badge(status(&provider))
-        .action(edit_button(ctx, &provider.id, ""))
+        .action(edit_button(ctx, &provider, ""))
         .action(test_login::button(ctx, &provider, ""))
-        .add(&rejection.callout)
         .add(content)
         .reply()
 }

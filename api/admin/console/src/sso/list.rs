@@ -40,7 +40,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
                 }
             }
         }
-        p.muted { "For LDAP, plain OAuth 2 or access tokens, use the " (ctx.anchor("new/provider", "full editor")) "." }
+        p.muted { "LDAP, plain OAuth 2 and access tokens are set up under " (ctx.anchor("records/provider", "Advanced")) "." }
     };
     Page::new("Single sign-on")
         .description("People log in with their company account, and their groups give them roles.")

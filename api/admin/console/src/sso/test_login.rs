@@ -1,7 +1,5 @@
 //! Checks a provider's settings, sends the administrator through a test login, and shows its report.
 
-use std::collections::BTreeSet;
-
 use maud::{Markup, html};
 use only1mcp_design::{Card, Tone, callout, facts, format};
 use only1mcp_login::{TestReport, Tester};
@@ -10,11 +8,8 @@ use only1mcp_proto::model as m;
 use only1mcp_text::visible;
 
 use super::detail;
-use super::group_roles::{EVERYONE, Roles};
 use super::providers::{is_single_sign_on, load, path, product, title};
 use crate::context::Context;
-use crate::error::ConsoleError;
-use crate::list::WINDOW_ROWS;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
@@ -58,7 +53,7 @@ pub(super) async fn begin(ctx: &Context) -> Outcome {
             }))
             (task::warnings(&checked.warnings))
             div.actions {
-                (detail::edit_button(ctx, &provider.id, "primary"))
+                (detail::edit_button(ctx, &provider, "primary"))
                 a.button href=(ctx.url(&ctx.path)) { "Test again" }
                 @if let Some(url) = &url { a.button href=(url) { "Try the login anyway" } }
             }
@@ -71,48 +66,12 @@ pub(super) async fn begin(ctx: &Context) -> Outcome {
         .reply()
 }
 
-pub(super) fn encrypted_report(ctx: &Context) -> &str {
-    Some(ctx.form.get(REPORT_PARAM)).filter(|text| !text.is_empty()).unwrap_or(ctx.query.get(REPORT_PARAM))
-}
-
 pub(super) fn report(ctx: &Context, provider: &m::Provider) -> Option<TestReport> {
     let tester = Tester { tenant: &ctx.tenant, provider: &provider.id, session: &session(ctx) };
-    ctx.logins.test_report(tester, encrypted_report(ctx))
+    ctx.logins.test_report(tester, ctx.query.get(REPORT_PARAM))
 }
 
-/// Returns the roles that a person holds apart from logins at this provider.
-async fn other_roles(
-    ctx: &Context,
-    provider: &str,
-    principal: &str,
-) -> Result<BTreeSet<String>, ConsoleError> {
-    let request = pb::ListGrantsRequest {
-        tenant: ctx.tenant.clone(),
-        principal: principal.to_owned(),
-        page_size: WINDOW_ROWS,
-        ..Default::default()
-    };
-    let records = ctx.admin.call_once(request).await?.records;
-    let grants = records.into_iter().filter_map(|record| record.grant).filter(|grant| {
-        let time = grant.starts_at_ms.unwrap_or(0)..grant.expires_at_ms.unwrap_or(u64::MAX);
-        time.contains(&ctx.now_ms) && grant.created_by != format!("provider {provider}")
-    });
-    Ok(grants.map(|grant| grant.role).collect())
-}
-
-/// The roles follow the current mapping, so the effect of a change shows without another test.
-pub(super) async fn result(
-    ctx: &Context,
-    provider: &m::Provider,
-    roles: &Roles,
-    report: &TestReport,
-) -> Result<Markup, ConsoleError> {
-    let held = match &report.principal {
-        Some(principal) => other_roles(ctx, &provider.id, principal).await?,
-        None => BTreeSet::new(),
-    };
-    let groups = report.groups.iter().map(String::as_str).chain([EVERYONE]);
-    let given: BTreeSet<String> = groups.flat_map(|group| roles.given_by(provider, group)).collect();
+pub(super) fn result(ctx: &Context, provider: &m::Provider, report: &TestReport) -> Markup {
     let is_admitted = report.problem.is_empty();
     let found = facts([
         (
@@ -132,19 +91,14 @@ pub(super) async fn result(
             html! {
                 @for (position, group) in report.groups.iter().enumerate() { @if position > 0 { ", " } bdi { (visible(group)) } }
                 @if report.groups_omitted > 0 {
-                    span.subtext { (format::count(report.groups_omitted)) " more are too many to show. Their roles may be missing below." }
+                    span.subtext { (format::count(report.groups_omitted)) " more are too many to show." }
                 } @else if report.groups.is_empty() {
                     "None" @if provider.r#type != "ldap" { span.subtext { (product(provider).groups) } }
                 }
             },
         ),
         (
-            "Roles",
-            html! { @if given.is_empty() { "None from these groups" span.subtext { "Choose them below." } } @else { (roles.links(ctx, &given)) } },
-        ),
-        ("Other roles", roles.links(ctx, &held)),
-        (
-            "Account",
+            "In the gateway",
             html! {
                 @if let Some(id) = &report.principal { (ctx.anchor(&format!("people/{}", segment(id)), "Exists already")) }
                 @else if is_admitted { "Created at their first real login" }
@@ -152,10 +106,10 @@ pub(super) async fn result(
         ),
     ]);
     let card = Card::new(if is_admitted { "Test login succeeded" } else { "Test login failed" })
-        .note("A test logs nobody in, and creates no account or grant.")
+        .note("A test logs nobody in, and stores nothing.")
         .body(html! {
             @if !is_admitted { (callout(Tone::Danger, as_sentence(&visible(&report.problem)))) }
             @if !report.subject.is_empty() { (found) }
         });
-    Ok(html! { (card) })
+    html! { (card) }
 }

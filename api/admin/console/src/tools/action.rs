@@ -12,10 +12,6 @@ pub(super) enum Action {
     SetPrice,
 }
 
-pub(super) fn may_write(ctx: &Context, kind: &str) -> bool {
-    ctx.kinds.iter().any(|one| one.name == kind && one.may_read && one.may_create)
-}
-
 impl Action {
     pub(super) const ALL: [Self; 5] =
         [Self::GiveAccess, Self::RemoveAccess, Self::RequireApproval, Self::DropApproval, Self::SetPrice];
@@ -36,9 +32,9 @@ impl Action {
 
     pub(super) fn is_allowed(self, ctx: &Context) -> bool {
         match self {
-            Self::GiveAccess | Self::RemoveAccess => may_write(ctx, "role"),
-            Self::RequireApproval | Self::DropApproval => may_write(ctx, "restriction"),
-            Self::SetPrice => may_write(ctx, "price"),
+            Self::GiveAccess | Self::RemoveAccess => ctx.may_write("role"),
+            Self::RequireApproval | Self::DropApproval => ctx.may_write("restriction"),
+            Self::SetPrice => ctx.may_write("price"),
         }
     }
 
@@ -54,19 +50,19 @@ impl Action {
 
     pub(super) fn effect(self) -> &'static str {
         match self {
-            Self::GiveAccess => {
-                "Lets a group, a role or a person call these tools. Nobody else gains access."
-            }
+            Self::GiveAccess => "Lets a group, a role or a person call them. Nobody else gains access.",
             Self::RemoveAccess => {
-                "Takes these tools from a group, a role or a person. Members keep what their other groups and roles allow."
+                "Takes them from a group, a role or a person. Members keep what their other groups and roles allow."
             }
-            Self::RequireApproval => "Each call waits until an approver allows it.",
-            Self::DropApproval => "Everyone who has access can call these tools without asking.",
+            Self::RequireApproval => {
+                "Each call waits until an approver allows it. If approval is already required, this changes the approvers."
+            }
+            Self::DropApproval => "Everyone who has access can call them without asking.",
             Self::SetPrice => "The price applies from now on. Earlier calls keep theirs.",
         }
     }
 
-    /// The number of tools follows it.
+    /// What was changed follows it.
     pub(super) fn result(self) -> &'static str {
         match self {
             Self::GiveAccess => "Access was given to",

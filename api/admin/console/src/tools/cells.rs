@@ -6,10 +6,10 @@ use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::grantee::Kind;
 
-use super::group_name;
 use crate::context::Context;
 use crate::names::Names;
 use crate::params::segment;
+use crate::people::group_link;
 use crate::text::capitalized;
 use crate::upstreams::{self, annotation_badges};
 
@@ -25,9 +25,10 @@ pub(super) const STATUSES: [(&str, &str, Tone); 7] = [
 /// The others are folded.
 const CALLERS_SHOWN: usize = 4;
 
-pub(super) fn tool(tool: &pb::ListedTool) -> Markup {
+pub(super) fn name(row: &pb::ToolSettings, tool: &pb::ListedTool) -> Markup {
     html! {
         strong { bdi { (visible(&tool.name)) } } " " (annotation_badges(tool))
+        @if row.model.is_some() { (badge(Tone::Info, "Model")) }
         bdi.subtext.clamp title=(tool.description) { (tool.description) }
     }
 }
@@ -54,7 +55,9 @@ pub(super) fn status(ctx: &Context, row: &pb::ToolSettings, tool: &pb::ListedToo
 fn caller(ctx: &Context, caller: &pb::ToolCaller, names: &Names) -> Markup {
     let role = |text: &str| ctx.anchor(&format!("roles/{}", segment(&caller.role)), html! { bdi { (text) } });
     let (noun, symbol, name) = match caller.grantee.as_ref().and_then(|grantee| grantee.kind.as_ref()) {
-        Some(Kind::Group(group)) => ("Group", icons::LuUsersRound, role(&group_name(&group.name))),
+        Some(Kind::Group(group)) => {
+            ("Group", icons::LuUsersRound, group_link(ctx, &group.provider, &group.name))
+        }
         Some(Kind::Principal(id)) => ("Person", icons::LuUserRound, names.link(ctx, id)),
         _ => (
             "Role",

@@ -45,17 +45,19 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 pub(super) async fn submit(ctx: &Context) -> Outcome {
     let action = Action::at(&ctx.path)?;
     let tools: Vec<String> = bulk::selected(ctx)?.into_iter().map(str::to_owned).collect();
-    let (mut plan, count) = (Plan::default(), tools.len());
-    let step = match entered(ctx, action) {
-        Ok(change) => {
-            plan.add(ctx, tools, change).await?;
+    let mut plan = Plan::default();
+    let step = match entered(ctx, action, &tools).await? {
+        Ok(changes) => {
+            for (names, change) in changes {
+                plan.add(ctx, names, change).await?;
+            }
             plan.save(ctx, &format!("{}?", action.label())).await?
         }
         Err(rejection) => Step::Rejected(rejection),
     };
     match step {
         Step::Saved(saved) => {
-            let result = format!("{} {}.", action.result(), plan.affected(count));
+            let result = format!("{} {}.", action.result(), plan.affected(&tools));
             saved.redirect(return_url(ctx, &ctx.form), plan.notice(&result))
         }
         Step::Confirm(page) => page.reply(),
@@ -63,16 +65,20 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
     }
 }
 
-fn entered(ctx: &Context, action: Action) -> Result<Change, Rejection> {
-    Ok(match action {
-        Action::GiveAccess => Change::GiveAccess(grantee::entered(ctx)?),
-        Action::RemoveAccess => Change::RemoveAccess(grantee::entered(ctx)?),
-        Action::RequireApproval => Change::RequireApproval(ctx.form.get("approvers").to_owned()),
-        Action::DropApproval => Change::DropApproval(true),
-        Action::SetPrice => Change::SetPrice(
-            prices::parse(ctx.form.get("amount")).map_err(|problem| Rejection::at("amount", problem))?,
-        ),
-    })
+/// Returns the changes, each with its tools or models.
+async fn entered(
+    ctx: &Context,
+    action: Action,
+    tools: &[String],
+) -> Result<Result<Vec<(Vec<String>, Change)>, Rejection>, ConsoleError> {
+    let change = match action {
+        Action::GiveAccess => grantee::entered(ctx).map(Change::GiveAccess),
+        Action::RemoveAccess => grantee::entered(ctx).map(Change::RemoveAccess),
+        Action::RequireApproval => Ok(Change::RequireApproval(ctx.form.get("approvers").to_owned())),
+        Action::DropApproval => Ok(Change::DropApproval(true)),
+        Action::SetPrice => return Ok(prices::entered(ctx, tools, &prices::models_among(ctx, tools).await?)),
+    };
+    Ok(change.map(|change| vec![(tools.to_vec(), change)]))
 }
 
 pub(super) fn return_url(ctx: &Context, input: &Params) -> String {
@@ -80,52 +86,48 @@ pub(super) fn return_url(ctx: &Context, input: &Params) -> String {
     target.and_then(|target| ctx.return_url(target)).unwrap_or_else(|| ctx.url("tools"))
 }
 
-async fn fields(ctx: &Context, action: Action, rejection: &Rejection) -> Result<Markup, ConsoleError> {
-    let (name, field) = match action {
-        Action::GiveAccess | Action::RemoveAccess => {
-            return Box::pin(grantee::fields(ctx, rejection)).await;
-        }
-        Action::DropApproval => return Ok(Markup::default()),
+async fn fields(
+    ctx: &Context,
+    action: Action,
+    tools: &[String],
+    rejection: &Rejection,
+) -> Result<Markup, ConsoleError> {
+    match action {
+        Action::GiveAccess | Action::RemoveAccess => Box::pin(grantee::fields(ctx, rejection)).await,
+        Action::DropApproval => Ok(Markup::default()),
         Action::RequireApproval => {
             let mut roles = Box::pin(grantee::roles(ctx)).await?;
             roles.insert(0, (String::new(), "Administrators and others who assign roles".to_owned()));
-            (
-                "approvers",
-                Field::select("approvers", "Approvers", roles)
-                    .hint("Any one of them decides. Nobody can approve their own call."),
-            )
+            let field = Field::select("approvers", "Approvers", roles)
+                .hint("Any one of them decides. Nobody can approve their own call.");
+            Ok(html! { (field.value(ctx.form.get("approvers")).error(rejection.error("approvers"))) })
         }
-        Action::SetPrice => (
-            "amount",
-            Field::text("amount", "Price per call")
-                .placeholder("$0.05")
-                .hint(prices::HINT)
-                .required()
-                .focus(true),
-        ),
-    };
-    Ok(html! { (field.value(ctx.form.get(name)).error(rejection.error(name))) })
+        Action::SetPrice => {
+            Ok(prices::fields(ctx, tools, &prices::models_among(ctx, tools).await?, rejection))
+        }
+    }
 }
 
 /// `input` holds the selection.
 async fn form(ctx: &Context, action: Action, input: &Params, rejection: &Rejection) -> Outcome {
-    let tools: Vec<&str> = input.all(SELECTED_FIELD).collect();
+    let tools: Vec<String> = input.all(SELECTED_FIELD).map(str::to_owned).collect();
     if tools.is_empty() {
-        let empty = Empty::new(icons::LuWrench, "No tool is selected", "Select tools in the table first.");
+        let empty =
+            Empty::new(icons::LuWrench, "Nothing is selected", "Select tools or models in the table first.");
         return frame(ctx, action)
             .add(panel(empty.action(ctx.link_button("tools", "", "Open the table"))))
             .reply();
     }
-    let fields = fields(ctx, action, rejection).await?;
+    let fields = fields(ctx, action, &tools, rejection).await?;
     let list =
-        |tools: &[&str]| html! { ul.tool-names { @for tool in tools { li { code { (visible(tool)) } } } } };
+        |tools: &[String]| html! { ul.tool-names { @for tool in tools { li { code { (visible(tool)) } } } } };
     let (first, rest) = tools.split_at(tools.len().min(NAMES_SHOWN));
     let names = html! {
         (list(first))
         @if !rest.is_empty() { details { summary { (format::count(rest.len())) " more" } (list(rest)) } }
         @for tool in &tools { input type="hidden" name=(SELECTED_FIELD) value=(tool); }
     };
-    let card = Card::new(&format::quantity(tools.len() as u64, "tool", "tools")).body(names);
+    let card = Card::new(&format!("{} selected", format::count(tools.len()))).body(names);
     let content = html! {
         (rejection.callout)
         (if fields.0.is_empty() { card } else { card.body(fields) })
@@ -138,7 +140,7 @@ async fn form(ctx: &Context, action: Action, input: &Params, rejection: &Rejecti
 }
 
 pub(super) fn frame(ctx: &Context, action: Action) -> Page {
-    Page::new(action.label()).parent("Tools", ctx.url("tools")).description(action.effect())
+    Page::new(action.label()).parent("Tools and models", ctx.url("tools")).description(action.effect())
 }
 
 pub(super) fn buttons(ctx: &Context, action: Action, input: &Params) -> Markup {

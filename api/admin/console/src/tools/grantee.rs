@@ -9,7 +9,6 @@ use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
 use pb::grantee::Kind;
 
-use super::action::may_write;
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
@@ -48,7 +47,7 @@ impl GroupChoices {
                     .push((one.id.clone(), visible(if one.title.is_empty() { &one.id } else { &one.title })));
             }
         }
-        Ok(Self { groups, providers, may_map: may_write(ctx, "provider") })
+        Ok(Self { groups, providers, may_map: ctx.may_write("provider") })
     }
 
     pub(crate) fn fields(&self, ctx: &Context, label: &str, rejection: &Rejection) -> Markup {
@@ -79,7 +78,7 @@ impl GroupChoices {
 }
 
 /// Returns the ids and names of the roles, by name.
-pub(super) async fn roles(ctx: &Context) -> Result<Vec<(String, String)>, ConsoleError> {
+pub(crate) async fn roles(ctx: &Context) -> Result<Vec<(String, String)>, ConsoleError> {
     let records = crate::people::list_roles(ctx, "", WINDOW_ROWS, "").await?.records;
     let mut roles: Vec<_> = records
         .iter()

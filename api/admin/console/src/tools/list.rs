@@ -1,4 +1,4 @@
-//! The table of tools, on its own page and on that of an upstream.
+//! The table of tools and models, on its own page and on that of an upstream.
 
 use futures_util::future::BoxFuture;
 use maud::{Markup, html};
@@ -20,15 +20,15 @@ use crate::widgets::{PAGE_PARAM, panel};
 
 const ORDER: ServerOrder = ServerOrder {
     columns: &[
-        ("Tool", "name"),
+        ("Name", "name"),
         ("Status", "status"),
         ("Who can call", "callers"),
         ("Approval", "approval"),
-        ("Price per call", "price"),
+        ("Price", "price"),
     ],
     default: "name",
 };
-const FILTERS: [&str; 6] = ["q", "upstream", "status", "role", "approval", "priced"];
+const FILTERS: [&str; 7] = ["kind", "q", "upstream", "status", "role", "approval", "priced"];
 const UNAVAILABLE_SHOWN: usize = 5;
 
 /// Leaves time for the evaluation after the gateway has waited for an upstream that hangs.
@@ -42,15 +42,17 @@ pub(crate) fn survey(
     ctx: &Context,
     request: pb::SurveyToolsRequest,
 ) -> BoxFuture<'_, Result<pb::SurveyToolsResponse, ConsoleError>> {
-    let request = pb::SurveyToolsRequest { tenant: ctx.tenant.clone(), ..request };
+    let kind = if request.kind.is_empty() { "all".to_owned() } else { request.kind };
+    let request = pb::SurveyToolsRequest { tenant: ctx.tenant.clone(), kind, ..request };
     Box::pin(async move { Ok(ctx.admin.call(patient(request)).await?) })
 }
 
 /// Returns the request for the rows that the URL asks for.
 pub(crate) fn table_request(ctx: &Context) -> pb::SurveyToolsRequest {
-    let [query, upstream, status, role, approval, priced] =
+    let [kind, query, upstream, status, role, approval, priced] =
         FILTERS.map(|name| ctx.query.get(name).to_owned());
     pb::SurveyToolsRequest {
+        kind,
         query,
         upstream,
         status,
@@ -69,20 +71,23 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let is_filtered = FILTERS.iter().any(|name| !ctx.query.get(name).is_empty());
     let empty = match (is_filtered, found.upstreams.is_empty()) {
         (true, _) => {
-            Empty::new(icons::LuSearchX, "No tool matches", "Check the spelling, or reset the filters.")
+            Empty::new(icons::LuSearchX, "Nothing matches", "Check the spelling, or reset the filters.")
         }
-        (false, true) => {
-            Empty::new(icons::LuWrench, "No tools yet", "Add a server, and its tools appear here.")
-        }
+        (false, true) => Empty::new(
+            icons::LuWrench,
+            "No tools or models yet",
+            "Add an upstream or a model provider first.",
+        ),
         (false, false) => {
             Empty::new(icons::LuWrench, "No tools", "No upstream lists a tool that your roles let you see.")
         }
     };
     let roles = if found.shows_access { Box::pin(grantee::roles(ctx)).await? } else { Vec::new() };
     let table = Box::pin(table(ctx, &found, empty)).await;
-    Page::new("Tools")
-        .description("Who can call each tool, whether calls need approval, and what they cost.")
-        .action(ctx.link_button("add-server", "", html! { (icon(icons::LuPlus)) "Add server" }))
+    Page::new("Tools and models")
+        .description("Who can call each tool and model, whether calls need approval, and what they cost.")
+        .action(ctx.link_button("add-server", "", html! { (icon(icons::LuPlus)) "Add upstream" }))
+        .action(ctx.link_button("models/-/new", "", html! { (icon(icons::LuPlus)) "Add model provider" }))
         .add(unavailable(ctx, &found))
         .add(html! { @if is_filtered || found.total > 0 { div.tool-filters { (filters(ctx, &found, roles)) } } })
         .add(panel(table))
@@ -100,6 +105,7 @@ fn filters(ctx: &Context, found: &pb::SurveyToolsResponse, roles: Vec<(String, S
     let servers: Vec<_> = found.upstreams.iter().map(|id| (id.as_str(), label(id))).collect();
     ctx.filters(html! {
         (Field::input("search", "q", "Search").value(ctx.query.get("q")).placeholder("Name or description"))
+        (choice("kind", "Type", vec![("tool", "Tools"), ("model", "Models")]))
         (choice("upstream", "Upstream", servers.iter().map(|(id, label)| (*id, label.as_str())).collect()))
         (choice("status", "Status", cells::STATUSES.iter().map(|(code, label, _)| (*code, *label)).collect()))
         @if found.shows_access {
@@ -140,21 +146,21 @@ pub(crate) async fn table(ctx: &Context, found: &pb::SurveyToolsResponse, empty:
 }
 
 fn render(ctx: &Context, found: &pb::SurveyToolsResponse, names: &Names, empty: Empty) -> Markup {
-    let mut table = Table::new("Tools").column("Tool").column("Status").empty(empty);
+    let mut table = Table::new("Tools and models").column("Name").column("Status").empty(empty);
     if found.shows_access {
         table = table.column("Who can call").column("Approval");
     }
     if found.shows_prices {
-        table = table.column("Price per call");
+        table = table.column("Price");
     }
     table = table.actions();
     for (row, tool) in found.tools.iter().filter_map(|row| Some((row, row.tool.as_ref()?))) {
         let label = visible(&tool.name);
-        let mut cells = vec![cells::tool(tool), cells::status(ctx, row, tool)];
+        let mut cells = vec![cells::name(row, tool), cells::status(ctx, row, tool)];
         if found.shows_access {
             cells.extend([cells::callers(ctx, row, names), cells::approval(ctx, row)]);
         }
-        cells.extend(found.shows_prices.then(|| prices::cell(ctx, &tool.name, row.price.as_ref())));
+        cells.extend(found.shows_prices.then(|| prices::cell(ctx, &tool.name, row)));
         cells.push(html! {
             @if let Some(url) = ctx.link("playground", &[("tool", &tool.name)]).filter(|_| tool.callable) {
                 a.button.small href=(url) aria-label={ "Try " (label) } { "Try" }
@@ -162,16 +168,26 @@ fn render(ctx: &Context, found: &pb::SurveyToolsResponse, names: &Names, empty: 
         });
         table.push_selectable(Selection { value: &tool.name, label: &label, is_checked: false }, cells);
     }
-    let controls = html! {
+    let controls = controls(ctx, found.tools.iter().any(|row| row.may_switch));
+    let nouns = if found.model_providers.is_empty() {
+        ("tool", "tools")
+    } else {
+        ("tool or model", "tools and models")
+    };
+    let list =
+        ctx.list(table).nouns(nouns.0, nouns.1).total(Some(found.total.into())).next(&found.next_page_token);
+    html! { div.tools { (prices::form(ctx)) (list.sorted_by_server(Some(&ORDER)).bulk("tools", controls)) } }
+}
+
+/// The buttons for selected tools and models. Their form posts to `tools`.
+pub(crate) fn controls(ctx: &Context, may_switch: bool) -> Markup {
+    html! {
         @for action in Action::ALL.into_iter().filter(|action| action.is_allowed(ctx)) {
             button.button.small name="action" value=(action.path()) { (action.label()) }
         }
-        @if found.tools.iter().any(|row| row.may_switch) {
+        @if may_switch {
             button.button.small name="action" value=(switch::ENABLE) { "Enable" }
             button.button.small name="action" value=(switch::DISABLE) { "Disable" }
         }
-    };
-    let list =
-        ctx.list(table).nouns("tool", "tools").total(Some(found.total.into())).next(&found.next_page_token);
-    html! { div.tools { (prices::form(ctx)) (list.sorted_by_server(Some(&ORDER)).bulk("tools", controls)) } }
+    }
 }

@@ -1,4 +1,4 @@
-//! The table of all tools, and the changes of their access, approval and price.
+//! The table of all tools and models, and the changes of their access, approval and price.
 
 mod action;
 mod cells;
@@ -7,18 +7,21 @@ mod editors;
 mod grantee;
 mod list;
 mod plan;
+mod price_history;
 mod prices;
 mod switch;
 
+use only1mcp_proto::admin::prices_methods::LIST_PRICES;
 use only1mcp_proto::admin::tools_methods::{PLAN_TOOL_CHANGE, SURVEY_TOOLS};
 
 use crate::route::{Guard, Route};
 use action::Action;
 
 pub(crate) use editors::{PRICE_EDITOR, RESTRICTION_EDITOR};
-pub(crate) use grantee::{GroupChoices, group_name};
-pub(crate) use list::{survey, table, table_request, unavailable};
+pub(crate) use grantee::{GroupChoices, group_name, roles as role_choices};
+pub(crate) use list::{controls, survey, table, table_request, unavailable};
 pub(crate) use plan::Plan;
+pub(crate) use prices::set_price_link;
 
 pub(crate) fn routes() -> Vec<Route> {
     let mut routes = vec![
@@ -26,6 +29,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("tools", |ctx| Box::pin(change::begin(ctx))).needs(&SURVEY_TOOLS).guard(|ctx, _| {
             switch::is_allowed(ctx) || Action::ALL.iter().any(|action| action.is_allowed(ctx))
         }),
+        Route::get(price_history::PATH, |ctx| Box::pin(price_history::show(ctx))).needs(&LIST_PRICES),
         Route::post(prices::PATH, |ctx| Box::pin(prices::save(ctx)))
             .needs(&PLAN_TOOL_CHANGE)
             .guard(|ctx, _| Action::SetPrice.is_allowed(ctx)),

@@ -14,13 +14,15 @@ use crate::rejection::Rejection;
 use crate::task::{Step, Task};
 use crate::text::as_sentence;
 
-const FIELDS: [(&str, &str); 9] = [
+const FIELDS: [(&str, &str); 11] = [
     ("group", "group"),
     ("provider", "provider"),
     ("role", "role"),
     ("principal", "person"),
     ("require_approval", "approvers"),
     ("set_price", "amount"),
+    ("input", "input"),
+    ("output", "output"),
     ("name", "name"),
     ("role:name", "name"),
     ("role:description", "description"),
@@ -69,7 +71,7 @@ impl Plan {
             }
         }
         for (tool, why) in &self.planned.obstacles {
-            task.warn(format!("The tool {} will be skipped. {why}", visible(tool)));
+            task.warn(format!("{} will be skipped. {why}", visible(tool)));
         }
         for warning in &self.planned.warnings {
             task.warn(warning);
@@ -91,16 +93,22 @@ impl Plan {
         Rejection::above(StatusCode::CONFLICT, callout(Tone::Danger, reasons))
     }
 
-    /// Returns how many of `count` tools the change took effect for.
-    pub(super) fn affected(&self, count: usize) -> String {
-        format::quantity(count.saturating_sub(self.planned.obstacles.len()) as u64, "tool", "tools")
+    /// Names those of `tools` that the change took effect for.
+    pub(super) fn affected(&self, tools: &[impl AsRef<str>]) -> String {
+        let changed =
+            tools.iter().map(AsRef::as_ref).filter(|name| !self.planned.obstacles.contains_key(*name));
+        match Vec::from_iter(changed).as_slice() {
+            [] => "nothing".to_owned(),
+            [only] => visible(only),
+            [first, rest @ ..] => format!("{} and {} more", visible(first), format::count(rest.len())),
+        }
     }
 
     /// Adds what was skipped, and the server's notes, to the sentence that reports the result.
     pub(crate) fn notice(&self, result: &str) -> String {
         let mut sentences = vec![result.to_owned()];
         if let skipped @ 1.. = self.planned.obstacles.len() as u64 {
-            sentences.push(format::quantity(skipped, "tool was skipped.", "tools were skipped."));
+            sentences.push(format::quantity(skipped, "was skipped.", "were skipped."));
         }
         sentences.extend(self.planned.notes.iter().map(|note| visible(note)));
         sentences.join(" ")

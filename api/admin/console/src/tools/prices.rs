@@ -1,20 +1,19 @@
-//! The price fields of the table. They belong to one form, so that any of its buttons saves all that were changed.
+//! The fields for prices. Those in the table belong to one form, so that any of its buttons saves all that were changed.
 
 use std::collections::BTreeMap;
 
 use http::StatusCode;
 use maud::{Markup, html};
-use only1mcp_design::{Card, Field, Tone, callout, format};
+use only1mcp_design::{Card, Field, SELECTED_FIELD, Tone, callout, format};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 use pb::plan_tool_change_request::Change;
 
 use super::action::Action;
-use super::{Plan, change, survey};
+use super::{Plan, change, price_history, survey};
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
-use crate::params::segment;
 use crate::rejection::Rejection;
 use crate::reply::{Outcome, Reply};
 use crate::session::CSRF_FIELD;
@@ -22,7 +21,7 @@ use crate::task::{self, Step};
 use crate::widgets::{NONCE_FIELD, PAGE_ROWS, random_id};
 
 pub(super) const PATH: &str = "tools/prices";
-pub(super) const HINT: &str = "In US dollars. Enter 0 for a free tool.";
+const HINT: &str = "In US dollars. Enter 0 if it is free.";
 const FORM_ID: &str = "tool-prices";
 /// These precede a tool's name in the names of fields: what was entered, and what the page showed.
 const ENTERED: &str = "price.";
@@ -33,7 +32,7 @@ const CALL: &str = "call";
 /// Returns a price as a plain decimal. Errors: a sentence for the field.
 pub(super) fn parse(text: &str) -> Result<String, String> {
     match text {
-        "" => Err("Enter a price, or 0 for a free tool.".to_owned()),
+        "" => Err("Enter a price, or 0 if it is free.".to_owned()),
         _ if text.eq_ignore_ascii_case(FREE) => Ok("0".to_owned()),
         // Prices per call often have three decimals, so `1,250` could be either amount.
         _ if text.contains(',') && !text.contains('.') => {
@@ -43,7 +42,7 @@ pub(super) fn parse(text: &str) -> Result<String, String> {
     }
 }
 
-fn money(currency: &str, amount: &str) -> String {
+pub(super) fn money(currency: &str, amount: &str) -> String {
     let (whole, fraction) = amount.split_once('.').unwrap_or((amount, ""));
     if currency == "USD" {
         format!("${whole}.{fraction:0<2}")
@@ -74,7 +73,67 @@ fn describe(price: &pb::Price) -> (String, Vec<String>) {
     (amount, remarks)
 }
 
-pub(super) fn cell(ctx: &Context, tool: &str, price: Option<&pb::Price>) -> Markup {
+/// Returns the selected names that are models.
+pub(super) async fn models_among(ctx: &Context, names: &[String]) -> Result<Vec<String>, ConsoleError> {
+    let request = pb::SurveyToolsRequest {
+        kind: "model".to_owned(),
+        names: names.to_vec(),
+        names_only: true,
+        ..Default::default()
+    };
+    Ok(survey(ctx, request).await?.names)
+}
+
+/// The fields of the form for the selected `names`.
+pub(super) fn fields(ctx: &Context, names: &[String], models: &[String], rejection: &Rejection) -> Markup {
+    let field = |name: &str, label: &str| {
+        Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name)).hint(HINT).required()
+    };
+    html! {
+        @if models.len() < names.len() { (field("amount", "Price per call").placeholder("$0.05").focus(true)) }
+        @if !models.is_empty() {
+            div.fields { (field("input", "Price per million input tokens")) (field("output", "Price per million output tokens")) }
+        }
+    }
+}
+
+/// Returns the changes that were entered in [`fields`], each with its tools or models.
+pub(super) fn entered(
+    ctx: &Context,
+    names: &[String],
+    models: &[String],
+) -> Result<Vec<(Vec<String>, Change)>, Rejection> {
+    let amount = |name| parse(ctx.form.get(name)).map_err(|problem| Rejection::at(name, problem));
+    let (models, tools): (Vec<_>, Vec<_>) = names.iter().cloned().partition(|name| models.contains(name));
+    let mut changes = Vec::new();
+    if !tools.is_empty() {
+        changes.push((tools, Change::SetPrice(amount("amount")?)));
+    }
+    if !models.is_empty() {
+        changes.push((
+            models,
+            Change::SetTokenPrices(pb::TokenPrices { input: amount("input")?, output: amount("output")? }),
+        ));
+    }
+    Ok(changes)
+}
+
+/// A button to the form for one price, which leads back to this page.
+pub(crate) fn set_price_link(ctx: &Context, name: &str) -> Markup {
+    let here = ctx.here_with(&[]);
+    let query = [(SELECTED_FIELD, name), ("return", here.strip_prefix(&ctx.url("")).unwrap_or_default())];
+    let url = ctx.link(Action::SetPrice.path(), &query);
+    html! { @if let Some(url) = url { a.button.small href=(url) aria-label={ "Set price of " (visible(name)) } { "Set price" } } }
+}
+
+pub(super) fn cell(ctx: &Context, tool: &str, row: &pb::ToolSettings) -> Markup {
+    let price = row.price.as_ref();
+    let history = price.and(ctx.link(price_history::PATH, &[("item", tool)]));
+    let history = html! { @if let Some(url) = history { a href=(url) aria-label={ "Price history of " (visible(tool)) } { "History" } } };
+    if row.model.is_some() {
+        let rates = price.map_or_else(|| html! { span.muted { "Not set" } }, price_history::rates);
+        return html! { (rates) p.subtext { (set_price_link(ctx, tool)) " " (history) } };
+    }
     let ((amount, remarks), name) = (price.map(describe).unwrap_or_default(), visible(tool));
     let (absent, remarks) = (if price.is_none() { "Not set" } else { "" }, remarks.join(" · "));
     html! {
@@ -86,9 +145,7 @@ pub(super) fn cell(ctx: &Context, tool: &str, price: Option<&pb::Price>) -> Mark
                 button.button.small form=(FORM_ID) aria-label={ "Save price of " (name) } { "Save" }
             }
         } @else { (amount) span.muted { (absent) } }
-        @if let Some(price) = price.filter(|_| !remarks.is_empty()) {
-            p.subtext { @if price.tenant == ctx.tenant { (ctx.anchor(&format!("records/price/{}", segment(&price.id)), &remarks)) } @else { (remarks) } }
-        }
+        @if price.is_some() { p.subtext { (remarks) " " (history) } }
     }
 }
 
@@ -140,7 +197,11 @@ pub(super) async fn save(ctx: &Context) -> Outcome {
     match plan.save(ctx, "Set price?").await? {
         Step::Saved(saved) => saved.redirect(
             back,
-            plan.notice(&format!("{} {}.", Action::SetPrice.result(), plan.affected(changed.len()))),
+            plan.notice(&format!(
+                "{} {}.",
+                Action::SetPrice.result(),
+                plan.affected(&Vec::from_iter(changed.keys()))
+            )),
         ),
         Step::Confirm(page) => page.reply(),
         Step::Rejected(rejection) => page(ctx, &rejection),

@@ -99,9 +99,9 @@ pub(super) async fn page(
     let subject = subject?;
     let Subject { upstream, record, .. } = &*subject;
     let health = Health::of(record);
-    let field = |path: &str, label: &str| {
-        let editor = format!("{ROOT}/{}/records/upstream/{}/edit", upstream.tenant, segment(&upstream.id));
-        html! { @if record.may_change { a href={ (editor) "?focus=" (path) } { (label) } } @else { (label) } }
+    let field = |_: &str, label: &str| {
+        let url = format!("{ROOT}/{}/records/upstream/{}", upstream.tenant, segment(&upstream.id));
+        html! { (label) @if record.may_change { " under " a href=(url) { "Advanced" } } }
     };
     let problem = failed_test.map(|result| super::trial::report(ctx, &upstream.id, result, &field));
     let failure = || {
@@ -115,7 +115,7 @@ pub(super) async fn page(
             let rows = Box::pin(ctx.admin.model_provider(&ctx.tenant, &upstream.id)).await?.rows();
             Card::new("Models")
                 .action(ctx.link_button(&models::path(&upstream.id), "small", "Prices and access"))
-                .flush(ctx.list(models::models_table(ctx, &upstream.id, &rows)).nouns("model", "models"))
+                .flush(models::models_table(ctx, &upstream.id, &rows))
         }
         None => Card::new("Tools")
             .action(html! { a.button.small href=(ctx.url_with("tools", &[("upstream", &upstream.id)])) { "Search and filter" } })
@@ -162,7 +162,7 @@ fn buttons(ctx: &Context, subject: &Subject) -> Markup {
     html! {
         @if may_change { (ctx.post_form(&path(id), html! { button.button { (icon(icons::LuPlugZap)) "Test connection" } })) }
         @if subject.is_own {
-            @if may_change { (ctx.link_button(&format!("records/upstream/{}/edit", segment(id)), "", html! { (icon(icons::LuPencil)) "Edit" })) }
+            @if may_change { (ctx.advanced("upstream", id)) }
             @if may_change { (super::sandbox::reset_button(ctx, subject)) }
             (ctx.confirm(&subject.action("enabled"), class, verb, &format!("{verb} {id}?"), confirmation))
         } @else if may_change {

@@ -16,7 +16,6 @@ use crate::context::{Context, FRAGMENT_PARAM};
 use crate::error::ConsoleError;
 use crate::names::Names;
 use crate::page::Page;
-use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::security::period::moment;
 use crate::widgets::{ctl_command, deferred};
@@ -37,7 +36,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .description(incident.description.as_str())
         .badge(status_badge(&incident))
         .action(html! { a.button href=(ctx.url(&format!("{path}/pdf"))) download { "Download PDF" } })
-        .action(ctx.link_button(&format!("records/incident/{}/edit", segment(id)), "", "Edit"));
+        .action(ctx.advanced("incident", id));
     if incident.notified_at_ms == 0 {
         let time = crate::zone::time_input("at", "Notified at", None).hint("Empty: now.");
         let question = "Did you notify the authority?";

@@ -46,11 +46,7 @@ async fn reply(ctx: &Context, name: &str, report: pb::PrivacyReport) -> Outcome 
 }
 
 fn show(ctx: &Context, name: &str, report: &pb::PrivacyReport) -> Outcome {
-    let mut page = super::page(ctx, &report.notice).action(ctx.link_button(
-        "records/processing_activity",
-        "",
-        "Purposes",
-    ));
+    let mut page = super::page(ctx, &report.notice).action(ctx.advanced("processing_activity", ""));
     for (format, label) in [("html", "HTML"), ("pdf", "PDF")] {
         let url = ctx.here_with(&[("format", format)]);
         page = page.action(html! { a.button href=(url) download { (icon(icons::LuDownload)) (label) } });

@@ -1,7 +1,7 @@
 //! The list of campaigns, and the reviews that open them.
 
 use maud::html;
-use only1mcp_design::{Card, Empty, Table, format, icon, icons};
+use only1mcp_design::{Card, Empty, Table, format, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
@@ -47,7 +47,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     }
     let page = Page::new(TITLE)
         .description("Reviewers confirm or revoke each grant before a deadline.")
-        .action(ctx.link_button("new/access_review", "", html! { (icon(icons::LuPlus)) "New review" }))
+        .action(ctx.advanced("access_review", ""))
         .add(panel(ctx.list(table).nouns("campaign", "campaigns")));
     if found.reviews.is_empty() { page.reply() } else { page.add(reviews_card(ctx, &found.reviews)).reply() }
 }

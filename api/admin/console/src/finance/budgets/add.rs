@@ -1,4 +1,4 @@
-//! Adds a budget, with pickers for its scope. The record editor has the remaining fields.
+//! Adds a budget, with pickers for its scope. Advanced has the remaining fields.
 
 use futures_util::future::join_all;
 use maud::{Markup, html};
@@ -41,7 +41,7 @@ const SHARES: &Choices<Option<Dimension>> = &[
     ("per-key", "Each API key", Some(Dimension::Key)),
     ("per-project", "Each project", Some(Dimension::Project)),
     ("per-cost-center", "Each cost center", Some(Dimension::CostCenter)),
-    ("per-server", "Each server", Some(Dimension::Upstream)),
+    ("per-server", "Each upstream", Some(Dimension::Upstream)),
 ];
 const IS_SOFT: &Choices<bool> =
     &[("", "Refuse further calls (hard)", false), ("soft", "Only report it (soft)", true)];
@@ -50,8 +50,8 @@ const PICKERS: [(&str, &str, &str); 6] = [
     ("group", "Group", "A group of your identity provider."),
     ("team", "Team", ""),
     ("cost_center", "Cost center", ""),
-    ("upstream", "Server", ""),
-    ("tool", "Tool", ""),
+    ("upstream", "Upstream or model provider", ""),
+    ("tool", "Tool or model", ""),
     ("project", "Project", "Only calls that name the project in the header X-Only1MCP-Project count."),
 ];
 const API_FIELDS: [(&str, &str); 12] = [
@@ -118,8 +118,8 @@ async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
             }
         }
         p.field-hint {
-            "It counts from now on, in periods of UTC. For earlier usage, time zones and models, use the "
-            (ctx.anchor("new/budget", "full editor")) "."
+            "It counts from now on, in periods of UTC. Earlier usage and other time zones are under "
+            (ctx.anchor("records/budget", "Advanced")) "."
         }
         div.actions {
             button.button.primary { "Create budget" }

@@ -17,14 +17,24 @@ use crate::finance::money::share;
 use crate::list::WINDOW_ROWS;
 use crate::names::Names;
 use crate::page::Page;
-use crate::params::segment;
 use crate::reply::Outcome;
+use crate::task::{self, Task};
 use crate::widgets::PAGE_PARAM;
 
-async fn budget(ctx: &Context) -> Result<pb::Budget, ConsoleError> {
+/// Returns the budget with its revision.
+async fn budget(ctx: &Context) -> Result<(pb::Budget, u64), ConsoleError> {
     let (tenant, budget) = (ctx.tenant.clone(), ctx.params.raw("id").to_owned());
     let found = ctx.admin.call_once(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
-    found.record.and_then(|record| record.budget).ok_or(ConsoleError::NotFound)
+    found.record.and_then(|record| Some((record.budget?, record.revision))).ok_or(ConsoleError::NotFound)
+}
+
+/// Changes the amount, and whether the budget refuses calls.
+pub(super) async fn change(ctx: &Context) -> Outcome {
+    let amount = task::amount(ctx.form.get("amount")).map_err(ConsoleError::Invalid)?.normalize().to_string();
+    let ((budget, revision), soft) = (budget(ctx).await?, ctx.form.get("hard").is_empty());
+    let mut task = Task::new(ctx, "Change the budget?");
+    task.put(pb::record::Kind::Budget(pb::Budget { amount, soft, ..budget }), revision);
+    task.save(&[]).await?.or_page(ctx, &ctx.path, "The budget was changed.")
 }
 
 async fn accounts(ctx: &Context) -> Result<pb::ListAccountsResponse, ConsoleError> {
@@ -53,7 +63,7 @@ fn is_current(account: &pb::Account, forecast: &pb::BudgetForecast) -> bool {
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
-    let (budget, listed) = Box::pin(try_join(budget(ctx), accounts(ctx))).await?;
+    let ((budget, _), listed) = Box::pin(try_join(budget(ctx), accounts(ctx))).await?;
     let subjects: Vec<String> = listed.accounts.iter().map(|account| subject(account).to_owned()).collect();
     let mut people: Vec<String> = budget.scope.iter().filter_map(|scope| scope.principal.clone()).collect();
     if budget.per() == Dimension::Principal {
@@ -63,9 +73,15 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ForecastBudgetsRequest { budget: budget.id.clone(), subjects, ..Default::default() };
     let forecasts =
         if cells::has_forecast(&budget) { cells::forecasts(ctx, request).await? } else { Vec::new() };
-    let edit = ctx.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
-    let overrides =
-        html! { @if budget.per.is_some() { (ctx.link_button("records/budget_override", "", "Overrides")) } };
+    let fields = html! {
+        (Field::text("amount", "Amount").value(&budget.amount).required())
+        (Field::checkbox("hard", "Refuse calls when it is used up", !budget.soft))
+    };
+    let edit = html! {
+        @if budget.per.is_some() { (ctx.advanced("budget_override", "")) }
+        (ctx.advanced("budget", &budget.id))
+        (ctx.confirm(&ctx.path, "primary", "Change budget", "Change the budget", fields))
+    };
     let zone = Some(budget.zone.as_str()).filter(|zone| !["", "UTC"].contains(zone));
     let description = html! {
         (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
@@ -78,7 +94,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .parent("Budgets", ctx.url("budgets"))
         .badge(cells::enforcement(&budget))
         .description(description)
-        .action(html! { @if ctx.may(&pb::budgets_methods::PUT_BUDGET) { (overrides) (edit) } });
+        .action(html! { @if ctx.may(&pb::budgets_methods::PUT_BUDGET) { (edit) } });
     if let Some(forecast) = forecasts.first().filter(|_| budget.per.is_none()) {
         let current = listed.accounts.iter().find(|account| is_current(account, forecast));
         page = page.add(figures(ctx, &budget, forecast, current));

@@ -19,15 +19,12 @@ const EARLIER_MONTHS: usize = 11;
 /// Returns a page with the tabs. Their links keep the scope.
 pub(crate) fn page(ctx: &Context, scope: Option<&Scope>) -> Page {
     let url = |path: &str| scope.map_or_else(|| ctx.url(path), |scope| scope.url(ctx, path, &[]));
-    let views = [
-        ("Overview", url(OVERVIEW), ctx.path == OVERVIEW),
-        ("Records", url(RECORDS), ctx.path == RECORDS),
-        ("Dashboards", ctx.url("dashboards"), ctx.path == "dashboards"),
-    ];
+    let views =
+        [("Overview", url(OVERVIEW), ctx.path == OVERVIEW), ("Records", url(RECORDS), ctx.path == RECORDS)];
     let repair = ctx.link(REPAIR, &[]).map(|_| ("Corrections", url(REPAIR), ctx.path == REPAIR));
     let views = views.into_iter().chain(repair);
     let description = "What calls cost, in US dollars. Select a figure to see what it consists of.";
-    Page::new("Costs").menu(OVERVIEW).description(description).add(tabs("Views of costs", views))
+    Page::new("Costs").description(description).add(tabs("Views of costs", views))
 }
 
 /// The page for a request whose period is invalid. `error` says why.

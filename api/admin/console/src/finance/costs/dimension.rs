@@ -21,7 +21,7 @@ pub(super) const NAMED: [(By, &str, &str); 17] = [
     (By::Team, "team", "Team"),
     (By::CostCenter, "cost_center", "Cost center"),
     (By::Project, "project", "Project"),
-    (By::Provider, "provider", "Provider"),
+    (By::Provider, "provider", "Model provider"),
     (By::Model, "model", "Model"),
     (By::RequestType, "request_type", "Request type"),
     (By::Kind, "kind", "Record type"),
@@ -89,10 +89,10 @@ impl Dimension {
         }
     }
 
-    /// Returns the principal that the key of a group names.
+    /// Returns the principal or agent that the key of a group names.
     pub(super) fn person<'k>(&self, key: &'k str) -> Option<&'k str> {
         match self.by {
-            By::Principal if !key.is_empty() => Some(key),
+            By::Principal | By::Agent if !key.is_empty() => Some(key),
             By::Session => key.rsplit_once('/').map(|(person, _)| person),
             _ => None,
         }
@@ -104,7 +104,7 @@ impl Dimension {
             _ if key.is_empty() => format!("No {}", self.noun()),
             By::Day => ctx.calendar.format(key.parse().unwrap_or_default(), "%a, %b %-d, %Y"),
             By::Month => ctx.calendar.format(key.parse().unwrap_or_default(), "%B %Y"),
-            By::Principal => visible(names.text(key)),
+            By::Principal | By::Agent => visible(names.text(key)),
             By::Session => {
                 let (person, id) = key.rsplit_once('/').unwrap_or(("", key));
                 visible(&format!("{} · {id}", names.text(person)))

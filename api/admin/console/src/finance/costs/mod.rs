@@ -11,7 +11,6 @@ mod records;
 mod repair;
 mod scope;
 
-pub(super) use controls::page;
 pub(super) use dimension::Dimension;
 use only1mcp_proto::admin::costs_methods::{EXPORT_COSTS, LIST_COST_RECORDS, REPAIR_COSTS, REPORT_COSTS};
 pub(super) use period::Period;

@@ -184,6 +184,6 @@ pub(super) fn no_costs(ctx: &Context, scope: &Scope) -> Empty {
         return Empty::new(icons::LuSearchX, "No costs match", "Remove a filter, or choose another period.");
     }
     let text = "Costs appear when a tool that has a price or a metering is called.";
-    let prices = ctx.link_button("records/price", "", "View prices");
+    let prices = ctx.link_button("prices", "", "View prices");
     Empty::new(icons::LuCoins, "No costs in this period", text).action(prices)
 }

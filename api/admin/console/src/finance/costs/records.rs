@@ -105,7 +105,9 @@ fn call_of(record: &pb::CostRecord) -> &pb::CostRecord {
 
 async fn table(ctx: &Context, records: &[pb::CostRecord]) -> Table {
     let people = records.iter().map(call_of).filter(|call| call.caller_tenant == ctx.tenant);
-    let names = Names::load(ctx, people.map(|call| call.principal.clone()).collect()).await;
+    let names =
+        Names::load(ctx, people.flat_map(|call| [call.principal.clone(), call.agent.clone()]).collect())
+            .await;
     let money = MoneyColumn::exact(records.iter().map(|record| record.cost.as_str()));
     let searching = "The search of this period is not finished. The next page continues it.";
     let mut table = Table::new("Cost records")
@@ -133,7 +135,7 @@ async fn table(ctx: &Context, records: &[pb::CostRecord]) -> Table {
             html! { @if let Some(url) = story { a href=(url) data-panel { (time) } } @else { (time) } },
             html! {
                 (person)
-                @if !call.agent.is_empty() { span.subtext { "Through " bdi { (visible(&call.agent)) } } }
+                @if !call.agent.is_empty() { span.subtext { "Through " bdi { (visible(names.text(&call.agent))) } } }
                 @if let Some((_, id)) = call.agent_session.rsplit_once('/') { span.subtext { "Session " (id) } }
             },
             html! { (visible(&call.tool)) " " (remark(record)) span.subtext { (model_text(call)) } },

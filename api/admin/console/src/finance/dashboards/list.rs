@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use maud::html;
 use only1mcp_client::decode_dashboard;
 use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView, with_built_in};
-use only1mcp_design::{Table, icon, icons};
-use only1mcp_domain::model::{Dashboard, Permission};
+use only1mcp_design::Table;
+use only1mcp_domain::model::Dashboard;
 use only1mcp_proto::admin as pb;
 
 use crate::context::Context;
 use crate::error::ConsoleError;
-use crate::finance::{costs, sql};
+use crate::finance::sql;
+use crate::page::Page;
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::widgets::panel;
@@ -29,9 +30,6 @@ pub(crate) async fn all(ctx: &Context) -> Result<Vec<Dashboard>, ConsoleError> {
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let dashboards = with_built_in(&ctx.tenant, all(ctx).await?);
-    let new = ctx
-        .link("new/dashboard", &[("return", "dashboards")])
-        .filter(|_| ctx.has(&Permission::CostBudgetSet));
     let mut table = Table::new("Dashboards").column("Dashboard").column("Widgets");
     for dashboard in dashboards.iter().filter(|dashboard| !sql::is_saved_query(dashboard)) {
         let title = DashboardView::new(dashboard, &BTreeMap::new(), ctx.now_ms).title;
@@ -42,8 +40,9 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             html! { span.muted.clamp { (widgets.collect::<Vec<_>>().join(" · ")) } },
         ]);
     }
-    costs::page(ctx, None)
-        .action(html! { @if let Some(url) = new { a.button.primary href=(url) { (icon(icons::LuPlus)) "New dashboard" } } })
+    Page::new("Dashboards")
+        .description("Charts and tables of costs and usage.")
+        .action(ctx.advanced("dashboard", ""))
         .add(panel(ctx.list(table).nouns("dashboard", "dashboards")))
         .reply()
 }

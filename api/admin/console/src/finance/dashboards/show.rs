@@ -7,7 +7,7 @@ use only1mcp_dashboards::{
     CostSource, DashboardView, QueryResult, Row, WidgetView, heading, parameter_names,
 };
 use only1mcp_design::{Field, icon, icons};
-use only1mcp_domain::model::{Dashboard, Permission, Widget};
+use only1mcp_domain::model::{Dashboard, Widget};
 
 use crate::context::Context;
 use crate::error::ConsoleError;
@@ -91,12 +91,8 @@ pub(super) async fn page(ctx: &Context) -> Outcome {
     let command: Vec<&str> = command.into_iter().chain(params.iter().map(String::as_str)).collect();
     let is_built_in =
         only1mcp_dashboards::built_in(&ctx.tenant, dashboard.id.as_str()).as_ref() == Some(&dashboard);
-    let edit = match ctx.has(&Permission::CostBudgetSet) && !is_built_in {
-        true => ctx.link_button(&format!("records/dashboard/{id}/edit"), "", "Edit"),
-        false => Markup::default(),
-    };
+    let edit = if is_built_in { Markup::default() } else { ctx.advanced("dashboard", dashboard.id.as_str()) };
     Page::new(&view.title)
-        .menu("costs")
         .parent("Dashboards", ctx.url("dashboards"))
         .description("Select a value to see what it consists of. Queries count days and months in UTC.")
         .action(edit)

@@ -4,7 +4,6 @@ use maud::html;
 use only1mcp_chargeback::Month;
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Table, Tone, badge, format, sort_value};
-use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin::{CostDimension, CostGroup};
 
 use super::ledger::{Ledger, currency_text, is_complete};
@@ -12,7 +11,6 @@ use crate::context::Context;
 use crate::finance::costs::{Period, Scope};
 use crate::finance::money::{above_caveat, amount};
 use crate::page::Page;
-use crate::params::segment;
 use crate::reply::Outcome;
 use crate::widgets::panel;
 
@@ -70,18 +68,13 @@ sort_value(closed.starts_at_ms, name(month)),
             ctx.link_button(&format!("statements/{month}"), "small", "View"),
         ]);
     }
-    let terms = match &ledger.policy {
-        Some(policy) => format!("records/statement_policy/{}/edit", segment(&policy.id)),
-        None => "new/statement_policy".to_owned(),
-    };
-    let terms = ctx.link(&terms, &[("return", "statements")]).filter(|_| ctx.has(&Permission::CostBudgetSet));
     let description = format!(
         "Closing a month issues a chargeback statement for each cost center. Months are in {}.",
         ledger.zone()
     );
     Page::new("Statements")
         .description(description)
-        .action(html! { @if let Some(url) = terms { a.button href=(url) { "Currency and markup" } } })
+        .action(ctx.advanced("statement_policy", ""))
         .add(panel(ctx.list(table).nouns("month", "months")))
         .reply()
 }

@@ -2,15 +2,16 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Card, Field};
+use only1mcp_domain::model::Role;
 use only1mcp_proto::admin::{principals_methods, records_methods, roles_methods};
 use only1mcp_proto::model as m;
 
 use crate::context::Context;
+use crate::error::ConsoleError;
 use crate::page::Page;
-use crate::people::role_name;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::sso::{self, Roles};
+use crate::sso;
 
 /// No id begins with `-`.
 pub(super) const NO_ROLE: &str = "-";
@@ -90,17 +91,15 @@ impl<'p> LoginMethod<'p> {
     }
 }
 
-async fn role_field(ctx: &Context, roles: &Roles) -> Field {
-    let mut shown: Vec<_> = roles.choices().into_iter().cloned().collect();
-    crate::people::roles::name_owners(ctx, shown.iter_mut().collect()).await;
-    let choices = shown.iter().map(|role| (role.id.as_str(), role_name(role)));
-    let options = [("", "Choose a role".to_owned())]
-        .into_iter()
-        .chain(choices)
-        .chain([(NO_ROLE, "No role yet".to_owned())]);
-    Field::select("role", "Role", options)
-        .hint("Developers can call all tools. Viewers only see them.")
-        .required()
+async fn role_field(ctx: &Context) -> Result<Field, ConsoleError> {
+    let mut roles = Box::pin(crate::tools::role_choices(ctx)).await?;
+    roles.retain(|(id, _)| !id.starts_with(Role::PERSONAL_PREFIX));
+    let ends =
+        [("", "Choose a role"), (NO_ROLE, "No role yet")].map(|(id, text)| (id.to_owned(), text.to_owned()));
+    let [first, last] = ends;
+    Ok(Field::select("role", "Role", [first].into_iter().chain(roles).chain([last]))
+        .hint("Developers can call all tools, and viewers only see them. The role of a group makes them a member.")
+        .required())
 }
 
 pub(in crate::people) async fn show(ctx: &Context) -> Outcome {
@@ -109,10 +108,7 @@ pub(in crate::people) async fn show(ctx: &Context) -> Outcome {
 
 pub(super) async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let role = match (ctx.may(&roles_methods::CREATE_GRANT), ctx.may(&roles_methods::LIST_ROLES)) {
-        (true, true) => {
-            let roles = Roles::load(ctx).await?;
-            Some(role_field(ctx, &roles).await)
-        }
+        (true, true) => Some(role_field(ctx).await?),
         (true, false) => Some(
             Field::text("role", "Role").hint("Such as developer. Your roles do not allow you to list them."),
         ),

@@ -42,7 +42,7 @@ pub(super) fn source(ctx: &Context, problem: &str) -> Page {
         }
         p.muted {
             @if is_operator(ctx) { "The test runs pasted commands on this node, in a sandbox." } @else { (NEEDS_OPERATOR) }
-            " For replicas, OAuth clients and other settings, use the " (ctx.anchor("new/upstream", "full form")) "."
+            " Replicas, OAuth clients and other settings are under " (ctx.anchor("records/upstream", "Advanced")) "."
         }
     };
     frame(ctx, "Connect an MCP server, and see its tools before you save it.", content)
@@ -128,7 +128,7 @@ fn result(one: &Candidate<'_>) -> Markup {
         "headers" | "oauth" | "tls.certificate_authority" => {
             html! { a href={ "#" (one.field(path)) } { (label) } }
         }
-        _ => html! { (label) " in the " (one.ctx.anchor("new/upstream", "full form")) },
+        _ => html! { (label) " under " (one.ctx.anchor("records/upstream", "Advanced")) },
     };
     match &one.test {
         Test::NotRun if one.has_passed() => callout(Tone::Success, "It has passed the test."),
