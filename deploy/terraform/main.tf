@@ -1,4 +1,4 @@
-# A planned cluster on AWS. Never applied to an account: see deploy/manual/operations/aws.md.
+# A planned cluster on AWS. Never applied to an account: see deploy/manual/operations/cluster-planning.md.
 
 provider "aws" {
   region = var.primary_region

@@ -66,7 +66,7 @@ async fn extended_certificate_expiry_is_announced_and_reported_by_both_sides() {
     .await;
 
     // A new certificate is enough to recover, without another restart.
-    let renew = Runbook("operations/certificates.md", "Certificate renewal").line("pki node");
+    let renew = Runbook("operations/key-rotation.md", "Renew a certificate").line("pki node");
     Terminal::of(&cluster).run(&renew.replace("node-1", "node-3")).await;
     cluster.wait_ready(3).await;
 }

@@ -1,4 +1,4 @@
-//! Real nodes that boot with wrong clocks, and the commands of `operations/clocks.md`.
+//! Real nodes that boot with wrong clocks, and the commands of `operations/nodes.md`.
 
 use serde_json::json;
 
@@ -10,7 +10,7 @@ const LEVEL_26: (&str, &str) = ("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "26");
 
 /// Runs the manual's `ctl` command that has these words.
 async fn follow(cluster: &Cluster, heading: &str, words: &str, more: &[&str]) -> Result<(), String> {
-    let command = documented("operations/clocks.md", heading, words);
+    let command = documented("operations/nodes.md", heading, words);
     let args: Vec<&str> = command.iter().skip(1).map(String::as_str).chain(more.iter().copied()).collect();
     cluster.try_ctl(1, &cluster.root_key(), &args).await.map(drop)
 }

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, eventually, run};
 use crate::runbooks::documented;
 use crate::torn_files::records_end;
 
-const PAGE: &str = "operations/damaged-voters.md";
+const PAGE: &str = "operations/nodes.md";
 
 /// Runs a command of the manual for the node `number`, with JSON output.
 async fn run_for(cluster: &Cluster, number: usize, args: &[String]) -> (bool, String) {

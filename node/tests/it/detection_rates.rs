@@ -1,5 +1,5 @@
-//! Measures what inspection finds in the output of real servers. The scripts in `peers/protection/` print the tables of
-//! the manual's `guides/detector-accuracy.md`, and fail if a goal is missed.
+//! Measures what inspection finds in the output of real servers. The scripts in `peers/protection/` print the figures of
+//! the manual's `guides/detectors.md`, and fail if a goal is missed.
 
 use tokio::process::Command;
 use tokio::time::timeout;

@@ -1,4 +1,4 @@
-//! Follows `deploy/manual/compliance/gdpr.md` on a real node: exports, a customer's access report, and both reports.
+//! Follows `deploy/manual/security/personal-data.md` on a real node: exports, a customer's access report, and both reports.
 
 use axum::Router;
 use axum::extract::Request;

@@ -5,7 +5,7 @@ use crate::{Check, Exception, STANDARDS};
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../deploy/manual/reference/checks.md");
 const INTRODUCTION: &str = "# Checks and controls
 
-This page is generated from the definitions that [`ctl compliance status`](../compliance/controls.md) runs. A check is `met` if
+This page is generated from the definitions that [`ctl compliance status`](../compliance/README.md#see-which-controls-are-met) runs. A check is `met` if
 none of its exceptions applies. Otherwise it has their worst status: `not_met`, then `unknown`, then `outside`.
 
 ## Checks

@@ -1,4 +1,4 @@
-//! The webhook protocol, which `deploy/manual/guides/checkers.md` documents. Its members are a public interface.
+//! The webhook protocol, which `deploy/manual/guides/detectors.md` documents. Its members are a public interface.
 
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{InspectionAction, InspectionRule, Place};

@@ -1,4 +1,4 @@
-//! What the maintenance in `operations/aws.md` does to planned nodes whose keys are in KMS. `terraform.rs` runs its commands.
+//! What the maintenance in `operations/cluster-planning.md` does to planned nodes whose keys are in KMS. `terraform.rs` runs its commands.
 
 use only1mcp_keys_test_support::moto::{Moto, REGION};
 use serde_json::Value;
@@ -17,7 +17,7 @@ high_availability:
 
 async fn form(moto: &Moto) -> Site {
     let command =
-        documented("operations/aws.md", "Deploying on AWS with Terraform", "only1mcp plan").join(" ");
+        documented("operations/cluster-planning.md", "Deploy on AWS with Terraform", "only1mcp plan").join(" ");
     let flags = command.replace("plan -f ha-deployment.yaml", "--domain test").replace(" --dir plan", "");
     let plan = Planned::new(TOPOLOGY, &Vec::from_iter(flags.split(' '))).unwrap();
     let variables: Value = serde_json::from_str(&plan.read("aws/terraform.tfvars.json")).unwrap();

@@ -19,7 +19,6 @@ use crate::joining::{is_voter, prepare};
 
 const BASE_PORT: u16 = 19_700;
 const CALLS: usize = 24;
-const RECOVERY: &str = "operations/disaster-recovery.md";
 
 /// Each step needs the one before it, so the first failure ends the test.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -90,7 +89,7 @@ async fn assert_recovered(cluster: &Cluster, kind: &str) {
 }
 
 async fn lost_node(cluster: &mut Cluster) {
-    let runbook = Runbook("operations/nodes.md", "Adding, replacing and removing nodes");
+    let runbook = Runbook("operations/nodes.md", "Replace or remove a node");
     cluster.kill(3);
     cluster.leader().await;
     runbook.run(cluster, "cluster replace").await;
@@ -154,7 +153,7 @@ fn files_in(cluster: &Cluster, directory: &str) -> Vec<PathBuf> {
 }
 
 async fn lost_segments(cluster: &mut Cluster) {
-    let (inspect, import) = (Runbook(BACKUPS, "Damaged disks"), Runbook(RECOVERY, "Import segments"));
+    let (inspect, import) = (Runbook(BACKUPS, "Damaged disks"), Runbook(BACKUPS, "Import segments"));
     import.fails_with(cluster, "import-segments", "DATA_DIRECTORY_IN_USE").await;
     stop(cluster, 1).await;
     let backed_up = files_in(cluster, "backups/segments");
@@ -182,7 +181,7 @@ async fn lost_segments(cluster: &mut Cluster) {
 
 /// No node runs, so any connection to `outside`, the address of a sink and an upstream, would be the drill's.
 async fn drill(cluster: &Cluster, outside: &TcpListener) {
-    let runbook = Runbook(RECOVERY, "Drills");
+    let runbook = Runbook(BACKUPS, "Rehearse a restore");
     outside.set_nonblocking(true).unwrap();
     while outside.accept().is_ok() {}
     let files = ["keys/node-1.keys", "backup.keys", "backups/key-ring", "node-1/key-ring", "node-1/identity"];

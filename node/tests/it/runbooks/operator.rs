@@ -25,7 +25,7 @@ const PATHS: [(&str, &str); 5] = [
 pub struct Runbook(pub &'static str, pub &'static str);
 
 pub const BACKUPS: &str = "operations/backup-and-restore.md";
-pub const BACK_UP: Runbook = Runbook(BACKUPS, "Backup and restore");
+pub const BACK_UP: Runbook = Runbook(BACKUPS, "Create backups");
 pub const RESTORE: Runbook = Runbook(BACKUPS, "Restore");
 pub const LOST_MAJORITY: Runbook = Runbook(BACKUPS, "Lost majority");
 

@@ -1,4 +1,4 @@
-//! Recognizes answers with which a server rejects a request before it runs it. The manual lists them in `guides/meterings.md`.
+//! Recognizes answers with which a server rejects a request before it runs it. The manual lists them in `guides/prices.md`.
 
 use crate::json::{RawObject, code};
 use crate::protocol::Method;

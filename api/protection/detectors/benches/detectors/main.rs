@@ -1,6 +1,6 @@
 //! Measures precision, recall and throughput of each built-in detector: `cargo xtask bench detectors -- --data DIR`.
 //!
-//! `deploy/manual/guides/detectors.md` lists the files that `DIR` must hold. It prints that page's table.
+//! `deploy/manual/guides/detectors.md` lists the files that `DIR` must hold. That page summarizes what it prints.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { folder } from '../mcp/kit.mjs';
 import { own, prompt, send } from './kit.mjs';
 
-const page = readFileSync(new URL('../../../../../deploy/manual/guides/model-access.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../../deploy/manual/guides/models.md', import.meta.url), 'utf8');
 writeFileSync(`${folder}/denies.yaml`, page.match(/### Output limits.*?```yaml records(.*?)```/s)[1].replaceAll('openai__gpt-*', 'a__*'));
 await own('apply --wait', '-f', `${folder}/denies.yaml`);
 const names = ['max_tokens', 'max_completion_tokens', 'max_output_tokens'];

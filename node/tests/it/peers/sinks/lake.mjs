@@ -7,7 +7,7 @@ import { acme, apply, call, ctlText, eventually, folder, place } from './kit.mjs
 import * as real from './real.mjs';
 
 const ROOT = 'reports/acme/lake/tables';
-const page = readFileSync(new URL('../../../../../deploy/manual/guides/parquet-export.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../../deploy/manual/guides/sql.md', import.meta.url), 'utf8');
 const store = await real.seaweed(place);
 
 /** @type {(kind: string) => string} */

@@ -42,5 +42,5 @@ trap "kill $!" EXIT
 export HTTP_PROXY=$AWS_ENDPOINT_URL NO_PROXY=127.0.0.1
 terraform apply -auto-approve -parallelism 40 | grep -A 70 "^Apply complete"
 "${account[@]}" check "$planned"
-"${account[0]}" "$here/maintenance.py" "$modules/../manual/operations/aws.md"
+"${account[0]}" "$here/maintenance.py" "$modules/../manual/operations/cluster-planning.md"
 terraform destroy -auto-approve -parallelism 40 | tail -n 1
