@@ -21,8 +21,8 @@ const READY: Duration = Duration::from_secs(10);
 static VERSION: LazyLock<String> =
     LazyLock::new(|| format!("{} (feature level {FEATURE_LEVEL_MAX})", env!("CARGO_PKG_VERSION")));
 
-/// A clustered MCP gateway: authenticates callers, authorizes each tool by role, and records every call in a
-/// replicated hash chain.
+/// A clustered gateway for MCP tools and models: authenticates callers, authorizes each call by role, and records it
+/// in the audit trail.
 ///
 /// Try `only1mcp dev --tour`: a guided tour of a three-node cluster on this machine.
 #[derive(Debug, Parser)]
@@ -53,7 +53,7 @@ enum Command {
     Pki(pki::PkiArgs),
     Keys(keys::KeysArgs),
     Plan(only1mcp_plan::PlanArgs),
-    /// Administer a cluster over gRPC.
+    /// Administer a cluster: its tools, models, people and budgets.
     Ctl(Box<ctl::CtlArgs>),
     /// Verify exported audit files offline.
     Audit(audit_verify::AuditArgs),
@@ -119,7 +119,7 @@ struct ServeArgs {
 struct DemoCommand {
     #[command(flatten)]
     demo: demo::DemoArgs,
-    /// Exit when standard input closes, so that the server does not outlive its parent process.
+    /// Exit when standard input closes, so that the demo server does not outlive its parent process.
     #[arg(long, hide = true, conflicts_with = "stdio")]
     until_stdin_closes: bool,
 }

@@ -141,7 +141,7 @@ pub enum AdminError {
     ToolsUnavailable { detail: String },
     #[error("this node has stopped")]
     Stopped,
-    #[error("a rule of this server does not hold: {detail}")]
+    #[error("internal error: {detail}")]
     Internal { detail: &'static str },
 }
 

@@ -16,7 +16,7 @@ const PHRASES: &[(&str, &str)] = &[
     ("holds what is no key of a tag", "contains an invalid tag key"),
     ("is no key of a tag", "is not a valid tag key"),
     ("is no login", "is not a login"),
-    ("who is no user", "who is not a user"),
+    ("who is no user", "who is not a person"),
     ("is no pattern:", "is not a valid pattern:"),
     ("is no event's index, or behind the last", "is not the index of an event, or is after the last one"),
     ("or no plain text", "or not plain text"),
@@ -69,6 +69,14 @@ const PHRASES: &[(&str, &str)] = &[
     ("are none, or not ascending", "are missing, or not ascending"),
     ("cannot be taken back: make", "cannot be undone: make"),
     ("is USD, which everything else is counted in", "is USD, the base currency, which needs no rate"),
+    (
+        "users in this tenant by its quota are allowed",
+        "people and service accounts are allowed in this tenant: an operator can raise its quota max_users with `ctl tenant update --quota`",
+    ),
+    (
+        "backends of this tenant by its quota are allowed",
+        "upstreams are allowed in this tenant: an operator can raise its quota max_backends with `ctl tenant update --quota`",
+    ),
 ];
 
 /// Rewords what is wrong with a field. Quoted values stay as they are.
@@ -114,6 +122,17 @@ mod tests {
             problem(r#""is none of(" is no pattern: x"#),
             r#""is none of(" is not a valid pattern: x"#
         );
+    }
+
+    #[test]
+    fn a_reached_quota_says_how_to_raise_it() {
+        for (what, quota) in [
+            ("users in this tenant by its quota", "max_users"),
+            ("backends of this tenant by its quota", "max_backends"),
+        ] {
+            let text = rejection(&Rejection::LimitReached { what: what.to_owned(), max: 10 });
+            assert!(text.starts_with("at most 10 ") && text.contains(quota), "{text}");
+        }
     }
 
     #[test]

@@ -13,10 +13,10 @@ pub struct ArchiveConfig {
     /// `s3://BUCKET/PREFIX`, used by this cluster alone. Credentials, region and endpoint come from the node's
     /// environment or AWS profile.
     pub url: String,
-    /// The age of its newest event at which a segment leaves the disk.
+    /// A segment leaves the disk once its newest event is this old.
     #[serde(default = "default_after_days")]
     pub after_days: u32,
-    /// The most that downloaded segments may take on disk, measured before compression. At least 67108864.
+    /// The maximum disk space for downloaded segments, measured before compression. At least 67108864.
     #[serde(default = "default_cache_bytes")]
     pub cache_bytes: u64,
     /// How long an object stays after retention has replaced it. Backups made with `--without-archived` can be restored

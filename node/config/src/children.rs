@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChildrenConfig {
-    /// The most memory that all of them may use together, in MiB. The limit of the node's container or service applies
-    /// without this.
+    /// The most memory that these processes may use together, in MiB. The limit of the node's container or service
+    /// applies without this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_mib: Option<NonZeroU32>,
     /// The stdio upstreams that get the proxy's user and password, each as `TENANT/ID`, or `*` for all.

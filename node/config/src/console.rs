@@ -21,7 +21,7 @@ pub struct ConsoleConfig {
 #[serde(rename_all = "lowercase")]
 pub enum ConsolePortName {
     Http,
-    /// The default, so that an upgrade does not expose administration on a port that had none.
+    /// The default, which exposes administration on no other port.
     #[default]
     Admin,
     None,

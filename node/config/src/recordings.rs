@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RecordingsConfig {
-    /// The size of all recordings on this node from which it stores no more.
+    /// The node stops storing recordings once they reach this size.
     #[serde(default = "default_bytes_max")]
     pub bytes_max: u64,
-    /// The size of one tenant's recordings from which this node records no more of its calls.
+    /// The node stops recording a tenant's calls once its recordings reach this size.
     #[serde(default = "default_tenant_bytes_max")]
     pub tenant_bytes_max: u64,
 }

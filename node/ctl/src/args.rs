@@ -19,7 +19,7 @@ use crate::{
     statement, tenant, upstream,
 };
 
-/// Administer a cluster.
+/// Administer a cluster: its tools, models, people and budgets.
 #[derive(Args, Debug)]
 pub struct CtlArgs {
     #[command(flatten)]
@@ -45,7 +45,7 @@ pub(crate) enum Command {
     /// Tenants, their quotas and their isolation.
     #[command(subcommand)]
     Tenant(Lazy<Box<tenant::Command>>),
-    /// Users and service accounts.
+    /// People and service accounts: create, invite and offboard them.
     #[command(subcommand)]
     Principal(Lazy<principal::Command>),
     /// Identity providers, where people log in.
@@ -111,7 +111,7 @@ pub(crate) enum Command {
     /// Scheduled reports, delivered by email, chat or to a bucket.
     #[command(subcommand)]
     Schedule(Lazy<schedule::Command>),
-    /// MCP servers behind the gateway.
+    /// Upstreams: the MCP servers and HTTP APIs behind the gateway.
     #[command(subcommand)]
     Upstream(Lazy<upstream::Command>),
     /// Model providers, their models, and aliases.
@@ -149,7 +149,7 @@ pub(crate) enum Command {
     /// Controls, evidence packs, access reviews and incidents.
     #[command(subcommand)]
     Compliance(Lazy<Box<crate::compliance::Command>>),
-    /// Destinations for audit events, alerts and reports.
+    /// Sinks, which receive audit events, alerts and reports.
     #[command(subcommand)]
     Sink(Lazy<sink::Command>),
     /// Alerts and their firing instances.

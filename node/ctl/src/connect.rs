@@ -70,7 +70,7 @@ pub(super) struct ConnectArgs {
     #[arg(value_parser = client_parser())]
     client: String,
     /// Where clients reach the gateway, without a path; nothing is then checked against the cluster. By default the
-    /// address of the tenant's catalog, of its login provider, its custom domain, or a node.
+    /// address of the tenant's catalog, of its identity provider, its custom domain, or a node.
     #[arg(long, value_name = "URL", value_parser = origin)]
     address: Option<String>,
     /// The tenant; your own by default. The client's key must belong to this tenant.
@@ -250,7 +250,7 @@ async fn known_address(
     let of_provider = providers.iter().flatten().filter(in_browser).find_map(|one| text(one, "address"));
     ensure!(
         !args.login || providers.is_none() || of_provider.is_some(),
-        "{tenant} has no login provider: omit --login, or give --tenant or --address"
+        "{tenant} has no identity provider: omit --login, or give --tenant or --address"
     );
     let of_catalog = catalogs.iter().flatten().find_map(|one| text(one, "address"));
     // A login works at its provider's address only.

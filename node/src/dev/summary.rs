@@ -149,7 +149,7 @@ pub(super) fn print(cluster: &Cluster) {
             "    -i -d '{{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"initialize\",\"params\":{{\"protocolVersion\":\"2025-11-25\","
         );
         println!("        \"capabilities\":{{}},\"clientInfo\":{{\"name\":\"curl\",\"version\":\"1\"}}}}}}'");
-        println!("\nor connect an MCP client and log in as a user of the example company:\n");
+        println!("\nor connect an MCP client and log in as a person at the example company:\n");
         println!("  claude mcp add --transport http only1mcp {}/t/{}/mcp", node.file.http_url, tenant.id);
         println!("\nand as the operator:\n");
         println!("  export ONLY1MCP_ENDPOINT={} ONLY1MCP_CA={}", node.file.admin_url, cluster.ca.display());

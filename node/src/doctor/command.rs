@@ -50,7 +50,7 @@ pub struct DoctorArgs {
     /// The directory for the temporary copy of log, journal and rows.
     #[arg(long, value_name = "DIR", requires = "local")]
     scratch: Option<PathBuf>,
-    /// The node's configuration, which names the key provider for DIR. Without DIR, checks whether that node could start.
+    /// The node's configuration, which names the keys for DIR. Without DIR, checks whether that node could start.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The key file that wraps the directory's keys, as an alternative to --config.

@@ -69,12 +69,12 @@ enum KeysCommand {
     /// List a node's data keys (without key material) and the keys that wrap them. For a running node, also show
     /// re-encryption progress and where each key was last found in use.
     Show(NodeArgs),
-    /// Rewrap a node's keys under the newest key of its configured provider. A running node keeps serving; to change
-    /// the provider, stop the node, and name the former configuration in `keys.previous`.
+    /// Rewrap a node's keys under the newest key of its key file or key service. A running node keeps serving; to
+    /// change to another, stop the node, and name the former configuration in `keys.previous`.
     Rewrap {
         #[command(flatten)]
         node: NodeArgs,
-        /// The key file that currently wraps the keys, when changing to another provider.
+        /// The key file that currently wraps the keys, when changing to another file or a key service.
         #[arg(long, value_name = "FILE")]
         from_file: Option<PathBuf>,
     },
@@ -95,8 +95,8 @@ enum KeysCommand {
         #[arg(long, value_name = "FILE")]
         public: PathBuf,
     },
-    /// Unwrap a stopped node's data keys with the recovery key, and rewrap them under its configured provider. Use
-    /// this if the previous provider is lost.
+    /// Unwrap a stopped node's data keys with the recovery key, and rewrap them under its configured keys. Use
+    /// this if the previous key file or key service is lost.
     ///
     /// The recovery key cannot unwrap generation keys, so erased personal data stays erased. Once running, the node
     /// gets the current generation key from another member. If no member has it, run `keys restore-generation`

@@ -127,7 +127,7 @@ fn purges(table: &KeyTable, backup: &State) -> Vec<Command> {
             commands.push(Command::PurgeTenant { tenant });
         } else {
             print::progress(format!(
-                "warning: tenant {tenant} was purged after the backup, whose feature level is too low to repeat \
+                "warning: tenant {tenant} was purged after the backup, which is too old to repeat \
                  that: close and purge it before you admit traffic (FEATURE_LEVEL_LOW)"
             ));
         }

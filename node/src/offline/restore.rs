@@ -54,7 +54,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "FILE", requires = "key_table")]
     recovery_private: Option<PathBuf>,
     /// Rehearse: restore into a temporary directory, verify the result, and delete it. No sink or upstream is contacted,
-    /// and the data directory, the archive and the key provider are not changed. The cluster may keep running.
+    /// and the data directory, the archive and the key service are not changed. The cluster may keep running.
     #[arg(long)]
     drill: bool,
     /// Where a drill keeps its copy, which is as large as a data directory. Default: the temporary directory.

@@ -231,7 +231,7 @@ impl Joined {
                 .await?;
         let handle = consensus.handle();
         let checkpoints = Arc::new(Checkpoints::open(handle.clone(), key, record));
-        readiness.starting("waits for the provider of tenants' keys");
+        readiness.starting("waits for the key service of tenants' keys");
         let tenants = (TenantKeys::of(&config.keys).await?, config.region.clone());
         let personal = PersonalKeys::new(handle.clone(), (store, generations), tenants);
         let doorkeeper = Arc::new(MembershipService { handle: OnceLock::from(handle.clone()) });

@@ -189,7 +189,7 @@ impl Node {
         let (sender, asked) = mpsc::channel(ASKED_MAX);
         let socket = ControlSocket::open(&config.control_socket(), sender, &threads.supervisor)?;
         let readiness =
-            Readiness::new(Phase::Starting("waits for its key provider".to_owned()), certificates.clone());
+            Readiness::new(Phase::Starting("waits for its key service".to_owned()), certificates.clone());
         let later = DeferredRoutes::default();
         let front = Front::open(&config, &readiness, &later, &threads, &stop, &mut tasks).await?;
         tasks.restarting("certificate_expiry", certificates, Certificates::watch);

@@ -39,7 +39,7 @@ fn provider(reader: &mut Reader<'_>, name: &str, mut draft: Draft, address: Opti
     }
     draft.turn(reader, "tenant_id", "issuer", |id| format!("https://login.microsoftonline.com/{id}/v2.0"));
     if let Some(entity) = draft.take("entity_id") {
-        reader.remark(entity.at, "the provider's entity_id is read from its metadata");
+        reader.remark(entity.at, "the identity provider's entity_id is read from its metadata");
     }
     if !reader.may_copy(draft.at, address.map_or(0, str::len)) {
         return;
@@ -58,7 +58,9 @@ fn provider(reader: &mut Reader<'_>, name: &str, mut draft: Draft, address: Opti
         .as_str()
     {
         "" => draft.keep(reader, "provider", name, tenant),
-        lacks => reader.remark(draft.at, format!("provider {name} is not created until it has {lacks}")),
+        lacks => {
+            reader.remark(draft.at, format!("identity provider {name} is not created until it has {lacks}"))
+        }
     }
 }
 

@@ -18,16 +18,16 @@ pub fn schema() -> String {
     properties.insert("rbac".into(), rbac());
     properties.insert("authentication".into(), authentication());
     properties.insert("tests".into(), crate::cases::schema());
-    let waf = "Inspection rules and network rules, in the specification's form.";
+    let waf = "Inspection rules and network rules, as in a `waf` file.";
     properties.insert("waf".into(), json!({"type": "object", "description": waf}));
     for section in ["compliance", "soc2"] {
-        let description = "Compliance frameworks, in the specification's form.";
+        let description = "Compliance frameworks, as in a `compliance` or `soc2` file.";
         properties.insert(section.into(), json!({"type": "object", "description": description}));
     }
     for section in ["integrations", "audit_storage", "cost_reporting"] {
         properties.insert(
             section.into(),
-            json!({"type": "object", "description": "Sinks, in the specification's form."}),
+            json!({"type": "object", "description": "Sinks, as in an `integrations`, `audit_storage` or `cost_reporting` file."}),
         );
     }
     for kind in kinds() {
@@ -57,7 +57,7 @@ fn authentication() -> Value {
     };
     json!({
         "type": "object",
-        "description": "Providers, how long logins last, and second factors.",
+        "description": "Identity providers, how long logins last, and second factors.",
         "properties": {
             "address": {"type": "string"},
             "providers": {"$ref": "#/properties/providers"},
@@ -83,7 +83,7 @@ fn rbac() -> Value {
     };
     json!({
         "type": "object",
-        "description": "Roles, assignments to persons by mail address, and permissions for single tools.",
+        "description": "Roles, grants to people by email address, and permissions for single tools.",
         "properties": {
             "version": {},
             "roles": {"type": "array", "items": {"$ref": "#/$defs/Role"}},

@@ -17,7 +17,7 @@ pub fn decode_dashboard(known: pb::KnownRecord) -> Result<Dashboard, Status> {
     {
         return Ok(dashboard);
     }
-    Err(Status::internal("the server's answer is incomplete"))
+    Err(Status::internal("the node's answer is incomplete"))
 }
 
 impl AdminClient {

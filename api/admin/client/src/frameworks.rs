@@ -52,7 +52,7 @@ fn decode(known: pb::KnownRecord) -> Result<Framework, Status> {
     {
         return Ok(framework);
     }
-    Err(Status::internal("the server's answer is incomplete"))
+    Err(Status::internal("the node's answer is incomplete"))
 }
 
 impl AdminClient {

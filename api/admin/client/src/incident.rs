@@ -85,7 +85,7 @@ impl AdminClient {
         let name = pb::RecordName { kind: KIND.to_owned(), tenant: tenant.to_owned(), name: id.to_owned() };
         let request = pb::GetRecordRequest { consistency: self.consistency(), name: Some(name) };
         let known = self.call_once(request).await?.record;
-        known.and_then(incident_in).ok_or_else(|| Status::internal("the server's answer is incomplete"))
+        known.and_then(incident_in).ok_or_else(|| Status::internal("the node's answer is incomplete"))
     }
 
     /// Returns the open incidents and then the closed ones, each by their deadline.

@@ -275,7 +275,7 @@ impl Stored {
             Some("false" | "no" | "0") => false,
             Some(_) => {
                 return Err(
-                    "has a value for enabled that is none of true, false, yes, no, 1 and 0".to_owned()
+                    "has a value for enabled that is not one of true, false, yes, no, 1 and 0".to_owned()
                 );
             }
         };

@@ -72,7 +72,7 @@ pub(crate) async fn put(
     );
     if !discount.provider.is_empty() && !is_known(&view.state, &tenant, &discount.provider) {
         warnings.push(format!(
-            "no price, metering or server has the provider {}, so no call gets this discount yet",
+            "no price, metering or upstream has the provider {}, so no call gets this discount yet",
             discount.provider
         ));
     }

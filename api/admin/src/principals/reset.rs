@@ -66,7 +66,7 @@ pub(crate) async fn reset(
             let provider =
                 view.state.login_providers(&tenant).find(|one| one.protocol() == Protocol::Password);
             let none =
-                || AdminError::invalid("invite", "needs a provider with `type: password` in the tenant");
+                || AdminError::invalid("invite", "needs an identity provider with `type: password` in the tenant");
             let person = principal.as_str().replace('+', "%2B");
             link = format!(
                 "{}/invitation?person={person}&secret={text}",
@@ -137,7 +137,8 @@ fn provider_link(
     let mut providers =
         view.state.browser_providers(tenant).filter(|one| one.protocol() != Protocol::Password);
     let provider = providers.find(|one| one.id.as_str() == message.invite_to_provider);
-    let provider = provider.ok_or_else(|| invalid("is not an enabled provider for single sign-on"))?;
+    let provider =
+        provider.ok_or_else(|| invalid("is not an enabled identity provider for single sign-on"))?;
     Ok(format!("{}/account", provider.own_issuer()))
 }
 

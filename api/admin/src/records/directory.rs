@@ -41,7 +41,9 @@ impl RecordContext<'_> {
             {
                 "the directory has deleted its principal"
             }
-            AnyRecord::Link(link) if has_ended(state, link) => "it ended with its provider or principal",
+            AnyRecord::Link(link) if has_ended(state, link) => {
+                "it ended with its identity provider or principal"
+            }
             _ => return true,
         };
         let exists = state.record(&name).is_some();

@@ -118,8 +118,8 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
         }
         (Transport::Stdio { .. }, _) if upstream.sandbox_mode() != SandboxMode::Disabled => {
             "start the program by hand, as the node's user, with the same arguments and variables. If it works there, \
-             its sandbox lacks a path or a port: see `upstream sandbox --help`. As a last resort, `upstream reset` \
-             installs it again, and deletes all that it has stored for anybody"
+             its sandbox lacks a path or a port: see `upstream sandbox --help`. Only if it worked before: `upstream reset` \
+             installs it again, and deletes everybody's data in it"
         }
         (Transport::Stdio { .. }, _) => {
             "start the program by hand, as the node's user, with the same arguments and variables: it has to speak MCP \

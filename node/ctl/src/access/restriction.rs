@@ -69,7 +69,8 @@ pub(crate) struct SetArgs {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Approval")]
 pub(crate) struct ApprovalArgs {
-    /// Each call waits until another person approves it: see `ctl approval`.
+    /// Each call waits until another person approves it: see `ctl approval`. Add --everyone or --role: without
+    /// either, nobody may call the tools.
     #[arg(long)]
     require_approval: bool,
     /// Members of this role are approvers. May be repeated. By default, anyone with RoleAssign is.

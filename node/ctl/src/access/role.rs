@@ -73,7 +73,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show { id, tenant } => {
             let request = pb::GetRoleRequest { consistency: session.consistency(), tenant, role: id };
             let answer = session.call_once(request).await?;
-            session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
+            session.printer.record(&to_json(&answer.record.context("the node's answer is incomplete")?))
         }
         Command::Delete { id, tenant, write } => {
             let request = pb::DeleteRoleRequest { options: write.options(), tenant, role: id.clone() };

@@ -111,7 +111,7 @@ pub(crate) async fn get(session: &Session, named: &ApprovalRef) -> Result<pb::Ge
 
 pub(crate) async fn show(session: &Session, named: &ApprovalRef, ascii: bool) -> anyhow::Result<()> {
     let answer = get(session, named).await?;
-    let approval = answer.approval.context("the server's answer is incomplete")?;
+    let approval = answer.approval.context("the node's answer is incomplete")?;
     let mut record = ApprovalFormatter::of(session).record(&approval);
     let indented = session.printer.is_table();
     let is_open = answer.arguments_status == "open";

@@ -23,7 +23,7 @@ pub(crate) async fn wait(
     let mut was_seen = false;
     loop {
         let approval = match get(session, named).await {
-            Ok(answer) => Some(answer.approval.context("the server's answer is incomplete")?),
+            Ok(answer) => Some(answer.approval.context("the node's answer is incomplete")?),
             Err(status) if was_seen && status.code() == Code::NotFound => bail!(
                 "approval {id} has ended: its call was made, it was withdrawn, its rule has changed, or nobody \
                  decided in time. `ctl audit story --approval {id}` says which"

@@ -31,7 +31,7 @@ pub(crate) enum Command {
     Check(check::CheckArgs),
     /// Verifies the hash chain on the connected node.
     Verify(verify_chain::VerifyArgs),
-    /// Writes a file that `only1mcp audit verify` can check without any server.
+    /// Writes a file that `only1mcp audit verify` can check offline.
     Export {
         /// The file to write.
         #[arg(long)]
@@ -83,7 +83,7 @@ pub(crate) enum Command {
         #[arg(long, default_value_t = 0)]
         size_min: u64,
     },
-    /// Writes the proof that an event is in the chain. `only1mcp audit verify --proof` checks it without any server.
+    /// Writes the proof that an event is in the chain. `only1mcp audit verify --proof` checks it offline.
     Prove {
         /// A file with the receipt, or with an answer that contains it.
         receipt: Option<PathBuf>,
@@ -322,7 +322,7 @@ async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Res
     let request = without_deadline(request);
     let mut records = session.call_once(request).await?;
     while let Some(event) = records.message().await? {
-        let record = to_json(&event.record.context("the server's answer is incomplete")?)?;
+        let record = to_json(&event.record.context("the node's answer is incomplete")?)?;
         let field = |name: &str| {
             record.get(name).map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned))
         };
@@ -342,7 +342,7 @@ async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Res
 }
 
 pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
-    let sealed = record.sealed.as_ref().context("the server's answer is incomplete")?;
+    let sealed = record.sealed.as_ref().context("the node's answer is incomplete")?;
     Ok(ChainedEvent {
         index: AuditIndex(sealed.index),
         bytes: sealed.canonical.to_vec(),

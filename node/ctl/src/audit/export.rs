@@ -69,7 +69,8 @@ pub(crate) async fn export_to_file(
     let written = file.finish(trailer)?;
     let (events, whole, shown) = (written.events, written.whole, path.display().to_string());
     let record = json!({"file": shown, "events": events, "whole": whole, "end_index": last});
-    Ok((format!("{events} events, {whole} whole, up to index {last}, in {shown}"), record))
+    let part = if whole < events { format!(" ({} as hashes only)", events - whole) } else { String::new() };
+    Ok((format!("{events} events{part}, up to index {last}, in {shown}"), record))
 }
 
 /// Writes all records of the stream. Returns the file's last line.

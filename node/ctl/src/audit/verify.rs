@@ -34,7 +34,7 @@ pub struct AuditArgs {
 
 #[derive(Subcommand, Debug)]
 enum AuditCommand {
-    /// Checks an exported file, a proof, a statement, an evidence pack, or that one checkpoint continues another. Needs no server.
+    /// Checks an exported file, a proof, a statement, an evidence pack, or that one checkpoint continues another. Needs no cluster.
     Verify(Box<VerifyArgs>),
 }
 
@@ -291,8 +291,7 @@ fn epochs(report: &Report) -> Vec<(u64, Origin)> {
 }
 
 fn in_words(report: &Report, keyed: bool) -> String {
-    let whole = report.events - report.places;
-    let mut text = format!("valid: {} events, {whole} whole", report.events);
+    let mut text = format!("valid: {} events", report.events);
     if report.expired > 0 {
         text.push_str(&format!(
             ", {} whose payload was dropped (the trail records the drop)",

@@ -78,7 +78,7 @@ pub(super) fn describe(
         "until_ms": until_ms, "files": files, "has_calls": manifest.has_calls, "gaps": gaps, "recomputed": counts,
     });
     let mut lines = vec![
-        format!("valid: the {framework} pack of tenant {tenant} for {period}, with {files} files"),
+        format!("valid: the {framework} pack of tenant {tenant}, with {files} files"),
         format!("period: {}", manifest.days_text()),
         format!("covers {} to {}, with {} known gaps", utc_text(*from_ms), utc_text(until_ms), gaps.len()),
         format!("exported as event {} of the audit chain, {}", proven.index, by(&proven.signed)),

@@ -35,7 +35,7 @@ const COLUMNS: [(&str, &str); 10] = [
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Backs up the whole cluster at one log index. Audit segments that the destination already has are not sent again.
+    /// Backs up the whole cluster at one point in time. Audit segments that the location already has are not sent again.
     /// Anyone who can read an unencrypted backup has every secret of the cluster.
     Create {
         /// A directory, which is created if needed, or s3://BUCKET/PREFIX. For a bucket, region, credentials and the
@@ -45,7 +45,7 @@ pub(crate) enum Command {
         to: String,
         #[command(flatten)]
         keys: KeysArgs,
-        /// Do not encrypt the backups at this destination.
+        /// Do not encrypt the backups at this location.
         #[arg(long, conflicts_with = "keys")]
         plaintext: bool,
         /// Take the backup from the node of the endpoint, even if it is the leader.
@@ -61,7 +61,7 @@ pub(crate) enum Command {
         write: WriteArgs,
     },
     /// Writes the key table, without which a restored backup cannot show names, addresses and user agents. Keep it
-    /// apart from backups, and keep only the newest one: older ones still hold the keys of persons who were erased
+    /// apart from backups, and keep only the newest one: older ones still hold the keys of people who were erased
     /// since.
     Keys {
         /// A file, or s3://BUCKET/KEY. The table of another cluster is not replaced.
@@ -73,7 +73,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
-    /// Lists the backups at a destination. Needs no server, and keys only to check that the manifests were not changed.
+    /// Lists the backups at a location. Needs no cluster, and keys only to check that the manifests were not changed.
     List {
         /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
         #[arg(long, value_name = "PLACE")]
@@ -81,7 +81,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         keys: KeysArgs,
     },
-    /// Reads backups back completely and reports whether they can be restored. Needs no server.
+    /// Reads backups back completely and reports whether they can be restored. Needs no cluster.
     Verify {
         /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
         #[arg(long, value_name = "PLACE")]
@@ -93,7 +93,7 @@ pub(crate) enum Command {
         at: Option<String>,
     },
     /// Rewraps the keys of a backup location under the newest key-encryption key, so that older ones can be retired. To
-    /// change providers, name the former one in `keys.previous`. Needs no server, and leaves the backups unchanged.
+    /// change key services, name the former one in `keys.previous`. Needs no cluster, and leaves the backups unchanged.
     Rewrap {
         /// The location of the backups: a directory, or s3://BUCKET/PREFIX.
         #[arg(long, value_name = "PLACE")]
@@ -102,7 +102,7 @@ pub(crate) enum Command {
         keys: KeysArgs,
     },
     /// Deletes backups, and the files that no other backup needs. A schedule prunes only the backups that it took, so
-    /// use this for manual ones and for those from before a restore. Needs no server, and never deletes the last
+    /// use this for manual ones and for those from before a restore. Needs no cluster, and never deletes the last
     /// intact backup of a location.
     Delete {
         /// A directory, or s3://BUCKET/PREFIX.

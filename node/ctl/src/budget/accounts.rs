@@ -103,7 +103,7 @@ pub(crate) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
     {
         writeln!(
             std::io::stderr(),
-            "note: budgets last used before version 0.35 stored no unit; their amounts are calls, tokens or units of 1e-12 USD"
+            "note: some old accounts stored no unit; their amounts are calls, tokens or units of 1e-12 USD"
         )?;
     }
     Ok(())
@@ -250,7 +250,7 @@ impl NodeAllowances {
     fn add(&mut self, account: pb::Account, node: u64) -> anyhow::Result<()> {
         let Some(lent) = account.lent.iter().find(|lent| lent.node == node) else { return Ok(()) };
         let amount =
-            Decimal::from_str_exact(&lent.outstanding).context("the server's answer is not a number")?;
+            Decimal::from_str_exact(&lent.outstanding).context("the node's answer is not a number")?;
         let limit = account.name.as_ref().and_then(|name| name.limit.parse::<LimitId>().ok());
         let standing = limit.is_some_and(|limit| limit.counts_permits());
         self.accounts += usize::from(!standing);

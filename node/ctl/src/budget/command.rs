@@ -55,7 +55,7 @@ pub(crate) enum Command {
     Show(ShowArgs),
     /// Shows what is left of the limits on your own calls, and when they reset. Needs no permission.
     Mine,
-    /// Gives single principals, keys, groups or teams another amount than the rest of a budget with --each.
+    /// Gives single principals, keys, groups or teams a different amount from the rest of a budget with --each.
     #[command(subcommand)]
     Override(overrides::Command),
     /// Shows the date on which each budget is expected to run out, the soonest first.

@@ -78,7 +78,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         budget: budget.clone(),
     };
     let found = session.call_once(request).await?.record.and_then(|record| record.budget);
-    let measure = found.context("the server's answer is incomplete")?.measure();
+    let measure = found.context("the node's answer is incomplete")?.measure();
     ensure!(
         measure == amount.measure,
         "--amount has another unit than the budget {budget}, which counts {}",

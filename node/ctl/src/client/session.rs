@@ -71,7 +71,7 @@ pub struct Connection {
     /// With `--consistency local`: the maximum staleness of the state, such as 500ms or 10s.
     #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
     pub staleness_max: Option<u64>,
-    /// With `--consistency local`: the log index the state must have reached.
+    /// With `--consistency local`: the `log_index` of a write (see `--output json`) that the read must include.
     #[arg(long, global = true)]
     pub revision_min: Option<u64>,
 }
@@ -274,7 +274,7 @@ impl Connection {
     }
 
     fn tls(&self, host: &str, protocols: &[&str]) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
-        let ca: &Path = self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to verify the server")?;
+        let ca: &Path = self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to verify the node")?;
         let identity = self.cert.as_deref().zip(self.cert_key.as_deref());
         let config = only1mcp_tls::tls::client_config(ca, identity, protocols)?;
         let name = ServerName::try_from(host.to_owned())

@@ -101,7 +101,7 @@ impl Session {
         result: Option<pb::WriteResult>,
         more: Value,
     ) -> anyhow::Result<()> {
-        let result = result.context("the server's answer is incomplete")?;
+        let result = result.context("the node's answer is incomplete")?;
         warn(&result.warnings);
         let mut record = json!({
             "log_index": result.log_index,
@@ -112,12 +112,12 @@ impl Session {
             record.extend(more);
         }
         let waited = match result.wait() {
-            pb::write_result::Wait::Everywhere => ", applied on every node",
+            pb::write_result::Wait::Everywhere => " (applied on every node)",
             pb::write_result::Wait::NotAsked | pb::write_result::Wait::Incomplete => "",
         };
         // A secret, or an id that the next command needs, goes to standard output alone, for a file or a pipe.
         let (what, shown) = what.split_once('\n').map_or((what, None), |(what, shown)| (what, Some(shown)));
-        let sentence = format!("{what} (log index {}{waited})", result.log_index);
+        let sentence = format!("{what}{waited}");
         match shown.filter(|_| self.printer.is_table()) {
             Some(shown) => {
                 eprintln!("{sentence}");
@@ -127,9 +127,8 @@ impl Session {
         }
         if result.wait() == pb::write_result::Wait::Incomplete {
             anyhow::bail!(
-                "the change was made at log index {}, but not every node confirmed it in time; repeat the command with \
+                "the change was made, but not every node confirmed it in time; repeat the command with \
                  --wait, --command-id {} and a longer --timeout",
-                result.log_index,
                 hex::encode(&result.command_id)
             );
         }

@@ -54,7 +54,7 @@ pub(crate) enum Command {
     /// Removes a node that is permanently lost, with everything that only its disk held, and creates the join token for
     /// its replacement, which joins under a new name.
     Replace(replace::Args),
-    /// Upgrade to a new version: once every node runs it, `finish` raises the feature level.
+    /// Upgrade to a new version: once every node runs it, `finish` turns on its features.
     #[command(subcommand)]
     Upgrade(Upgrade),
     /// Log time after a downtime or a jump of the clocks.
@@ -84,8 +84,7 @@ pub(crate) enum Settings {
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Upgrade {
-    /// Raises the feature level to the newest that all nodes support. Nodes of older versions cannot take part from
-    /// then on.
+    /// Turns on the features that all nodes support. It cannot be undone: no node can be rolled back afterward.
     Finish {
         #[command(flatten)]
         write: WriteArgs,
@@ -130,7 +129,7 @@ pub(crate) struct SetArgs {
     /// How long a call waits for a stale node to catch up before it is refused.
     #[arg(long, value_parser = duration_or_ms)]
     stale_wait_ms_max: Option<u64>,
-    /// The feature level. Prefer `ctl cluster upgrade finish`.
+    /// Prefer `ctl cluster upgrade finish`, which sets this.
     #[arg(long)]
     feature_level: Option<u32>,
     /// How long a member must have kept up before it becomes a voter, or the leader by preference.
@@ -320,7 +319,7 @@ async fn settings(session: &Session) -> anyhow::Result<pb::GetSettingsResponse> 
 
 async fn show_settings(session: &Session) -> anyhow::Result<()> {
     let answer = settings(session).await?;
-    let settings = answer.settings.context("the server's answer is incomplete")?;
+    let settings = answer.settings.context("the node's answer is incomplete")?;
     session.printer.record(&json!({
         "cluster_name": settings.cluster_name,
         "heartbeat_ms": settings.heartbeat_ms,
@@ -338,7 +337,7 @@ async fn show_settings(session: &Session) -> anyhow::Result<()> {
 
 async fn set_settings(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let present = settings(session).await?;
-    let mut settings = present.settings.context("the server's answer is incomplete")?;
+    let mut settings = present.settings.context("the node's answer is incomplete")?;
     if let Some([heartbeat_ms, election_ms_min, election_ms_max, staleness_ms_max]) =
         args.preset.map(Preset::times)
     {

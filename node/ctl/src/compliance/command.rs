@@ -11,7 +11,7 @@ pub(crate) enum Command {
     /// Attach evidence from outside the gateway to controls, such as a penetration test.
     #[command(subcommand)]
     Evidence(super::evidence::Command),
-    /// Writes the evidence pack of a framework and period, which an auditor can verify without a server.
+    /// Writes the evidence pack of a framework and period, which an auditor can verify offline.
     Export(super::pack::ExportArgs),
     /// Lists who accessed the data of one patient or customer, when, and for which purpose.
     DataAccess(super::data_access::AccessArgs),

@@ -21,7 +21,7 @@ use crate::conventions::time::{ZonedTimeArgs, calendar};
 use crate::output::printable;
 
 const EXAMPLE: &str = "Examples:
-  A year's pack for SOC 2, and its check without a server:
+  A year's pack for SOC 2, and its offline check:
     only1mcp ctl compliance export --framework soc2 --period 2026 --dir soc2-2026
     only1mcp audit verify --pack soc2-2026 --keys keys.json
   An audit period across two years, without the table of all calls:
@@ -85,11 +85,9 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     atomic_file::publish(partial.path(), &target).with_context(cannot_write)?;
 
     let rows: u64 = manifest.tables.iter().map(|table| table.rows).sum();
-    let Manifest { tenant, framework, period, tables, gaps, .. } = &manifest;
-    let mut text = format!(
-        "wrote the {framework} pack of {tenant} for {period} to {shown}: {} tables, {rows} rows",
-        tables.len()
-    );
+    let Manifest { tenant, framework, tables, gaps, .. } = &manifest;
+    let mut text =
+        format!("wrote the {framework} pack of {tenant} to {shown}: {} tables, {rows} rows", tables.len());
     text.push_str(&format!("\nperiod: {}\nknown gaps:", manifest.days_text()));
     for gap in gaps {
         text.push_str(&format!("\n  - {}", gap.description));

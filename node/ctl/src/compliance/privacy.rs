@@ -48,7 +48,7 @@ fn output(
     answer: pb::GetPrivacyReportResponse,
     file: Option<&Path>,
 ) -> anyhow::Result<()> {
-    let report = answer.report.context("the server's answer is incomplete")?;
+    let report = answer.report.context("the node's answer is incomplete")?;
     let Some(path) = file else {
         return if session.printer.is_table() {
             print(&report)

@@ -4,6 +4,17 @@ use clap::{Arg, Command, Subcommand as _};
 
 use crate::records::Verb;
 
+const PROVIDER_EXAMPLE: &str = "Example:
+  only1mcp ctl provider create -f company.yaml
+A file for OpenID Connect:
+  providers:
+    - id: company
+      issuer: https://sso.example.com
+      client_id: only1mcp
+      client_secret: ${COMPANY_SECRET}
+      address: https://mcp.example.com   # the gateway, as browsers reach it
+      roles: {engineering: developer}    # group: role";
+
 /// The verbs in the order of the help, with their aliases. An alias never sounds more harmless than its verb.
 const VERBS: [(&str, Option<&str>); 6] = [
     ("create", Some("add")),
@@ -53,13 +64,18 @@ pub(super) fn complete(path: &str, mut group: Command) -> Command {
     let Some((_, kind, generic)) = GROUPS.iter().find(|(known, ..)| *known == path) else { return group };
     let noun = match *kind {
         _ if path == "model provider" => path.to_owned(),
+        "provider" => "identity provider".to_owned(),
         "deny" | "metering" => format!("{kind} rule"),
         _ => kind.replace("api_", "API ").replace('_', " "),
     };
     let all = Verb::augment_subcommands(Command::new("verbs"));
     for verb in all.get_subcommands().filter(|verb| generic.contains(&verb.get_name())) {
         let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
-        group = group.subcommand(verb.clone().about(about.replace("record", &noun)));
+        let mut verb = verb.clone().about(about.replace("record", &noun));
+        if path == "provider" && verb.get_name() == "create" {
+            verb = verb.after_help(PROVIDER_EXAMPLE);
+        }
+        group = group.subcommand(verb);
     }
     let aliases =
         VERBS.map(|(verb, alias)| (verb, alias.filter(|alias| group.find_subcommand(alias).is_none())));

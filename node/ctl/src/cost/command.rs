@@ -16,7 +16,7 @@ use crate::client::write::WriteArgs;
 use crate::price::text::decimal;
 
 const CORRECT_EXAMPLE: &str = "Examples:
-  A call that failed at the provider and was charged all the same (`cost export` names the records):
+  A call that failed at the model provider and was charged all the same (`cost export` names the records):
     only1mcp ctl cost correct 1796047413083-97 --full --reason 'provider refunded it, case 4711'
   A part of it:
     only1mcp ctl cost correct 1796047413083-97 --refund 0.02 --reason 'cached input'
@@ -58,7 +58,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         owner: OwnerArgs,
     },
-    /// Compares a provider's bill with the cost records, model by model.
+    /// Compares a model provider's bill with the cost records, model by model.
     #[command(after_help = reconcile::EXAMPLE)]
     Reconcile(ReconcileArgs),
 }

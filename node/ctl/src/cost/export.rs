@@ -33,7 +33,7 @@ pub(crate) const EXAMPLE: &str = "Examples:
   Daily sums in FOCUS 1.2, for a cost management tool:
     only1mcp ctl cost export --period last-month --focus --file focus.csv
 
-The file gets its name only when it is complete: when the number of records and their sum are what the server announced.";
+The file gets its name only when it is complete: when the number of records and their sum are what the node announced.";
 
 /// The size of one write to the file or pipe.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -239,7 +239,7 @@ impl Export<'_> {
         }
         let (mut end, mut sum) = (start, PicoUsd::ZERO);
         while let Some(part) = parts.message().await? {
-            match part.part.context("the server's answer is incomplete")? {
+            match part.part.context("the node's answer is incomplete")? {
                 Part::Header(_) => bail!("the export has a second header"),
                 Part::Record(record) => {
                     // An export can continue only between two times.

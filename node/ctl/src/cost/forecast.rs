@@ -51,7 +51,7 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
     request.set_timeout(session.long_timeout());
     let forecast = session.call_once(request).await;
     let forecast = forecast.map_err(|status| args.scope.explain(status))?;
-    let period = forecast.month.context("the server's answer is incomplete")?;
+    let period = forecast.month.context("the node's answer is incomplete")?;
     let month = calendar.format(period.from_ms, "%Y-%m");
     let period = ReportPeriod { range: TimeRange { from_ms: period.from_ms, to_ms: period.to_ms }, calendar };
     let shown = |exact: &String| -> anyhow::Result<String> {

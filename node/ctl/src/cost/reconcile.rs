@@ -47,7 +47,7 @@ enum Order {
 pub(crate) struct ReconcileArgs {
     /// The bill as CSV, plain or gzipped: FOCUS, AWS CUR, Azure, OpenAI, Anthropic, or a table of models and amounts.
     file: PathBuf,
-    /// The provider as meterings name it, or the upstream of tools without a metering.
+    /// The model provider as meterings name it, or the upstream of tools without a metering.
     #[arg(long)]
     provider: String,
     /// The period of the bill: last-month, 2026-Q4, or FIRST..=LAST. Rows with another date are left out.

@@ -121,7 +121,7 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     if let Some(rest) = &report.rest {
         rows.push(row(&args.by, vec![format!("{} others", count(report.rest_groups))], rest)?);
     }
-    let total = report.total.as_ref().context("the server's answer is incomplete")?;
+    let total = report.total.as_ref().context("the node's answer is incomplete")?;
     if total.unpriced_calls > 0 {
         eprintln!(
             "warning: the total is incomplete: usage has no price in {} of the calls; see --by tool,model --where basis=unpriced",

@@ -80,7 +80,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let answer = session.call_once(request).await?;
             session
                 .printer
-                .record(&to_json(session, &answer.verdict.context("the server's answer is incomplete")?))
+                .record(&to_json(session, &answer.verdict.context("the node's answer is incomplete")?))
         }
         Command::Explain(args) => {
             let question = args.principal.add_to(args.action.add_to(args.circumstances.question())?);
@@ -106,7 +106,7 @@ async fn explain(session: &Session, question: pb::Question, event_index: u64) ->
     let request =
         pb::ExplainRequest { consistency: session.consistency(), question: Some(question), event_index };
     let answer = session.call_once(request).await?;
-    let verdict = answer.verdict.context("the server's answer is incomplete")?;
+    let verdict = answer.verdict.context("the node's answer is incomplete")?;
     let paths: Vec<Value> = answer.paths.iter().map(considered).collect();
     if !session.printer.is_table() {
         let grant = answer.smallest_grant.map(|grant| {

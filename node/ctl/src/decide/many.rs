@@ -121,7 +121,7 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
             eprintln!("the failing batch starts at question {}, which is its questions[0]", rows.len() + 1);
         }
         let verdicts = answer?.verdicts;
-        ensure!(verdicts.len() == batch.len(), "the server's answer is incomplete");
+        ensure!(verdicts.len() == batch.len(), "the node's answer is incomplete");
         for (question, verdict) in batch.iter().zip(&verdicts) {
             rows.push(joined(asked(rows.len() + 1, question), to_json(session, verdict)));
         }

@@ -249,7 +249,7 @@ async fn end_sessions(session: &Session, request: pb::EndSessionsRequest) -> any
             if status.code() == Code::Unimplemented || status.message().contains("needs feature level") =>
         {
             eprintln!(
-                "warning: below feature level 27, console sessions of API keys continue: revoke those keys"
+                "warning: until the upgrade is finished, console sessions of API keys continue: revoke those keys"
             );
             Ok(false)
         }

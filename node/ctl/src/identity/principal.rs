@@ -205,7 +205,7 @@ async fn get(session: &Session, who: &PrincipalRef) -> anyhow::Result<pb::Princi
     let (tenant, principal) = (who.tenant.clone(), who.id.clone());
     let request = pb::GetPrincipalRequest { consistency: session.consistency(), tenant, principal };
     let answer = session.call_once(request).await?;
-    answer.record.context("the server's answer is incomplete")
+    answer.record.context("the node's answer is incomplete")
 }
 
 async fn update(
@@ -215,7 +215,7 @@ async fn update(
     change: impl FnOnce(&mut m::Principal),
 ) -> anyhow::Result<()> {
     let present = get(session, &who).await?;
-    let mut principal = present.principal.context("the server's answer is incomplete")?;
+    let mut principal = present.principal.context("the node's answer is incomplete")?;
     change(&mut principal);
     let options = write.options_or(present.revision);
     let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };

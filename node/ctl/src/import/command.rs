@@ -16,7 +16,7 @@ const EXAMPLES: &str = "Example:
   (. ./acme.env && only1mcp ctl apply -f acme.yaml)
 
 The records go to standard output, with variables in place of secrets. Settings that are not imported are listed at the top and on
-standard error. A server with a rule that has no equivalent here gets `enabled: false`.";
+standard error. An upstream with a rule that has no equivalent here gets `enabled: false`.";
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]

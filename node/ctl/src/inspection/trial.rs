@@ -105,7 +105,7 @@ async fn stored(session: &Session, tenant: &str) -> anyhow::Result<RulesAndExemp
     let rules = rules::fetch(session, tenant).await?;
     // An older server does not know the kind.
     let exempt = exemptions::fetch(session, tenant).await.unwrap_or_else(|_| {
-        eprintln!("note: exemptions are not applied, because the server did not list them");
+        eprintln!("note: exemptions are not applied, because the node did not list them");
         Vec::new()
     });
     Ok((rules, exempt))

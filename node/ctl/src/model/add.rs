@@ -35,7 +35,7 @@ Examples:
 
 #[derive(Args, Debug)]
 pub(crate) struct AddArgs {
-    /// The id of the provider. Its models appear as ID__model.
+    /// The id of the model provider. Its models appear as ID__model.
     id: String,
     /// The tenant; your own by default, `system` for shared providers.
     #[arg(long, default_value = "")]

@@ -132,7 +132,7 @@ fn warnings(targets: &[String], providers: &[Provider]) -> Vec<String> {
 async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
     let aliases: Vec<m::ModelAlias> = match session.model_aliases(tenant).await {
         Err(status) if status.code() == tonic::Code::Unimplemented => {
-            eprintln!("warning: this node is older than 0.33, and does not list shared aliases");
+            eprintln!("warning: this node is too old to list shared aliases");
             crate::records::list(session, KIND, tenant).await?.into_iter().filter_map(alias_of).collect()
         }
         entries => entries?.into_iter().filter_map(|entry| entry.alias).collect(),

@@ -22,17 +22,17 @@ const SYNC_EXAMPLES: &str = "Examples:
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Stores a provider, tests it from a node, declares its models and finds their prices.
+    /// Stores a model provider, tests it from a node, declares its models and finds their prices.
     #[command(after_help = add::EXAMPLES)]
     Create(Box<AddArgs>),
-    /// Lists the tenant's own providers and the shared ones that it may use.
+    /// Lists the tenant's own model providers and the shared ones that it may use.
     List(TenantArgs),
     /// Has a node check the provider's URL and credentials. Runs no model, and changes nothing.
     Test(RecordArgs),
     /// Updates a provider's models and their unknown limits from its model list.
     #[command(after_help = SYNC_EXAMPLES)]
     Sync(SyncArgs),
-    /// Deletes a provider and its key. Aliases skip its models from then on.
+    /// Deletes a model provider and its key. Aliases skip its models from then on.
     Delete(DeleteArgs),
 }
 

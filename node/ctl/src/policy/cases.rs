@@ -81,7 +81,7 @@ impl<'d> Report<'d> {
         let cases = document.cases.iter().map(|one| one.case.clone()).collect();
         let request = pb::TestPolicyRequest { tenant: tenant.to_owned(), change, cases };
         let results = session.send(request).await.map_err(|status| with_place(document, status))?.results;
-        ensure!(results.len() == document.cases.len(), "the server's answer is incomplete");
+        ensure!(results.len() == document.cases.len(), "the node's answer is incomplete");
         Ok(Self(document.cases.iter().zip(results).collect()))
     }
 

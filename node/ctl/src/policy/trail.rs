@@ -55,7 +55,7 @@ impl PeriodArgs {
     }
 
     fn announce<M>(&self, (reader, stream): OpenStream<M>) -> anyhow::Result<Streaming<M>> {
-        let reader = reader.context("the server's answer is incomplete")?;
+        let reader = reader.context("the node's answer is incomplete")?;
         let role = match (reader.is_leader, self.here) {
             (false, _) => "a follower",
             (true, true) => "the leader",

@@ -53,7 +53,7 @@ pub(crate) enum Command {
     /// Creates a price. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
     Create(Box<SetArgs>),
-    /// Sets a price, or one of its lines, from now or another time on. What applied before stays in its history.
+    /// Sets a price, or one of its lines, starting now or at another time. What applied before stays in its history.
     #[command(after_help = SET_EXAMPLE)]
     Set(Box<SetArgs>),
     /// Lists the tenant's prices, and whether each applies now.
@@ -196,7 +196,7 @@ async fn get(
     let consistency = session.consistency();
     let request = pb::GetPriceRequest { consistency, tenant: tenant.to_owned(), price: id.to_owned(), at_ms };
     let record = session.call_once(request).await?.record;
-    record.ok_or_else(|| tonic::Status::internal("the server's answer is incomplete"))
+    record.ok_or_else(|| tonic::Status::internal("the node's answer is incomplete"))
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {

@@ -35,7 +35,7 @@ pub(crate) enum Command {
     /// Creates a discount. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only), after_help = SET_EXAMPLE)]
     Create(SetArgs),
-    /// Sets a discount from now or another time on. What applied before stays in its history.
+    /// Sets a discount starting now or at another time. What applied before stays in its history.
     #[command(after_help = SET_EXAMPLE)]
     Set(SetArgs),
     /// Lists the tenant's discounts.
@@ -76,7 +76,7 @@ pub(crate) struct SetArgs {
     /// When it ends; never by default. With --valid-from, the earlier discount then applies again.
     #[arg(long, value_parser = parse::future_time)]
     valid_until: Option<u64>,
-    /// Only for this provider, as `cost report --by provider` names it, or for this server's tools without a metering.
+    /// Only for this model provider, as `cost report --by provider` names it, or for this upstream's tools without a metering.
     /// By default that of the stored discount; '' for all.
     #[arg(long)]
     provider: Option<String>,

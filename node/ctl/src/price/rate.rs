@@ -53,7 +53,7 @@ pub(crate) enum Command {
     Delete {
         /// The currency, such as EUR.
         currency: String,
-        /// The time from which the rate applies, as `rate list` shows it.
+        /// The start time of the rate, as `rate list` shows it.
         #[arg(long, value_parser = parse::time_ms)]
         valid_from: u64,
         #[command(flatten)]

@@ -73,8 +73,8 @@ async fn apply(session: &Session, file: &Path, edited: &RecordName, write: Write
     }
     let made = make(session, &document, request, write, async || Ok(())).await?;
     let sentence = format!("{}{}", text(&planned.differences), summary(&planned, true));
-    let result = made.result.context("another client made the same change concurrently")?;
-    line(&format!("{sentence} (log index {})", result.log_index))
+    made.result.context("another client made the same change concurrently")?;
+    line(&sentence)
 }
 
 /// Opens the editor that `VISUAL` or `EDITOR` names, with the arguments there.

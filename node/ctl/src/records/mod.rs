@@ -35,7 +35,7 @@ pub(super) enum Command {
     Export(export::ExportArgs),
     /// Open a record in an editor, and apply the changes.
     Edit(edit::EditArgs),
-    /// Print the JSON Schema of record files. Needs no server.
+    /// Print the JSON Schema of record files. Needs no cluster.
     Schema,
     #[command(skip)]
     Create(create::CreateArgs),

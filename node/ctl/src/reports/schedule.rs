@@ -83,7 +83,7 @@ async fn statuses(session: &Session, tenant: &str, id: &str) -> anyhow::Result<V
 
 pub(super) async fn status(session: &Session, tenant: &str, id: &str) -> anyhow::Result<pb::ScheduleStatus> {
     ensure!(!id.is_empty(), "the id of the schedule is empty");
-    statuses(session, tenant, id).await?.pop().context("the server's answer is incomplete")
+    statuses(session, tenant, id).await?.pop().context("the node's answer is incomplete")
 }
 
 async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
@@ -106,7 +106,7 @@ async fn run_now(session: &Session, args: RunArgs) -> anyhow::Result<()> {
         from_ms,
         to_ms,
     };
-    let number = session.send(request).await?.result.context("the server's answer is incomplete")?.log_index;
+    let number = session.send(request).await?.result.context("the node's answer is incomplete")?.log_index;
     let waiting = async {
         loop {
             let state = status(session, &tenant, &id).await?.state.unwrap_or_default();

@@ -45,7 +45,7 @@ pub(crate) enum Command {
     /// Shows or sets the time zone, currency, markup, wording and template of future statements.
     #[command(after_help = configure::EXAMPLE)]
     Configure(Box<ConfigureArgs>),
-    /// Prints the built-in HTML template, as a starting point for your own. Needs no server.
+    /// Prints the built-in HTML template, as a starting point for your own. Needs no cluster.
     Template,
 }
 

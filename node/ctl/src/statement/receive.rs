@@ -63,7 +63,7 @@ pub(super) async fn receive(
                 None => {}
             }
         }
-        ensure!(!received.month.id.is_empty(), "the server's answer is incomplete");
+        ensure!(!received.month.id.is_empty(), "the node's answer is incomplete");
         Ok(received)
     };
     showing_progress(activity, work).await
@@ -73,7 +73,7 @@ pub(super) async fn receive(
 fn write(directory: &Path, file: &pb::StatementFile) -> anyhow::Result<String> {
     let is_plain = file.name.chars().all(|c| c.is_ascii_alphanumeric() || "-.".contains(c))
         && !file.name.starts_with('.');
-    ensure!(is_plain, "the server names a file {:?}, which is not a plain name", file.name);
+    ensure!(is_plain, "the node names a file {:?}, which is not a plain name", file.name);
     let path = directory.join(&file.name);
     let partial = Temporary::Fixed(path.with_added_extension("partial"));
     std::fs::create_dir_all(directory)

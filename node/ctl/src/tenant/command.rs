@@ -103,8 +103,7 @@ pub(crate) struct TenantFields {
     /// Display name; the id by default.
     #[arg(long)]
     name: Option<String>,
-    /// The tier, which sets the quotas that were not changed by hand. By default unlimited, or starter in a cluster
-    /// that was formed before version 0.36.
+    /// The tier, which sets the quotas that were not changed by hand. By default unlimited.
     #[arg(long, value_enum)]
     tier: Option<Tier>,
     #[command(flatten)]
@@ -162,7 +161,7 @@ pub(crate) struct TenantFields {
     /// Browser origin that the gateway accepts; empty for none. May be repeated.
     #[arg(long)]
     origin: Vec<String>,
-    /// Shared upstream to offer; all of them by default. May be repeated; an empty one alone means none.
+    /// Shared upstream to offer; all of them by default. May be repeated; an empty value means none.
     #[arg(long)]
     shared_upstream: Vec<String>,
     /// Offer all shared upstreams again.
@@ -337,7 +336,7 @@ fn print_quotas(id: &str, quotas: Option<&Value>, token_quota: Option<u64>) {
 
 pub(super) async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant };
-    session.call_once(request).await?.record.context("the server's answer is incomplete")
+    session.call_once(request).await?.record.context("the node's answer is incomplete")
 }
 
 async fn update(
@@ -348,7 +347,7 @@ async fn update(
     write: ConditionalArgs,
 ) -> anyhow::Result<()> {
     let present = get(session, id.clone()).await?;
-    let mut tenant = present.tenant.context("the server's answer is incomplete")?;
+    let mut tenant = present.tenant.context("the node's answer is incomplete")?;
     if clear_conditions {
         tenant.constraints = None;
     }

@@ -19,10 +19,10 @@ pub(super) struct MailArgs {
     /// The sender's address.
     #[arg(long, value_name = "ADDRESS", env = variable("ONLY1MCP_MAIL_FROM"))]
     mail_from: Option<String>,
-    /// The user at that server. The password is the environment variable ONLY1MCP_MAIL_PASSWORD.
+    /// The user name at the mail server. The password is the environment variable ONLY1MCP_MAIL_PASSWORD.
     #[arg(long, value_name = "NAME", env = variable("ONLY1MCP_MAIL_USER"))]
     mail_user: Option<String>,
-    /// The CA of the server's certificate, if it is not in the system trust store.
+    /// The CA of the mail server's certificate, if it is not in the system trust store.
     #[arg(long, value_name = "FILE", env = variable("ONLY1MCP_MAIL_CA"))]
     mail_ca: Option<PathBuf>,
 }

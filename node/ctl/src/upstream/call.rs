@@ -93,7 +93,7 @@ pub(crate) async fn call(session: &Session, args: CallArgs) -> anyhow::Result<()
     request.set_timeout(Duration::from_millis(session.given_timeout_ms.unwrap_or(CALL_TIMEOUT_MS_MAX)));
     let response = session.call_once(request).await?;
     let parse = |json: &str| serde_json::from_str::<Value>(json).unwrap_or_default();
-    let (result, error) = match response.outcome.context("the server's answer is incomplete")? {
+    let (result, error) = match response.outcome.context("the node's answer is incomplete")? {
         Outcome::ResultJson(json) => (parse(&json), None),
         Outcome::Error(error) => (Value::Null, Some(error)),
     };

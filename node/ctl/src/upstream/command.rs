@@ -42,7 +42,7 @@ pub(crate) enum Command {
     /// Deletes the home directories of an upstream with a command, and restarts its processes.
     ///
     /// Use it when a launcher such as npx or uvx has left a broken installation, or with --node when a node is lost. All
-    /// that the server has stored in those directories is lost. A node that is down deletes them when it returns. For
+    /// that it has stored in those directories is lost. A node that is down deletes them when it returns. For
     /// operators only.
     Reset(Box<ResetArgs>),
     /// Pinned tools: see what an upstream has changed, and approve it.
@@ -73,7 +73,7 @@ pub(crate) enum Command {
     ToolEnable {
         #[command(flatten)]
         which: UpstreamRef,
-        /// The tool's name at its server, without the upstream's id.
+        /// The tool's name at the upstream, without the prefix ID__.
         tool: String,
         #[command(flatten)]
         write: WriteArgs,
@@ -82,7 +82,7 @@ pub(crate) enum Command {
     ToolDisable {
         #[command(flatten)]
         which: UpstreamRef,
-        /// The tool's name at its server, without the upstream's id.
+        /// The tool's name at the upstream, without the prefix ID__.
         tool: String,
         #[command(flatten)]
         write: WriteArgs,
@@ -106,7 +106,7 @@ pub(crate) struct AddArgs {
     /// Its MCP address; with --openapi, the base URL of the API.
     #[arg(long, group = "transport")]
     url: Option<String>,
-    /// A further URL of the same server. Calls go to the least loaded of the healthy ones. May be repeated.
+    /// Another URL of the same upstream. Calls go to the least loaded of the healthy ones. May be repeated.
     #[arg(long, value_name = "URL", conflicts_with_all = ["command", "from"])]
     replica: Vec<String>,
     /// Register an HTTP API: the operations of this OpenAPI or Swagger 2 document become tools. For operators only.
@@ -115,7 +115,7 @@ pub(crate) struct AddArgs {
     /// Command to start on the node that serves a session. For operators only.
     #[arg(long, group = "transport", conflicts_with_all = ["tls_ca", "tls_pin", "tls_cert"])]
     command: Option<String>,
-    /// A server.json, or a registry's entry for one server. Uses its remote address, or else its npm, pypi or oci
+    /// A server.json, or a registry's entry for one MCP server. Uses its remote address, or else its npm, pypi or oci
     /// package, which the nodes run with npx, uvx or docker. Supply required values with --header-env or --env-from.
     #[arg(long, value_name = "FILE|URL", group = "transport", conflicts_with = "openapi")]
     from: Option<String>,
@@ -144,13 +144,13 @@ pub(crate) struct AddArgs {
     /// A free-text description.
     #[arg(long, default_value = "")]
     description: String,
-    /// Use one upstream session per node for all callers. Only for servers that keep no state about their callers.
+    /// Use one upstream session per node for all callers. Only for upstreams that keep no state about their callers.
     #[arg(long)]
     shared_stateless: bool,
     /// Its sessions hold state, as a browser's do. When one is lost, the client gets an error instead of a new session.
     #[arg(long, conflicts_with = "shared_stateless")]
     stateful: bool,
-    /// Start it on each node before a client needs it. For servers that are slow to start.
+    /// Start it on each node before a client needs it. For upstreams that are slow to start.
     #[arg(long)]
     warm: bool,
     /// Its environment, which conditions can match; production by default.
@@ -196,7 +196,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
             let (consistency, tenant, upstream) = (session.consistency(), which.tenant, which.id);
             let request = pb::GetUpstreamRequest { consistency, tenant, upstream, ..Default::default() };
             let answer = session.call_once(request).await?;
-            session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
+            session.printer.record(&to_json(&answer.record.context("the node's answer is incomplete")?))
         }
         Command::Delete { which, write } => {
             let UpstreamRef { id, tenant } = which;

@@ -50,7 +50,7 @@ pub(crate) struct OAuthArgs {
     /// A scope to request. May be repeated.
     #[arg(long, requires = "oauth")]
     scope: Vec<String>,
-    /// The audience to request, if the server requires one.
+    /// The audience to request, if the authorization server requires one.
     #[arg(long, requires = "oauth")]
     audience: Option<String>,
     /// The only way to send the client's secret. By default, both are tried.
@@ -59,7 +59,7 @@ pub(crate) struct OAuthArgs {
     /// A parameter of the authorization request, such as `access_type=offline`. `prompt=` removes that one. May be repeated.
     #[arg(long, value_name = "NAME=VALUE", requires = "oauth", value_parser = pair)]
     authorize_parameter: Vec<(String, String)>,
-    /// Leaves out the `resource` parameter, for servers that reject it.
+    /// Leaves out the `resource` parameter, for authorization servers that reject it.
     #[arg(long, requires = "oauth")]
     omit_resource: bool,
     /// Each person enters their own API key for the upstream in the browser.

@@ -30,7 +30,7 @@ enum Home {
     Private,
     /// Everybody uses the same directory, through every node.
     Shared,
-    /// Each node has a directory for all its callers. Only for servers that keep nothing but caches.
+    /// Each node has a directory for all its callers. Only for upstreams that keep nothing but caches.
     #[value(alias = "per_node")]
     PerNode,
 }
@@ -53,7 +53,7 @@ pub(crate) struct SandboxArgs {
     /// A port that it may listen on; 0 for one that the kernel chooses. May be repeated.
     #[arg(long, value_name = "PORT")]
     allow_listen: Vec<u16>,
-    /// Remove port 443, which launchers such as npx need to download a server.
+    /// Remove port 443, which launchers such as npx need to download an MCP server.
     #[arg(long)]
     deny_https: bool,
     /// Whose data its home directory holds. A new upstream's is private; a stored one keeps its setting. A change
@@ -162,8 +162,8 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
         ..Default::default()
     };
     let answer = session.call_once(request).await?;
-    let record = answer.record.context("the server's answer is incomplete")?;
-    let mut upstream = record.upstream.context("the server's answer is incomplete")?;
+    let record = answer.record.context("the node's answer is incomplete")?;
+    let mut upstream = record.upstream.context("the node's answer is incomplete")?;
     let kind = upstream.transport.as_ref().and_then(|transport| transport.kind.as_ref());
     ensure!(
         matches!(kind, Some(m::transport::Kind::Stdio(_))),

@@ -31,7 +31,7 @@ pub(crate) enum Command {
         /// Only this prompt, by its name at the upstream. May be repeated.
         #[arg(long, value_name = "NAME")]
         prompt: Vec<String>,
-        /// Only the server's instructions.
+        /// Only the upstream's instructions.
         #[arg(long)]
         instructions: bool,
         /// Approve only if the pending changes still match this fingerprint from `diff`.
@@ -107,7 +107,7 @@ async fn pins(
         ..Default::default()
     };
     let found = session.call_once(request).await?.record.and_then(|record| record.upstream);
-    let owner = found.context("the server's answer is incomplete")?.tenant;
+    let owner = found.context("the node's answer is incomplete")?.tenant;
     let pin = |known: pb::KnownRecord| match known.record?.kind? {
         pb::record::Kind::Plain(PlainRecord { kind: Some(Kind::ToolPin(pin)) }) if pin.upstream == *id => {
             Some(pin)
@@ -118,7 +118,7 @@ async fn pins(
         records::list(session, "tool_pin", &owner).await?.into_iter().filter_map(pin).collect();
     ensure!(
         !pins.is_empty(),
-        "{id} has no pinned tools: it was never listed, or the catalogue of {owner} does not set pin_tools"
+        "{id} has no pinned tools: it was never listed, or the catalog of {owner} does not set pin_tools"
     );
     pins.sort_by(|a, b| (&a.kind, &a.tool).cmp(&(&b.kind, &b.tool)));
     Ok((owner, pins))

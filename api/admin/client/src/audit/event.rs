@@ -25,7 +25,7 @@ impl AuditError {
     }
 
     pub(super) fn incomplete() -> Self {
-        Self::other("the server's answer is incomplete")
+        Self::other("the node's answer is incomplete")
     }
 }
 
@@ -98,7 +98,7 @@ pub fn digest(bytes: &[u8]) -> Result<Digest, AuditError> {
     bytes
         .try_into()
         .map(Digest)
-        .map_err(|_| AuditError::other("the server's response contains an invalid hash"))
+        .map_err(|_| AuditError::other("the node's response contains an invalid hash"))
 }
 
 /// Reads page after page, until `limit` events are found.

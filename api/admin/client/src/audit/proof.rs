@@ -35,12 +35,12 @@ pub fn pinned(response: &pb::GetSignersResponse) -> Result<Pinned, AuditError> {
     for signer in &response.signers {
         let key: &[u8] = &signer.key;
         let key = (!key.is_empty()).then(|| key.try_into().map(PublicKey)).transpose();
-        let key = key.map_err(|_| AuditError::other("the server's response contains an invalid key"))?;
+        let key = key.map_err(|_| AuditError::other("the node's response contains an invalid key"))?;
         signers.0.insert(NodeId(signer.node), key);
     }
     if signers.keys().next().is_none() {
         return Err(AuditError::other(
-            "no node signs yet: the cluster is below feature level 3, or has just started",
+            "no node signs yet: the cluster has just started, or its upgrade is not finished",
         ));
     }
     let origin = Origin { cluster: digest(&response.cluster_id)?, epoch: response.epoch };

@@ -132,7 +132,7 @@ const BOUNDS: &[Bound] = &[
         max: 0.0,
         problem: (Verdict::Soon, "KeysNotRenewed"),
         detail: "a key that was due for renewal could not be obtained since the node started",
-        advice: "check the key provider: the next start needs it",
+        advice: "check the key service: the next start needs it",
     },
     Bound {
         metric: "sink_lag",

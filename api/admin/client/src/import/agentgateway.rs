@@ -128,7 +128,7 @@ impl Inherited {
                 _ if LOGINS.contains(&name.as_str()) => {
                     found.leave(
                         place,
-                        "configures how callers log in: here they use the gateway's keys and providers",
+                        "configures how callers log in: here they use the gateway's keys and identity providers",
                     );
                 }
                 _ if is_rule(&name) => self.hold(place, RULE, found),

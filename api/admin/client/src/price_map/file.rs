@@ -125,7 +125,7 @@ pub enum SkipReason {
     SearchSize,
     #[error("has prices for usage that is not metered: those are skipped")]
     PartlyUnknown,
-    #[error("has prices for model APIs, which need feature level 32: import again after the upgrade")]
+    #[error("has prices for model APIs: import again once the upgrade is finished")]
     FeatureLevel,
     #[error("is not a list of prices, each with its effective_at")]
     Schedule,

@@ -143,7 +143,7 @@ impl Template {
     /// Returns a new tenant with this template's tier, isolation and quotas. `tiers` has the default quotas.
     pub fn new_tenant(&self, id: &str, tiers: &pb::ListTemplatesResponse) -> anyhow::Result<m::Tenant> {
         let of_tier = tiers.templates.iter().find(|one| one.tier() == self.tier()).and_then(|one| one.quotas);
-        let mut quotas = of_tier.context("the server's answer is incomplete")?;
+        let mut quotas = of_tier.context("the node's answer is incomplete")?;
         self.set_quotas(&mut quotas)?;
         Ok(m::Tenant {
             id: id.to_owned(),

@@ -56,6 +56,10 @@ pub(super) fn add_file(message: &mut DynamicMessage, file: &Value, path: &str) -
         // A position means something only in a text that the caller wrote.
         let describe = |error: only1mcp_files::FileError| match file.is_string() && error.at.line > 0 {
             true => format!("line {}: {}", error.at.line, error.problem),
+            false if file.is_object() && error.problem.starts_with("is ") => format!(
+                "a value in it {} (send `file` as the text of a YAML file to see the line)",
+                error.problem
+            ),
             false => error.problem,
         };
         RequestError::invalid(path, errors.into_iter().map(describe).collect::<Vec<_>>().join("; "))

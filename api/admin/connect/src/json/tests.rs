@@ -113,6 +113,7 @@ fn errors_name_the_field_and_never_its_value() {
             "records[0].record.deny: cannot be combined with role",
         ),
         ("Apply", json!({"file": "rolez: []"}), "file: line 1: "),
+        ("Apply", json!({"file": {"roles": [{"id": []}]}}), "file: a value in it is a list, not a string"),
         ("Apply", json!({"file": "", "prune": true}), "file: is empty"),
         ("Apply", json!({"file": {"roles": [{"id": "${HOME}"}]}}), "file: "),
     ];

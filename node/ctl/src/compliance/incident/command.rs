@@ -222,7 +222,7 @@ async fn open(session: &Session, args: OpenArgs) -> anyhow::Result<()> {
     let OpenArgs { id, scope, title, aware_at, ticket, output } = args;
     let scope = scope.in_tenant(session, &output.tenant).await?;
     let found = Box::pin(investigate(session, scope, &output)).await?;
-    let scope = found.scope.clone().context("the server's answer is incomplete")?;
+    let scope = found.scope.clone().context("the node's answer is incomplete")?;
     let incident = Incident {
         title: title.unwrap_or_else(|| id.clone()),
         legal_holds: found.principals_to_hold.clone(),

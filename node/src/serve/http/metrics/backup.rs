@@ -34,7 +34,7 @@ pub(super) fn write(sources: &Sources, writer: &mut Writer<'_>) -> fmt::Result {
     let unreadable = if holds_job { sources.backup.unreadable() } else { 0 };
     let help = "Backups whose manifest the schedule cannot read";
     writer.gauge("backup_unreadable", help, None, to_f64(unreadable))?;
-    let help = "1 if only the previous key provider opens the location of scheduled backups";
+    let help = "1 if only keys.previous opens the location of scheduled backups";
     writer.gauge(
         "backup_keys_previous",
         help,

@@ -114,9 +114,9 @@ impl Sources {
                 )
             })
         };
-        let help = "0 while the circuit of a provider's model is open, otherwise 1";
+        let help = "0 while the circuit of a model at a model provider is open, otherwise 1";
         writer.series("model_up", help, MetricType::Gauge, by_model(|model| !model.is_circuit_open))?;
-        let help = "1 while a provider's model is avoided after a rate limit";
+        let help = "1 while a model at a model provider is avoided after a rate limit";
         let limited = by_model(|model| model.status == ModelStatus::RateLimited);
         writer.series("model_rate_limited", help, MetricType::Gauge, limited)?;
 
@@ -272,7 +272,7 @@ fn models(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
         types.map(move |(name, count)| ([tenant, upstream, model, ("type", name)], ConstCounter::new(count)))
     });
     writer.series("model_tokens", "Tokens of answered model calls", MetricType::Counter, series)?;
-    let help = "Time from the admission of a stream to the provider's first output";
+    let help = "Time from the admission of a stream to the model's first output";
     writer.family("model_first_token", help, Some(&Unit::Seconds), MetricType::Histogram, |mut encoder| {
         for (labels, counts) in each() {
             let bounds = FIRST_TOKEN_BUCKETS_MS.iter().map(|ms| to_f64(*ms) / 1e3).chain([f64::INFINITY]);

@@ -16,7 +16,7 @@ impl Sources {
             None,
             count_to_f64(self.personal.locked_generations().len()),
         )?;
-        let help = "Tenants of this region whose key may still need the previous key provider";
+        let help = "Tenants of this region whose key may still need keys.previous";
         writer.gauge(
             "tenant_keys_previous",
             help,

@@ -13,7 +13,7 @@ const expiry = new Promise((done) => setTimeout(done, 3000));
 const url = async (line) => (await ctl(`connect cursor ${line}`)).url;
 assert.equal(await url('--tenant system'), at(1, '/mcp'));
 await assert.rejects(url('--tenant none'), /TENANT_UNKNOWN/);
-await assert.rejects(url('--login'), /no login provider/);
+await assert.rejects(url('--login'), /no identity provider/);
 await assert.rejects(url('--tenant acme --server none'), /no virtual server none/);
 await apply({ catalogues: [{ address: at(2), namespace: 'example.acme', published: ['demo'] }] });
 assert.equal(await url('--tenant acme --server demo'), at(2, '/s/demo/mcp'));
