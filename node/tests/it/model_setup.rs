@@ -114,7 +114,9 @@ async fn printed_steps_allow_a_call(cluster: &Cluster) {
     let add = format!("model provider add local --preset compatible --url http://127.0.0.1:{BASE_PORT}");
     let added = ctl(cluster, &add).await.unwrap();
     let alias = ctl(cluster, "model alias set smart maker__big local/demo-model --wait").await.unwrap();
-    assert!(alias["warnings"][0].as_str().unwrap().contains("no provider declares the model maker__big"));
+    assert!(
+        alias["warnings"][0].as_str().unwrap().contains("no model provider declares the model maker__big")
+    );
     let aliases = ctl(cluster, "model alias list").await.unwrap();
     assert_eq!(aliases[0]["targets"], json!(["maker__big", "local__demo-model"]));
     assert_eq!(chat(cluster, "developer", "smart").await.status, 403);

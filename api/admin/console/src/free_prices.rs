@@ -71,8 +71,8 @@ pub(crate) fn affected(ctx: &Context, dry_run: &pb::ApplyResponse) -> Markup {
         @if is_offered {
             p.field-hint {
                 "“Treat as free” gives the unpriced tools a price of zero, so they keep working and do not count toward cost budgets. "
-                @if patterns.iter().any(|tools| tools.ends_with("__*")) { "Where it covers a whole server, that includes future tools. " }
-                "These prices override any that operators set later, also on shared servers. "
+                @if patterns.iter().any(|tools| tools.ends_with("__*")) { "Where it covers a whole upstream, that includes future tools. " }
+                "These prices override any that operators set later, also on shared upstreams. "
                 "You can set real prices later."
             }
         }

@@ -27,8 +27,8 @@ fn refusal(reason: Reason) -> &'static str {
     match reason {
         Reason::TenantUnknown => "The tenant does not exist.",
         Reason::TenantSuspended => "The tenant is suspended.",
-        Reason::PrincipalUnknown => "The account does not exist.",
-        Reason::PrincipalDisabled => "The account is disabled.",
+        Reason::PrincipalUnknown => "The caller does not exist.",
+        Reason::PrincipalDisabled => "The caller is disabled.",
         Reason::KeyUnknown => "The API key is not valid.",
         Reason::KeyRevoked => "The API key was revoked.",
         Reason::KeyExpired => "The API key has expired.",
@@ -54,7 +54,7 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::Draining => "The node was shutting down.",
         Reason::Overloaded => "The node was overloaded.",
         Reason::DiskLow => "The node was low on disk space.",
-        Reason::AuditUnavailable => "The call could not be recorded in the audit log.",
+        Reason::AuditUnavailable => "The call could not be recorded in the audit trail.",
         Reason::RevokedInFlight => "Access was revoked while the call ran.",
         Reason::SessionClosed => "The MCP session was closed.",
         Reason::BudgetExceeded => "A budget or rate limit is used up.",
@@ -91,8 +91,10 @@ fn refusal(reason: Reason) -> &'static str {
         }
         Reason::PurposeRequired => "The call states none of the purposes that its data is declared for.",
         Reason::TooManySubjects => "The call concerns more patients or customers than one event can list.",
-        Reason::ModelUnknown => "No provider declares this model for this API.",
-        Reason::ProviderToolNotAllowed => "The request enables a provider tool that the caller may not use.",
+        Reason::ModelUnknown => "No model provider declares this model for this API.",
+        Reason::ProviderToolNotAllowed => {
+            "The request enables a model provider's tool that the caller may not use."
+        }
         Reason::UnsupportedRequest => {
             "The gateway cannot authorize or meter this path or mode of a model API."
         }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_design::format;
 use only1mcp_proto::admin::GrantUsage;
+use only1mcp_proto::model::ApiKeyInfo;
 use only1mcp_reviews::last_use;
 
 use crate::context::Context;
@@ -30,6 +31,11 @@ pub(crate) fn covered_days(ctx: &Context, text: &str) -> String {
 /// Returns `5 min ago`, `in 3 days` or `Never`.
 pub(crate) fn relative_or_never(ms: Option<u64>, now_ms: u64) -> Markup {
     ms.map_or_else(|| html! { span.muted { "Never" } }, |ms| format::relative(ms, now_ms))
+}
+
+/// Returns when a key was last used. Uses are stored coarsely, so the stored time can precede the key's creation.
+pub(crate) fn key_last_used(key: &ApiKeyInfo, now_ms: u64) -> Markup {
+    relative_or_never(key.last_used_at_ms.map(|at_ms| at_ms.max(key.created_at_ms)), now_ms)
 }
 
 /// Returns when a grant was last used, or why that is not known.

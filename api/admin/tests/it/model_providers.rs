@@ -65,7 +65,7 @@ async fn undeclared_models_get_warnings() {
     let text = "model_aliases: [{id: smart, targets: [llm__large, llm__lrage]}]\n\
                 roles: [{id: r, permissions: [ModelUse(llm__l*), ModelUse(llm__huge), ProviderToolUse(llm__tool.mcp)]}]";
     let warnings = apply(&world, world.key("acme/admin"), text).await.unwrap().warnings.join("\n");
-    assert!(warnings.contains("no provider declares the model llm__lrage"), "{warnings}");
+    assert!(warnings.contains("no model provider declares the model llm__lrage"), "{warnings}");
     assert!(warnings.contains("llm__huge") && warnings.lines().count() == 2, "{warnings}");
 }
 

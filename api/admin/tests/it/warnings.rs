@@ -90,7 +90,7 @@ async fn changes_that_stop_calls_name_them() {
     let world = world(&[BUDGET, PRICE].concat()).await;
     check(&world, &[
         ("budgets: [{id: b, measure: cost, period: total, amount: 2}]", ""),
-        ("budgets: [{id: b, measure: cost, period: total, amount: 1.99}]", "The budget of 1.99 USD has no room"),
+        ("budgets: [{id: b, measure: cost, period: total, amount: 1.99}]", "The budget of 1.99 USD is too low"),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, soft: true}]", ""),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {principal: ann}}]", "for some callers"),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {cost_center: sales}}]", "for some callers"),

@@ -37,7 +37,7 @@ pub(crate) async fn ask(
         found.map_err(|why| bad(&format!("Your application's metadata document is invalid: {why}.")))?
     } else {
         let what =
-            "Your application is no longer registered here. Remove this server from it and add it again.";
+            "Your application is no longer registered here. Remove the gateway from it and add it again.";
         site.cipher.open(Purpose::Client, client_id).ok_or_else(|| bad(what))?
     };
     let redirect = client.redirect(http_request.get("redirect_uri"));
@@ -67,7 +67,7 @@ pub(crate) async fn ask(
         return Ok(refused("invalid_request", "a code_challenge with the method S256 is required"));
     }
     if asked.resource.is_empty() {
-        return Ok(refused("invalid_target", "the resource does not belong to this server"));
+        return Ok(refused("invalid_target", "the resource does not belong to this gateway"));
     }
     Ok(asked.keep(&site, consent(&site, &asked, document.as_ref().and_then(Url::host_str))))
 }

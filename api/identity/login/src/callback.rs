@@ -61,7 +61,8 @@ impl BrowserFlow {
         {
             let cause = "the response names another issuer";
             self.port.failed(Some(provider), request.source, cause);
-            let page = site.refused("The response came from a different provider than the one you chose.");
+            let page =
+                site.refused("The response came from a different identity provider than the one you chose.");
             return Err(asked.fail_test(site, cause).unwrap_or_else(|| asked.forget(site, page)));
         }
         if answer.is_empty() {

@@ -44,7 +44,7 @@ impl TokenIssuer {
             return Err(invalid("it is for another client"));
         }
         let resource = resource(site, &vouched.resources, request.get("resource"))
-            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
+            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
         let (scope, tools) = granted_scope(provider, &vouched.scopes, request.get("scope"))?.unzip();
         let cause = format!("{} vouched {}", token.issuer(), vouched.id);
         // Another node may have revoked its earlier token a moment ago.

@@ -105,7 +105,7 @@ pub(crate) async fn token(
         "authorization_code" => from_code(&site, &request)?,
         "refresh_token" => {
             let used: Option<Refresh> = site.cipher.open(Purpose::Refresh, request.get("refresh_token"));
-            used.ok_or_else(|| invalid("the refresh token was not issued by this server: log in again"))?
+            used.ok_or_else(|| invalid("the refresh token was not issued by this gateway: log in again"))?
         }
         "client_credentials" => return token_issuer.client_credentials_grant(&site, &request).await,
         JWT_BEARER_GRANT => return token_issuer.jwt_bearer_grant(&site, &request).await,
@@ -241,7 +241,7 @@ impl TokenIssuer {
         let resource =
             site.resource(request.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource = resource
-            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
+            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
         let (access, seconds) = self.sign(site, key, resource, 0, agent)?;
         Ok(ok(
             StatusCode::OK,

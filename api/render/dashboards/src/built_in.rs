@@ -55,7 +55,7 @@ GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
     (
         "definitions",
         BarChart,
-        "Tool definitions by server",
+        "Tool definitions by upstream",
         "SELECT backend_server AS server, sum(tokens) AS tokens
 FROM delivered_tokens WHERE kind = 'definitions' AND RECENT
 GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
@@ -97,7 +97,7 @@ GROUP BY 1 ORDER BY 3 DESC, 1",
     (
         "unused",
         Table,
-        "Unused servers",
+        "Unused upstreams",
         "SELECT u.backend_server AS server, u.created_at AS added, definition_tokens
 FROM upstreams u
 LEFT JOIN (SELECT DISTINCT backend_server FROM calls WHERE RECENT) AS used

@@ -39,19 +39,19 @@ macro_rules! reasons {
 reasons! {
     TenantUnknown = 1, "tenant_unknown", "check the tenant's name";
     TenantSuspended = 2, "tenant_suspended", "ask the operators to activate the tenant";
-    PrincipalUnknown = 3, "principal_unknown", "ask an administrator of the tenant to create the principal";
-    PrincipalDisabled = 4, "principal_disabled", "ask an administrator of the tenant to enable the principal";
+    PrincipalUnknown = 3, "principal_unknown", "ask an administrator to add this person or service account";
+    PrincipalDisabled = 4, "principal_disabled", "ask an administrator to enable this person or service account";
     KeyUnknown = 5, "key_unknown", "use a valid API key";
     KeyRevoked = 6, "key_revoked", "use a key that is not revoked";
     KeyExpired = 7, "key_expired", "rotate the key or create a new one";
     KeyScope = 8, "key_scope", "use a key whose scope covers the tool and the project";
     CrossTenant = 9, "cross_tenant", "use a key of that tenant";
-    NoPermission = 10, "no_permission", "ask for a role with the permission";
+    NoPermission = 10, "no_permission", "ask an administrator for a role with the required permission";
     ExplicitDeny = 11, "explicit_deny", "ask an administrator to lift the deny rule";
     ToolRestricted = 12, "tool_restricted", "ask for one of the roles that the tool is restricted to";
     OutsideTimeWindow = 13, "outside_time_window", "try again within the permitted hours";
     IpNotAllowed = 14, "ip_not_allowed", "call from a permitted network";
-    MfaRequired = 15, "mfa_required", "sign in with a second factor, or have the service account's grant waive it";
+    MfaRequired = 15, "mfa_required", "log in with a second factor; for a service account, ask for a grant that waives it";
     ProjectNotAllowed = 16, "project_not_allowed", "name a project that you are permitted to act in";
     GrantExpired = 17, "grant_expired", "ask for the grant to be renewed";
     UpstreamUnknown = 18, "upstream_unknown", "check the name; list the tools that are offered";
@@ -65,12 +65,12 @@ reasons! {
     Overloaded = 24, "overloaded", "retry later";
     /// The admission could not be recorded.
     AuditUnavailable = 25, "audit_unavailable", "retry; the node cannot record calls";
-    RevokedInFlight = 26, "revoked_in_flight", "ask for the authority that was withdrawn while the call ran";
+    RevokedInFlight = 26, "revoked_in_flight", "ask an administrator to restore the access that was revoked during the call";
     SessionClosed = 27, "session_closed", "start a new MCP session";
     /// A limit's amount is used up.
     BudgetExceeded = 28, "budget_exceeded", "wait for the limit's next period, or ask for a higher limit";
     /// The rest of a limit is lent to nodes that did not return it in time.
-    BudgetUnavailable = 29, "budget_unavailable", "retry; what is left of the limit could not be reached";
+    BudgetUnavailable = 29, "budget_unavailable", "retry; nodes that did not respond hold the rest of the limit";
     /// The call touches a hard limit on cost, and something that it uses has no price (P5).
     NoPrice = 30, "no_price", "ask an administrator to set the price: only1mcp ctl price set";
     /// The call touches a hard limit, and no metering declares the most that it can use (P5).
@@ -79,7 +79,7 @@ reasons! {
     /// period to wait for, and a client that retries in a moment may succeed.
     ConcurrencyExceeded = 40, "concurrency_exceeded", "retry when other calls have ended, or ask for a higher limit";
     /// A limit has separate accounts for so many principals, tools or projects that it can have no further one.
-    AccountsExhausted = 41, "accounts_exhausted", "ask an administrator to narrow the limits that count for each tool, principal or project";
+    AccountsExhausted = 41, "accounts_exhausted", "ask an administrator to narrow the limits that count for each tool, caller or project";
     /// The highest number of MCP sessions is open already. It is not `concurrency_exceeded`: a session has to end, not
     /// a call.
     ConnectionsExceeded = 42, "connections_exceeded", "retry when another MCP session has ended, close one that is not needed, or ask for a higher limit";
@@ -88,7 +88,7 @@ reasons! {
     /// The tenant's data stays in a region that this node is not in.
     WrongRegion = 60, "wrong_region", "call a node of the region that the tenant's data stays in";
     /// The node is in the tenant's region, but has not received the tenant's key since it started.
-    TenantKeyLocked = 61, "tenant_key_locked", "retry; the node has not got the tenant's key yet, and asks for it again";
+    TenantKeyLocked = 61, "tenant_key_locked", "retry; the node is still waiting for the tenant's encryption key";
     ApprovalRequired = 70, "approval_required", "have the call approved, then make it again";
     ApprovalRefused = 71, "approval_refused", "do not repeat the call; an approver has refused it";
     ServerNotAllowed = 80, "server_not_allowed", "connect to a virtual server that your role is limited to";
@@ -96,12 +96,12 @@ reasons! {
     ToolChanged = 81, "tool_changed", "ask an administrator to approve the tool: only1mcp ctl upstream tools diff";
     /// Not a decision: the client canceled the request, or disconnected, while it waited to be admitted. Nothing was
     /// sent.
-    Withdrawn = 90, "withdrawn", "nothing; the client gave the request up before it was admitted";
+    Withdrawn = 90, "withdrawn", "nothing; the client canceled the request before it was admitted";
     /// The node reserves its remaining disk space for running work.
     DiskLow = 91, "disk_low", "retry on another node, and ask the operators to give this one more disk space";
     ArgumentNotAllowed = 100, "argument_not_allowed", "call with arguments that your role allows";
     /// A condition names a field that is absent, of another type, there twice or too long (P5).
-    ArgumentMissing = 101, "argument_missing", "send the field that the rule asks about, once and with the right type";
+    ArgumentMissing = 101, "argument_missing", "send the field that the rule checks, once and with the right type";
     AnnotationNotAllowed = 102, "annotation_not_allowed", "ask for a role that allows tools with these annotations";
     UpstreamNotAllowed = 103, "upstream_not_allowed", "ask for a role that allows this upstream";
     EnvironmentNotAllowed = 104, "environment_not_allowed", "ask for a role that allows the environment of the upstream and of the project";

@@ -201,7 +201,7 @@ impl Keyed for ApiKey {
 
 impl Record for ApiKey {
     const INFO: KindInfo = KindInfo::new("api_key", "API key")
-        .summary("The keys and login sessions with which principals authenticate.")
+        .summary("The keys and logins of people and service accounts.")
         .listed(KindGroup::People, 20)
         .columns("principal created_at expires_at revoked_at")
         .read_only("A key is created for a person or service account, and can then be rotated or revoked.")

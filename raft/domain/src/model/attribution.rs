@@ -78,7 +78,7 @@ impl<'a> AttributionTarget<'a> {
 
 impl Record for Attribution {
     const INFO: KindInfo = KindInfo::new("attribution", "attribution")
-        .summary("The cost center and team of a principal, group, project or key.")
+        .summary("Decides which cost center and team pay for the calls of a person, group, project or key.")
         .listed(KindGroup::Costs, 60)
         .columns("cost_center team group")
         .main("id cost_center team")

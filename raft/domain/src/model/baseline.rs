@@ -50,10 +50,12 @@ const VALUE_BYTES: usize = 10;
 
 impl Record for Baseline {
     const INFO: KindInfo = KindInfo::new("baseline", "baseline")
-        .summary("What alerts have learned about keys and principals.")
+        .summary(
+            "The usual networks and data volume of each key or caller, so that alerts notice unusual use.",
+        )
         .listed(KindGroup::Alerts, 60)
         .columns("alert subject first_at last_at")
-        .read_only("An alert on new networks or result volume keeps one for each key or principal.")
+        .read_only("An alert on new networks or result volume keeps one for each key or caller.")
         .impact(ReplayImpact::Everything);
     const BOUND: CountBound = (
         |_| limits::LEARNING_ALERTS_PER_TENANT_MAX * limits::BASELINES_PER_ALERT_MAX,

@@ -73,7 +73,7 @@ impl State {
 
 impl Record for BudgetOverride {
     const INFO: KindInfo = KindInfo::new("budget_override", "budget override")
-        .summary("Another amount for one person, key or team of a budget that counts each separately.")
+        .summary("Gives one person, key or team a different amount of a budget.")
         .listed(KindGroup::Costs, 15)
         .columns("budget subject amount expires_at")
         .impact(ReplayImpact::None);

@@ -66,7 +66,7 @@ impl State {
 
 impl Record for Catalog {
     const INFO: KindInfo = KindInfo::new("catalogue", "catalog")
-        .summary("How tools are listed to clients, and whether their definitions are pinned.")
+        .summary("Shortens long tool lists for clients, and sets whether changed tools need approval.")
         .listed(KindGroup::Upstreams, 30)
         .columns("address published tools_max pin_tools")
         .main("address namespace tools_max most_used pin_tools published")

@@ -56,7 +56,7 @@ impl State {
 
 impl Record for Exposure {
     const INFO: KindInfo = KindInfo::new("exposure", "exposure")
-        .summary("The keys and logins that have read untrusted or private content.")
+        .summary("The keys and logins that have read untrusted or private content, so that rules can stop them from leaking data.")
         .listed(KindGroup::Access, 70)
         .columns("id calls")
         .read_only("Calls of labeled tools create it, and it expires by itself. Delete it to clear the key.")

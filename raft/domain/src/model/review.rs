@@ -166,7 +166,7 @@ pub struct ReviewCommand {
 
 impl Record for AccessReview {
     const INFO: KindInfo = KindInfo::new("access_review", "access review")
-        .summary("Has reviewers keep or revoke grants, in recurring campaigns.")
+        .summary("Recurring campaigns in which reviewers keep or revoke grants.")
         .listed(KindGroup::Access, 140)
         .columns("frequency roles reviewers revoke_unreviewed")
         .main("id title frequency reviewers team_reviewers roles duration_days revoke_unreviewed")

@@ -54,7 +54,7 @@ impl State {
 
 impl Record for Sender {
     const INFO: KindInfo = KindInfo::new("sender", "sender")
-        .summary("The mail server or SMS service through which messages reach people.")
+        .summary("The mail server or SMS service that sends invitations, login codes, alerts and reports.")
         .listed(KindGroup::Alerts, 80)
         .columns("url user from")
         .main("id url user password from")

@@ -129,7 +129,7 @@ pub fn pin_kind_name(kind: PinKind) -> Option<&'static str> {
 impl Record for ToolPin {
     const INFO: KindInfo = KindInfo::new("tool_pin", "tool pin")
         .summary(
-            "The approved definition of each tool and prompt, a server's instructions, and any change that \
+            "The approved definition of each tool and prompt, an upstream's instructions, and any change that \
              awaits approval.",
         )
         .listed(KindGroup::Upstreams, 40)

@@ -165,7 +165,9 @@ fn check_pointer(field: &str, pointer: &str) -> Result<(), ValidationError> {
 
 impl Record for Arc<Metering> {
     const INFO: KindInfo = KindInfo::new("metering", "metering")
-        .summary("Which usage of a tool is counted, and where its responses report it.")
+        .summary(
+            "Reads usage, such as tokens, from a tool's responses, so that its calls can be priced by usage.",
+        )
         .listed(KindGroup::Costs, 30)
         .columns("tools provider model")
         .main("id tools provider model usage bounds")

@@ -50,14 +50,14 @@ pub(super) const PHRASES: &[(&str, &str)] = &[
         "needs a sender `sms` in its tenant",
         "needs an SMS service: [add a sender|new/sender] with the ID `sms`",
     ),
-    ("record with `ctl apply`", "record on the [Records|records] page"),
+    ("record with `ctl apply`", "record on the [Advanced|records] page"),
 ];
 
 /// The first words of `ctl` commands, with the title and the path of their page.
 pub(super) const COMMANDS: &[(&[&str], &str, &str)] = &[
     (&["alert"], "Alerts", "alerts"),
     (&["approval"], "Approvals", "approvals"),
-    (&["audit query", "audit story"], "Audit log", "audit"),
+    (&["audit query", "audit story"], "Audit trail", "audit"),
     (&["cluster status"], "Cluster", "cluster"),
     (&["compliance evidence"], "Evidence documents", "records/evidence_document"),
     (&["compliance incident", "edit incident"], "Incidents", "compliance/incidents"),
@@ -77,7 +77,7 @@ pub(super) const COMMANDS: &[(&[&str], &str, &str)] = &[
     (&["statement configure"], "Statement policies", "records/statement_policy"),
     (&["statement"], "Statements", "statements"),
     (&["tenant close", "tenant show"], "Tenants", "tenants"),
-    (&["upstream create"], "Add server", "add-server"),
+    (&["upstream create"], "Add an upstream", "add-server"),
     (&["upstream show", "upstream tools"], "Upstreams", "upstreams"),
 ];
 

@@ -102,7 +102,7 @@ fn form(ctx: &Context, wanted: Wanted<'_>, offers: &[&pb::OfferInfo], rejection:
     });
     let reason = Field::text_area("reason", "Reason", 3)
         .value(ctx.form.get("reason"))
-        .hint("Name the task, ticket or incident. The audit log keeps it.")
+        .hint("Name the task, ticket or incident. The audit trail keeps it.")
         .error(rejection.error("reason"))
         .required();
     let fields = html! {

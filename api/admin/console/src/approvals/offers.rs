@@ -163,7 +163,7 @@ async fn advice(ctx: &Context, tool: &str) -> Markup {
         _ if verdict.allowed => callout(Tone::Success, "Your roles already include this tool."),
         "approval_required" => callout(
             Tone::Info,
-            "Each call of this tool is approved by itself. Make the call, and its request appears under Approvals.",
+            "Each call of this tool needs its own approval. Make the call, and its request appears under Approvals.",
         ),
         "no_permission" | "grant_expired" => Markup::default(),
         reason => callout(
@@ -182,7 +182,7 @@ async fn tool_not_offered(ctx: &Context, tool: &str, offers: &[pb::OfferInfo], a
     roles.retain(|item| !item.offer.break_glass && item.role_allows(tool));
     if !roles.is_empty() {
         let card = Card::new("Roles that include this tool")
-            .note("The tool is not offered by itself, but you can request one of these.");
+            .note("The tool is not offered separately, but you can request one of these.");
         return page.add(with_table(card, ctx, &roles, Markup::default())).reply();
     }
     let text = "Ask an administrator: anyone who can assign roles can grant you one that includes it.";

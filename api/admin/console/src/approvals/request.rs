@@ -187,7 +187,7 @@ pub(super) fn gone(ctx: &Context) -> Outcome {
         div.actions {
             a.button href=(ctx.url("approvals")) { "Go to approvals" }
             @if let Some(url) = separate_login(ctx) { a.button href=(url) { "Log in again" } }
-            @if let Some(url) = ctx.link("audit", &[("item", ctx.params.get("id"))]) { a.button href=(url) { "Search the audit log" } }
+            @if let Some(url) = ctx.link("audit", &[("item", ctx.params.get("id"))]) { a.button href=(url) { "Search the audit trail" } }
         }
     };
     Page::new("Request not found")

@@ -61,7 +61,7 @@ fn form(ctx: &Context, class: DataClass) -> Card {
     let fields = html! {
         (Field::select("class", "Data subject", classes).value(class.name()))
         (Field::text("subject", "Id").required().value(ctx.form.get("subject"))
-            .hint("As it appears in calls. The audit log records this search with a hash of the id."))
+            .hint("As it appears in calls. The audit trail records this search with a hash of the id."))
         (date_input("from", "From", time_ms(ctx.form.get("from")).ok()))
         (date_input("to", "Before", time_ms(ctx.form.get("to")).ok()))
         (Field::select("unknown", "Calls with unknown subjects", [("show", "Show"), ("hide", "Hide")])
@@ -101,7 +101,7 @@ async fn results(ctx: &Context, class: DataClass) -> Result<Markup, ConsoleError
             "No call in this period named this id. Calls from before a tool was declared are not known.",
         )
     } else {
-        ("No call in this part named this id", "Other parts of the audit log may have some.")
+        ("No call in this part named this id", "Other parts of the audit trail may have some.")
     };
     let named =
         table("Accesses", ctx, &names, &found.accesses).empty(Empty::new(icons::LuUserSearch, title, text));

@@ -74,7 +74,7 @@ fn show(ctx: &Context) -> Outcome {
         }
     };
     Page::new("Evidence packs")
-        .description("A report, tables and a signed manifest for one framework and period. An auditor can verify them without a server.")
+        .description("A report, tables and a signed manifest for one framework and period. An auditor can verify them offline.")
         .add(Card::new("Export").body(ctx.post_form(DOWNLOAD, fields)))
         .add(Card::new("Verify").body(verify))
         .reply()

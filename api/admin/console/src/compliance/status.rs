@@ -124,7 +124,7 @@ fn controls(status: &pb::GetControlStatusResponse, standard: &pb::ComplianceStan
 
 /// A reference stays text, because it may be any URL.
 fn evidence(ctx: &Context, status: &pb::GetControlStatusResponse) -> Card {
-    let text = "Attach a penetration test or a provider's certificate by its reference and hash.";
+    let text = "Attach a penetration test or a vendor's certificate by its reference and hash.";
     let table = Table::new("Outside evidence")
         .column("Document")
         .column("Controls")

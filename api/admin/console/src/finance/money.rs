@@ -2,6 +2,8 @@
 
 use maud::{Markup, html};
 use only1mcp_dashboards::money_text;
+use only1mcp_design::format;
+use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::shares::Shares;
@@ -32,8 +34,24 @@ pub(crate) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
 
 /// Names the shares of a total that are not reported; `None` if there are none.
 pub(crate) fn caveat(shares: &[pb::CostShare]) -> Option<String> {
-    let shares = Shares(shares);
-    (!shares.is_all_reported()).then(|| format!("Of which {}", shares.uncertain().describe(money_text)))
+    let parts: Vec<String> = shares.iter().filter_map(uncertain_part).collect();
+    (!parts.is_empty()).then(|| format!("Includes {}", parts.join(", ")))
+}
+
+fn uncertain_part(share: &pb::CostShare) -> Option<String> {
+    let cost = money_text(&share.cost);
+    let unpriced = match share.calls {
+        0 => "unpriced usage".to_owned(),
+        calls => format::quantity(calls, "unpriced call", "unpriced calls"),
+    };
+    Some(match CostBasis::ALL.into_iter().find(|basis| basis.code() == share.basis.as_str()) {
+        Some(CostBasis::Reported) => return None,
+        Some(CostBasis::Estimated) => format!("an estimated {cost}"),
+        Some(CostBasis::Hold) => format!("{cost} charged for unknown usage"),
+        Some(CostBasis::Unpriced) if share.cost == "0" => unpriced,
+        Some(CostBasis::Unpriced) => format!("{unpriced} ({cost} charged so far)"),
+        None => format!("{cost} ({})", share.basis),
+    })
 }
 
 /// Appends the [`caveat`] to the note of a figure.
@@ -62,6 +80,21 @@ mod tests {
         assert_eq!(
             [total_text("0", 0), total_text("0", 1), total_text("2", 1)],
             ["$0.00", "Unpriced", "$2.00"]
+        );
+    }
+
+    #[test]
+    fn the_caveat_names_what_was_not_reported() {
+        let part = |basis: &str, calls, cost: &str| pb::CostShare {
+            basis: basis.to_owned(),
+            calls,
+            cost: cost.to_owned(),
+        };
+        assert_eq!(caveat(&[part("reported", 1, "2")]), None);
+        assert_eq!(
+            caveat(&[part("reported", 1, "2"), part("estimated", 1, "2"), part("unpriced", 61, "0")])
+                .unwrap(),
+            "Includes an estimated $2.00, 61 unpriced calls"
         );
     }
 

@@ -62,7 +62,7 @@ impl Notice {
             Self::OtherTenant => callout(
                 Tone::Warning,
                 html! {
-                    "You are logged in to another organization, which has no access to this page. "
+                    "You are logged in to another tenant, which has no access to this page. "
                     a href={ (ROOT) "/" } { "Go to your start page" } "."
                 },
             ),
@@ -107,7 +107,7 @@ impl LoginPage<'_> {
                 button.button.primary[prefers_key] { "Log in" }
             }
             @if !links.is_empty() && options.custom_domain.as_deref() != Some(host(request)) {
-                p.login-other { a href={ (ROOT) "/-/login" } { "Use another organization" } }
+                p.login-other { a href={ (ROOT) "/-/login" } { "Use another tenant" } }
             }
         };
         let logo_url = appearance.logo_url.as_deref();
@@ -135,11 +135,11 @@ impl LoginPage<'_> {
         let is_operator = tenant == TenantId::system().as_str();
         let explanation = match (options.has_dedicated_cluster, &options.custom_domain) {
             (true, Some(domain)) => Some(html! {
-                "This organization has its own console at " a href={ "https://" (domain) (ROOT) "/" } { (domain) } "."
+                "This tenant has its own console at " a href={ "https://" (domain) (ROOT) "/" } { (domain) } "."
             }),
-            (true, None) => Some(
-                html! { "This organization has its own console. Ask your administrator for its address." },
-            ),
+            (true, None) => {
+                Some(html! { "This tenant has its own console. Ask your administrator for its address." })
+            }
             _ if !options.providers.is_empty() => Some(html! {
                 "Single sign-on is not available at this address. Use an API key, or ask an operator to set "
                 code { "console.url" } "."
@@ -149,7 +149,7 @@ impl LoginPage<'_> {
                 html! { "There is no single sign-on under this name. Check the spelling, or use an API key." },
             ),
         };
-        let field = Field::text("tenant", "Organization").value(if is_operator { "" } else { tenant });
+        let field = Field::text("tenant", "Tenant").value(if is_operator { "" } else { tenant });
         html! {
             @if let Some(explanation) = explanation { (callout(Tone::Neutral, explanation)) }
             form.stack method="get" action={ (ROOT) "/-/login" } {

@@ -85,7 +85,7 @@ fn empty(ctx: &Context, refused_only: bool, listed: &pb::ListOwnCallsResponse) -
     if !listed.next_page_token.is_empty() {
         Empty::new(
             icons::LuHistory,
-            "Nothing in this part of the audit log",
+            "Nothing in this part of the audit trail",
             "Choose Next to search further back.",
         )
     } else if !ctx.query.get(PAGE_PARAM).is_empty() {

@@ -14,12 +14,12 @@ pub(super) fn show(ctx: &Context) -> Outcome {
     let content = html! {
         div.stack {
             p {
-                "The file has your account, roles, keys and logins, the profile from your identity provider, your calls with "
+                "The file has your details, roles, keys and logins, the profile from your identity provider, your calls with "
                 "their outcomes and costs, and the recorded arguments of your calls. It also says how long they are kept."
             }
             p.muted {
                 "It leaves out secrets, other people's data, the results of recorded calls, and security monitoring. Ask an "
-                "administrator for the last two. The download is recorded in the audit log."
+                "administrator for the last two. The download is recorded in the audit trail."
             }
             (ctx.post_form("me/data", export::fields(ctx)))
             (ctl_command(&["subject", "export", "--me", "--html", "personal-data.html"]))

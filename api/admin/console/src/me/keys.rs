@@ -13,7 +13,7 @@ use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
 use crate::security::{leak_fields, revoke_key, runs};
-use crate::time::relative_or_never;
+use crate::time::key_last_used;
 use crate::widgets::{ctl_command, panel};
 
 pub(super) const DESCRIPTION: &str = "Everything that can act in your name.";
@@ -33,7 +33,7 @@ pub(super) fn name(key: &ApiKeyInfo) -> String {
 }
 
 pub(super) fn last_used(ctx: &Context, key: &ApiKeyInfo) -> Markup {
-    relative_or_never(key.last_used_at_ms, ctx.now_ms)
+    key_last_used(key, ctx.now_ms)
 }
 
 /// Says why the caller cannot create a key now; `None` if it can.
@@ -46,7 +46,7 @@ pub(super) fn obstacle(own: &pb::ListOwnKeysResponse) -> Option<String> {
     } else if is(OwnKeyRefusal::NotAPerson) {
         "Only people create their own keys. An administrator creates those of a service account.".to_owned()
     } else if !own.cannot_create.is_empty() {
-        "The key that you logged in with cannot create keys. Log in with your own account.".to_owned()
+        "The key that you logged in with cannot create keys. Log in as yourself.".to_owned()
     } else if own.keys_valid >= own.keys_max {
         let allowed = format::quantity(own.keys_max.into(), "key", "keys");
         format!("You can have {allowed} of your own. Revoke one to create another.")

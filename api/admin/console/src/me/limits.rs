@@ -52,7 +52,7 @@ fn name(limit: &pb::OwnLimit) -> String {
         Some(id) if limit.description.is_empty() => format!("Budget {id}"),
         Some(_) => limit.description.clone(),
         None if limit.limit.starts_with("grant-") => format!("Your grant of the role {}", limit.description),
-        None if limit.shared => "Your organization's limit".to_owned(),
+        None if limit.shared => "Your tenant's limit".to_owned(),
         None => format!("Role {}", limit.description),
     }
 }

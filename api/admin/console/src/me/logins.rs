@@ -46,8 +46,11 @@ fn login_table(ctx: &Context, records: &[pb::KeyRecord]) -> Table {
         "No active logins",
         "A client appears here when you log in to it with a browser.",
     );
-    let table =
-        Table::new("Logins").column("Client").column("Provider").column("Second factor").column("Logged in");
+    let table = Table::new("Logins")
+        .column("Client")
+        .column("Identity provider")
+        .column("Second factor")
+        .column("Logged in");
     let mut table = table.column("Last used").column("Expires").actions().empty(none);
     for key in records.iter().filter(|record| !has_ended(record)).filter_map(|record| record.key.as_ref()) {
         let Some(login) = &key.login else { continue };

@@ -49,7 +49,7 @@ async fn form(ctx: &Context, error: Option<ConsoleError>) -> Result<Page, Consol
     let fields = html! {
         @if let Some(error) = &other_error { (error.callout()) }
         (Field::text("label", "Name").required().value(value("label")).error(label_problem)
-            .hint("Where you use the key, such as “Laptop” or “Nightly report”. It appears in the audit log."))
+            .hint("Where you use the key, such as “Laptop” or “Nightly report”. It appears in the audit trail."))
         (Field::select("hours", "Expires after", lifetimes).value(value("hours")).error(ttl_problem))
         (Field::text("tools", "Limit to tools").code().value(value("tools")).error(tools_problem)
             .hint("Optional. Names or patterns such as github__*, separated by commas. Leave it empty for all your tools."))

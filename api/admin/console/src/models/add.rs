@@ -143,7 +143,7 @@ fn read_form(ctx: &Context) -> Result<m::Upstream, Rejection> {
     if !given("url").map_or(preset.needs_key(), is_base_url) {
         return Err(Rejection::at(
             "url",
-            "Enter a URL such as https://llm.example.com/v1, without a user or a query.",
+            "Enter a URL such as https://llm.example.com/v1, without a username or query.",
         ));
     }
     let id = id(ctx);
@@ -161,10 +161,8 @@ fn read_form(ctx: &Context) -> Result<m::Upstream, Rejection> {
         SetupError::MissingRegion(_) => Rejection::at("region", "Enter the region."),
         SetupError::MissingProject => Rejection::at("project", "Enter the ID of the project."),
         SetupError::MissingDirectory => Rejection::at("entra_tenant", "Enter the application's tenant ID."),
-        SetupError::MissingUrl(_) => Rejection::at("url", "Enter the provider's base URL."),
-        SetupError::MissingKey(_) | SetupError::EmptyKey => {
-            Rejection::at("key", "Enter the provider's API key.")
-        }
+        SetupError::MissingUrl(_) => Rejection::at("url", "Enter the base URL."),
+        SetupError::MissingKey(_) | SetupError::EmptyKey => Rejection::at("key", "Enter the API key."),
         SetupError::MalformedKey | SetupError::MalformedServiceAccount => {
             Rejection::at("key", as_sentence(&error.to_string()))
         }
@@ -175,12 +173,12 @@ fn read_form(ctx: &Context) -> Result<m::Upstream, Rejection> {
 
 pub(super) async fn submit(ctx: &Context) -> Outcome {
     let revision: u64 = ctx.form.get("revision").parse().unwrap_or_default();
-    let mut task = Task::new(ctx, "Save the provider?");
+    let mut task = Task::new(ctx, "Save the model provider?");
     match read_form(ctx) {
         Ok(upstream) => task.put(pb::record::Kind::Upstream(upstream), revision),
         Err(rejection) => return page(ctx, revision, &rejection),
     }
-    let taken = Rejection::at("id", "A provider or MCP server with this ID exists. Enter another ID.");
+    let taken = Rejection::at("id", "An upstream with this ID exists. Enter another ID.");
     if revision == 0 && Box::pin(is_shared(ctx)).await {
         return page(ctx, 0, &taken);
     }
@@ -196,7 +194,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
     let Some(problem) = provider::failure(&synced) else {
         return provider::report_success(ctx, &synced);
     };
-    let problem = html! { (problem) p { "The provider is stored. Correct it here, or keep it and discover its models later." } };
+    let problem = html! { (problem) p { "The model provider is saved. Correct it here, or keep it and discover its models later." } };
     page(ctx, synced.provider.revision, &Rejection::above(StatusCode::OK, callout(Tone::Danger, problem)))
 }
 

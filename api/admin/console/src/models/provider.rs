@@ -95,7 +95,7 @@ pub(super) async fn sync(ctx: &Context, id: &str, all: bool) -> Result<Box<Synce
 pub(super) fn failure(synced: &Synced) -> Option<Markup> {
     let pb::TryUpstreamResponse { error, advice, .. } = synced.test.as_ref().filter(|test| !test.works)?;
     Some(html! {
-        strong { "The test failed. " } "The provider " (crate::advice::plain(&visible(error))) ". " (with_code(&as_sentence(&crate::advice::plain(advice))))
+        strong { "The test failed. " } "The model provider " (crate::advice::plain(&visible(error))) ". " (with_code(&as_sentence(&crate::advice::plain(advice))))
     })
 }
 

@@ -147,7 +147,7 @@ impl Destination {
             Err(status) if is_plain && status.code() == Code::PermissionDenied => {
                 return Ok(Some(Rejection::at(
                     self.field,
-                    "Enter an https URL. Only an operator can add an unencrypted destination.",
+                    "Enter an https URL. Only an operator can add an unencrypted sink.",
                 )));
             }
             Err(status) => {

@@ -28,7 +28,7 @@ fn form(ctx: &Context, sinks: &[pb::SinkStatus], all: &[Subscription], rejection
     };
     let content = html! {
         (rejection.callout)
-        (Card::new("Destination").body(destination::fields(ctx, sinks, rejection)))
+        (Card::new("Where to send").body(destination::fields(ctx, sinks, rejection)))
         (Card::new("What to send").body(choices))
         div.actions {
             button.button.primary { (icon(icons::LuSend)) "Send test message and save" }

@@ -20,7 +20,7 @@ const LABELS: [(&str, &str); 8] = [
     ("disk_bytes", "Disk"),
     ("snapshot_bytes", "Database size"),
     ("sessions", "MCP sessions"),
-    ("sessions_per_principal", "MCP sessions of one principal"),
+    ("sessions_per_principal", "MCP sessions of one caller"),
     ("closed_sessions", "Recently closed MCP sessions"),
     ("cluster_accounts", "Budget and rate limit accounts"),
     ("accounts", "Budget and rate limit accounts"),

@@ -90,16 +90,17 @@ fn clock(status: &pb::StatusResponse) -> Markup {
 }
 
 fn upgrade(ctx: &Context, status: &pb::StatusResponse) -> Markup {
-    let Some(level) = doctor::pending_feature_level(status) else { return Markup::default() };
+    if doctor::pending_feature_level(status).is_none() {
+        return Markup::default();
+    }
     let consequence = html! {
-        p { "The cluster moves to feature level " (level) ". This cannot be undone: nodes of older versions can no longer join." }
+        p { "This cannot be undone: nodes of older versions can no longer join." }
         (ctl_command(&["cluster", "upgrade", "finish"]))
     };
     let content = html! {
         div.callout-action {
             p {
-                "Every node supports feature level " (level) ", and the cluster is at level " (status.feature_level)
-                ". New features stay off until you finish the upgrade."
+                "Every node runs the new version. New features stay off until you finish the upgrade."
             }
             (ctx.confirm("cluster/upgrade", "small", "Finish upgrade", "Finish the upgrade?", consequence))
         }
@@ -109,8 +110,8 @@ fn upgrade(ctx: &Context, status: &pb::StatusResponse) -> Markup {
 
 pub(super) async fn finish_upgrade(ctx: &Context) -> Outcome {
     let request = pb::FinishUpgradeRequest { options: Some(ctx.write_options()) };
-    let level = ctx.admin.call(request).await?.feature_level;
-    Reply::redirect(ctx.url("cluster"), format!("The cluster is now at feature level {level}."))
+    ctx.admin.call(request).await?;
+    Reply::redirect(ctx.url("cluster"), "The upgrade is finished.")
 }
 
 /// Shows where the nodes are, if they are in more than one region.

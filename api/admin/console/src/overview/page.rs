@@ -45,7 +45,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 /// Leads to the complete figures once the node has them. The script follows the link only once, so it cannot loop.
 async fn rest(ctx: &Context) -> Outcome {
     if !wait_for_summaries(ctx, Period::of(ctx).days).await? {
-        let text = "This node makes no progress in summarizing. An operator sees why on the node's page.";
+        let text =
+            "This node has stopped summarizing the audit trail. An operator sees why on the node's page.";
         return Ok(Reply::Fragment(callout(Tone::Danger, text)));
     }
     let (url, is_first) = (ctx.here_with(&[("complete", "1")]), ctx.query.get("complete").is_empty());

@@ -49,7 +49,7 @@ pub(super) async fn wait_for_summaries(ctx: &Context, days: u32) -> Result<bool,
     Ok(ctx.admin.call_once(request(ctx, days)).await?.missing_hours == 0)
 }
 
-/// Formats a time as the pages of the audit log and of costs read it.
+/// Formats a time as the pages of the audit trail and of costs read it.
 pub(super) fn url_time(ms: u64) -> String {
     utc(ms, "%Y-%m-%dT%H:%M")
 }

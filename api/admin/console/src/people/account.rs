@@ -38,8 +38,8 @@ fn button(ctx: &Context, id: &str, action: &str) -> Markup {
         "unlock" => (
             "small",
             "Unlock",
-            "Unlock this account?",
-            "The locks after too many wrong passwords or codes are lifted.",
+            "Unlock this person?",
+            "This ends a lockout after too many wrong passwords or codes.",
         ),
         _ => (
             "small danger",
@@ -123,7 +123,7 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
     };
     let back = ctx.link(&person::path(id), &[]).unwrap_or_else(|| ctx.url(""));
     match step {
-        "unlock" => return Reply::redirect(back, "The account is unlocked."),
+        "unlock" => return Reply::redirect(back, "The person is unlocked."),
         "reset" => {
             return Reply::redirect(
                 back,

@@ -22,10 +22,10 @@ fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let filled = |field: Field, name| field.value(ctx.form.get(name)).error(rejection.error(name));
     let id = Field::text("id", "ID")
         .code()
-        .hint("Such as ci-pipeline. It appears in the audit log and cannot be changed.");
+        .hint("Such as ci-pipeline. It appears in the audit trail and cannot be changed.");
     let projects = Field::text("projects", "Projects")
         .code()
-        .hint("Optional. The projects in which the account may act, separated by commas.");
+        .hint("Optional. The projects in which it may act, separated by commas.");
     let fields = html! {
         (rejection.callout)
         (filled(id, "id").required())
@@ -83,13 +83,11 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         Ok(created) => {
             let (url, notice) = match ctx.link(&person::path(&created.principal), &[]) {
                 Some(url) => (url, "The service account was added. Next, grant it a role and create a key."),
-                None => (ctx.url(PATH), "The account was added."),
+                None => (ctx.url(PATH), "The service account was added."),
             };
             return Reply::redirect(url, notice);
         }
-        Err(status) if status.code() == Code::AlreadyExists => {
-            Rejection::at("id", "This account already exists.")
-        }
+        Err(status) if status.code() == Code::AlreadyExists => Rejection::at("id", "This ID already exists."),
         Err(status) => Rejection::of(status, &[("display_name", "name"), ("projects", "projects")])?,
     };
     page(ctx, &rejection)

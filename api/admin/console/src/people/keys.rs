@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::list::WINDOW_ROWS;
 use crate::security;
-use crate::time::relative_or_never;
+use crate::time::{key_last_used, relative_or_never};
 
 async fn list(ctx: &Context, id: &str, logins: bool) -> Result<pb::ListKeysResponse, ConsoleError> {
     let request = pb::ListKeysRequest {
@@ -55,7 +55,7 @@ fn with_table(ctx: &Context, card: Card, mut table: Table, list: &pb::ListKeysRe
             [
                 describe(key),
                 time(Some(key.created_at_ms)),
-                time(key.last_used_at_ms),
+                key_last_used(key, ctx.now_ms),
                 html! {
                     (time(end))
                     @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
@@ -83,7 +83,7 @@ pub(super) async fn cards(ctx: &Context, principal: &m::Principal) -> Result<Mar
     let no_keys = Empty::new(
         icons::LuKeyRound,
         "No active keys",
-        "A script or an agent needs a key to call tools as this account.",
+        "A script or an agent needs a key to call tools in this name.",
     );
     let no_logins = html! { div.card-body { p.muted { "Not logged in anywhere." } } };
     Ok(html! {

@@ -31,7 +31,7 @@ async fn frame(ctx: &Context, title: &str) -> Page {
     let names = Names::load(ctx, [id.to_owned()].into()).await;
     let name = only1mcp_text::visible(names.text(id));
     let description =
-        html! { "Whoever has this key acts as " strong { bdi { (name) } } ", with that account's roles." };
+        html! { "Whoever has this key acts as " strong { bdi { (name) } } ", with the same roles." };
     person::child_page(ctx, (id, &name), title).description(description)
 }
 

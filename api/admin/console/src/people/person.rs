@@ -140,7 +140,7 @@ fn related(ctx: &Context, id: &str) -> Markup {
         .collect();
     html! {
         @if !links.is_empty() {
-            nav.card.link-list aria-label="More about this account" {
+            nav.card.link-list aria-label="More details" {
                 @for (url, symbol, title, note) in links { a href=(url) { (icon(symbol)) span { (title) span.subtext { (note) } } } }
             }
         }

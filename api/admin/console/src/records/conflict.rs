@@ -18,7 +18,7 @@ use crate::names::{Names, foreign_actor};
 use crate::page::Page;
 
 const MINE: &str = "mine";
-/// How long the audit log is searched for the colleague.
+/// How long the audit trail is searched for the colleague.
 const SEARCH_MS: u32 = 1_000;
 
 /// Merges the stored record into `record` and `state`, and bases `target` on it. If the person has to choose first,
@@ -97,7 +97,7 @@ fn page(target: &Target<'_>, state: &DraftState, who: &Markup, conflicts: &[Conf
         .add(html! { div.record-editor { (ctx.post_form(&ctx.path, content)) } })
 }
 
-/// Names who last changed a record, for the start of a sentence. It takes the permission to read the audit log.
+/// Names who last changed a record, for the start of a sentence. It takes the permission to read the audit trail.
 pub(crate) async fn colleague(ctx: &Context, kind: &str, name: &str) -> Markup {
     let name = match Box::pin(last_actor(ctx, kind, name)).await {
         None => return html! { "Somebody else" },

@@ -76,13 +76,13 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .next(&found.next_page_token)
         .bulk(&format!("delete/{}", kind.name()), delete);
     let mut page = Page::new(&kind.plural())
-        .parent("Configuration", ctx.url("records"))
+        .parent("Advanced", ctx.url("records"))
         .description(with_code(&kind.summary()))
         .action(related_page(ctx, kind));
     if total > 0 || !query.is_empty() {
         // A grant holds the id of its principal, not the name.
         let example = if kind.name() == "grant" {
-            "A role, a project, or the ID of a principal"
+            "A role, a project, or the ID of a person or service account"
         } else {
             "An ID, or any text of a record"
         };

@@ -8,7 +8,7 @@ use super::words::{label, lacks_subject, problem_sentence};
 use crate::error::{message, metadata};
 
 const REQUIRED: &str = "This field is required.";
-const SECRET_MISSING: &str = "Enter the value of each row. A stored secret is kept only while its name and its destination stay the same.";
+const SECRET_MISSING: &str = "Enter the value of each row. A stored secret is kept only while its name and the address that it is sent to stay the same.";
 
 /// Splits a message into the field that it names, which may be empty, and the problem.
 pub(crate) fn split_field(message: &str) -> (&str, &str) {

@@ -46,7 +46,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
         (target.merge_note)
         @if let Some(difference) = difference {
             @let comparison = Comparison::new(kind.spec, difference, record);
-            @if difference.forbidden { (callout(Tone::Danger, "Your roles do not allow you to save this record as it is. Some settings, such as a local process or an unencrypted destination, are for operators only.")) }
+            @if difference.forbidden { (callout(Tone::Danger, "Your roles do not allow you to save this record as it is. Some settings, such as a local process or an unencrypted URL, are for operators only.")) }
             (target.source_warning(consequence))
             @if edit.is_none() && !kind.info.on_delete.is_empty() { (callout(Tone::Warning, kind.info.on_delete)) }
             (with_discarded_secrets(&dry_run.warnings, &comparison))
@@ -87,7 +87,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
 
 fn with_discarded_secrets(from_api: &[String], comparison: &Comparison) -> Markup {
     let discarded = comparison.discarded_secrets.iter().map(|path| {
-        format!("The stored secret {path} is discarded. If its destination has changed, go back and enter it again.")
+        format!("The stored secret {path} is discarded. If you changed where it is sent, go back and enter it again.")
     });
     warnings(&discarded.chain(from_api.iter().cloned()).collect::<Vec<_>>())
 }

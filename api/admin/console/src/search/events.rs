@@ -36,7 +36,7 @@ pub(super) async fn card(ctx: &Context, id: &str) -> Result<Markup, ConsoleError
     let all = ctx.url_with("audit", &[("show", "all"), ("q", part)]);
     if found.records.is_empty() {
         let advice = html! {
-            "Only the newest part of the audit log was searched. " a href=(all) { "Search older events" } "."
+            "Only the newest part of the audit trail was searched. " a href=(all) { "Search older events" } "."
             // Calls have an index, so one of any age is found at once.
             @if CallId::parse_hex(id).is_some() { " If it is the ID of a call, " (ctx.anchor(&format!("audit/calls/{id}"), "open that call")) "." }
         };
@@ -44,5 +44,5 @@ pub(super) async fn card(ctx: &Context, id: &str) -> Result<Markup, ConsoleError
     }
     let more = html! { a.button.small href=(all) { "All events" } };
     let table = event_table(ctx, found.records).await?;
-    Ok(html! { div.events { (Card::new("Audit log").action(more).flush(table)) } })
+    Ok(html! { div.events { (Card::new("Audit trail").action(more).flush(table)) } })
 }

@@ -64,7 +64,7 @@ fn nothing_found(ctx: &Context, query: &str) -> Markup {
     let text = "Check the spelling, or try fewer words. The search covers only what your roles let you see.";
     let audit = ctx.link("audit", &[("show", "all")]);
     let further = html! {
-        @if let Some(url) = audit { a.button href=(url) { "Open the audit log" } }
+        @if let Some(url) = audit { a.button href=(url) { "Open the audit trail" } }
         @else if pasted::is_generated(query) { (ctx.link_button("me/calls", "", "Look in my recent calls")) }
     };
     html! { (panel(Empty::new(icons::LuSearchX, "No results", text).action(further))) }
@@ -107,7 +107,7 @@ fn encrypted(ctx: &Context, query: &str) -> String {
 
 fn normalized(ctx: &Context, text: &str) -> String {
     let mut query = pasted::id_in(redact(text), &ctx.tenant);
-    // The audit log takes the shortest query of all sources.
+    // The audit trail takes the shortest query of all sources.
     query.truncate(query.floor_char_boundary(LABEL_BYTES_MAX));
     query
 }

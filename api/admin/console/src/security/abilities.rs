@@ -158,8 +158,7 @@ pub(super) async fn what_can(ctx: &Context, inquiry: &Inquiry<'_>) -> Result<Mar
     };
     let page = ctx.admin.call_once(request).await?;
     let (can, person, next) = (inquiry.can(), inquiry.person, page.next_page_token.as_str());
-    let empty =
-        nothing(ctx, next, "No known tools", "Enter a tool to see what this account lacks to call it.");
+    let empty = nothing(ctx, next, "No known tools", "Enter a tool to see what they lack to call it.");
     let mut tools = table("Tools", "Tool").actions().empty(empty);
     for tool in &page.tools {
         let url = ctx.url_with("access", &[("tool", &tool.name), ("as_of", ctx.query.get("as_of"))]);

@@ -80,12 +80,8 @@ async fn result(
     } else {
         Empty::new(icons::LuBell, "No firing found", "Some events of the period were not evaluated.")
     };
-    let mut table = Table::new("Firings")
-        .column("Time")
-        .column("Principal")
-        .column("Evidence")
-        .number("Count")
-        .empty(empty);
+    let mut table =
+        Table::new("Firings").column("Time").column("Caller").column("Evidence").number("Count").empty(empty);
     for firing in &replay.firings {
         table.push(cells(ctx, &names, firing));
     }

@@ -33,7 +33,7 @@ pub(super) const WATCHES: [(AlertSource, &str, &str); 6] = [
     (
         AlertSource::ResultVolume,
         "Result volume",
-        "In one day, a principal receives 5 times as much as on its busiest recent day, and at least 50 MB.",
+        "In one day, a caller receives 5 times as much as on its busiest recent day, and at least 50 MB.",
     ),
 ];
 
@@ -53,7 +53,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     let sinks = Box::pin(notify::sinks(ctx)).await?;
     let mut page = Page::new("Alerts")
         .description(
-            "Alerts watch the audit log and notify sinks. Replay one over the past before you enable it.",
+            "Alerts watch the audit trail and notify sinks. Replay one over the past before you enable it.",
         )
         .action(ctx.advanced("alert", ""))
         .add(unheard(ctx, &alerts, &sinks))
@@ -139,7 +139,7 @@ fn firing_table(ctx: &Context, alerts: &[Alert], instances: &[AlertInstance], ha
     let empty = if has_more {
         Empty::new(icons::LuBell, "None found so far", "Select Next to look at the remaining alerts.")
     } else {
-        Empty::new(icons::LuCircleCheck, "Nothing is firing", "Earlier notifications are in the audit log.")
+        Empty::new(icons::LuCircleCheck, "Nothing is firing", "Earlier notifications are in the audit trail.")
     };
     let mut table = Table::new("Firing alerts")
         .column("Alert")

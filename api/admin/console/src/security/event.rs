@@ -50,7 +50,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         None => format!("audit/events/{}/story", event.index),
     };
     Page::new(&format!("Event {}", event.index))
-        .parent("Audit log", ctx.url("audit"))
+        .parent("Audit trail", ctx.url("audit"))
         .badge(rows::outcome(&event))
         .description(narrator.sentence(&event))
         .action(ctx.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
@@ -189,7 +189,7 @@ pub(super) async fn actor_card(ctx: &Context, event: &Event) -> Markup {
         ("Client", text(&context(event, "user_agent"))),
     ];
     if tenant != ctx.tenant {
-        let who = [("Account", text(principal)), ("Tenant", text(tenant)), ("Credential", text(&actor.via))];
+        let who = [("Caller", text(principal)), ("Tenant", text(tenant)), ("Credential", text(&actor.via))];
         return Card::new("Who did it").body(facts(who.into_iter().chain(origin))).render();
     }
     let person = Person::get(ctx, principal).await;

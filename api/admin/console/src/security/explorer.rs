@@ -113,10 +113,10 @@ async fn answer(ctx: &Context, person: &Person) -> Result<Markup, ConsoleError> 
         Err(error) if error.code() == "PAST_NOT_KEPT" => Ok(callout(Tone::Warning, error.sentence())),
         Err(error) if error.code() == "NOT_FOUND" => {
             let text = format!(
-                "There is no such account{}. Check the spelling, or choose another time.",
+                "There is no such person or service account{}. Check the spelling, or choose another time.",
                 if inquiry.as_of_ms == 0 { "" } else { " at that time" }
             );
-            Ok(panel(Empty::new(icons::LuUserSearch, "Account not found", &text)).render())
+            Ok(panel(Empty::new(icons::LuUserSearch, "Nobody found", &text)).render())
         }
         other => other,
     }

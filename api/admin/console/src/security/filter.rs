@@ -1,4 +1,4 @@
-//! The filters of the audit log, from the URL to the RPC and back into the form.
+//! The filters of the audit trail, from the URL to the RPC and back into the form.
 
 use maud::{Markup, html};
 use only1mcp_design::{Field, tabs};
@@ -137,7 +137,7 @@ pub(super) fn parameters<'a>(
     names.map(|name| (name, value(name))).chain([("principal", principal)]).collect()
 }
 
-/// The head that the views of the audit log share.
+/// The head that the views of the audit trail share.
 pub(super) fn page(ctx: &Context) -> Page {
     let query = parameters(&ctx.query, ctx.query.get("principal"), false);
     let views = [
@@ -148,11 +148,11 @@ pub(super) fn page(ctx: &Context) -> Page {
     let views = views
         .into_iter()
         .filter_map(|(text, path, query)| Some((text, ctx.link(path, query)?, ctx.path == path)));
-    Page::new("Audit log")
+    Page::new("Audit trail")
         .description(
             "Every call, refusal, login and change, in a signed hash chain that anyone can verify offline.",
         )
-        .add(tabs("Views of the audit log", views))
+        .add(tabs("Views of the audit trail", views))
 }
 
 pub(super) fn form(ctx: &Context, with_period: bool) -> Markup {

@@ -16,7 +16,7 @@ use crate::names::Names;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::time::relative_or_never;
+use crate::time::{key_last_used, relative_or_never};
 use crate::widgets::{PAGE_PARAM, ctl_command, panel};
 
 /// The statuses of keys that can still be used.
@@ -61,7 +61,7 @@ pub(super) fn status(record: &pb::KeyRecord) -> Markup {
     match record.status.as_str() {
         "revoked" => badge(Tone::Danger, "Revoked"),
         "expired" => badge(Tone::Neutral, "Expired"),
-        _ if record.principal_disabled => badge(Tone::Warning, "Account disabled"),
+        _ if record.principal_disabled => badge(Tone::Warning, "Owner disabled"),
         "rotating" => badge(Tone::Warning, "Being replaced"),
         "waiting" => badge(Tone::Info, "Needs second factor"),
         _ => badge(Tone::Success, "Active"),
@@ -109,7 +109,7 @@ pub(super) async fn choose_owner(ctx: &Context) -> Outcome {
     let (error, choices) = match Person::of_query(ctx).await {
         Ok(person) if person.exists => return Reply::redirect(ctx.url(&form_path(&person.id)), ""),
         Ok(person) if person.id.is_empty() => ("", Markup::default()),
-        Ok(_) => ("No account matches. Check the spelling, or add the account first.", Markup::default()),
+        Ok(_) => ("Nobody matches. Check the spelling, or add them first.", Markup::default()),
         Err(choices) => ("", choices),
     };
     let form = html! {
@@ -203,7 +203,7 @@ fn cells(ctx: &Context, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyIn
         names.link(ctx, &key.principal),
         status(record),
         scope(key),
-        time(key.last_used_at_ms),
+        key_last_used(key, ctx.now_ms),
         format::relative(key.created_at_ms, ctx.now_ms),
         time(ends_at_ms),
         html! {

@@ -1,4 +1,4 @@
-//! Pages for security staff: the audit log with its stories and proofs, alerts, the access explorer, inspection rules
+//! Pages for security staff: the audit trail with its stories and proofs, alerts, the access explorer, inspection rules
 //! with their findings, and API keys.
 
 mod abilities;

@@ -111,7 +111,7 @@ impl Person {
                 div.actions {
                     strong { bdi { (self.name) } }
                     @if self.name != self.id { code.muted { (self.id) } }
-                    @if !self.exists { (badge(Tone::Neutral, "No such account now")) }
+                    @if !self.exists { (badge(Tone::Neutral, "Nobody has this name now")) }
                     @if is_enabled == Some(false) { (badge(Tone::Danger, "Disabled")) }
                     @if self.is_guess { (exact_link(ctx)) }
                 }

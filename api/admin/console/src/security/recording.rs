@@ -21,7 +21,7 @@ pub(super) fn card(ctx: &Context, admission: &Event) -> Markup {
         (facts([("Retention ends", format::time(until_ms))]))
         @if let Some(url) = ctx.link(&path, &[("index", index.as_str())]) {
             div.actions { a.button href=(url) data-panel { "Show the content" } }
-            span.subtext { "The audit log records that you read it." }
+            span.subtext { "The audit trail records that you read it." }
         } @else {
             p.muted { "Reading it needs the permission " code { "RecordingView" } "." }
         }
@@ -42,7 +42,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         "The call to " code { (visible(&found.item)) } " at " (format::time(found.admitted_at_ms)) "."
     };
     Page::new("Recorded content")
-        .parent("Audit log", ctx.url("audit"))
+        .parent("Audit trail", ctx.url("audit"))
         .parent("Story of the call", ctx.url(&format!("audit/calls/{call}")))
         .description(description)
         .add(part("Arguments", &found.arguments.unwrap_or_default()))

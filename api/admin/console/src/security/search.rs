@@ -1,4 +1,4 @@
-//! The audit log: a page of the events that match the filter, newest first.
+//! The audit trail: a page of the events that match the filter, newest first.
 
 use maud::{Markup, Render as _, html};
 use only1mcp_design::{Empty, Tone, callout, format, icon, icons};
@@ -124,7 +124,7 @@ pub(super) fn hidden_note(ctx: &Context) -> Markup {
     html! {
         @if filter::hides_routine(&ctx.query) {
             p.subtext {
-                "This view leaves out the results of successful calls, and reads of the log and of costs. "
+                "This view leaves out the results of successful calls, and reads of the trail and of costs. "
                 a href=(ctx.here_with(&[("show", "all"), (PAGE_PARAM, "")])) { "Show every event" }
             }
         }

@@ -35,7 +35,7 @@ const VERBS: [(&str, &str, &str); 15] = [
 ];
 
 /// Actions whose sentence needs no object, likewise.
-const PHRASES: [(&str, &str, &str); 18] = [
+const PHRASES: [(&str, &str, &str); 41] = [
     ("api_key.withhold_grant", "withheld a grant from an API key", "withhold a grant from an API key"),
     (
         "admin.tokens.count",
@@ -48,16 +48,76 @@ const PHRASES: [(&str, &str, &str); 18] = [
     ("login.renew", "renewed a login", "renew a login"),
     ("login.expire", "ended an expired login", "end an expired login"),
     ("run.start", "started a run", "start a run"),
-    ("audit.query", "searched the audit log", "search the audit log"),
-    ("audit.watch", "followed the audit log", "follow the audit log"),
-    ("audit.verify", "verified the audit log", "verify the audit log"),
-    ("audit.export", "exported the audit log", "export the audit log"),
+    ("audit.query", "searched the audit trail", "search the audit trail"),
+    ("audit.watch", "followed the audit trail", "follow the audit trail"),
+    ("audit.verify", "verified the audit trail", "verify the audit trail"),
+    ("audit.export", "exported the audit trail", "export the audit trail"),
     ("admin.pack.export", "exported an evidence pack", "export an evidence pack"),
     ("admin.data.import", "imported data", "import data"),
     ("cost.report", "read costs", "read costs"),
     ("cost.export", "exported costs", "export costs"),
     ("node.start", "started", "start"),
     ("node.stop", "stopped", "stop"),
+    ("records.change", "changed records", "change records"),
+    ("cluster.form", "formed the cluster", "form the cluster"),
+    ("cluster.set_settings", "changed the cluster’s settings", "change the cluster’s settings"),
+    ("cluster.restore", "restored the cluster from a backup", "restore the cluster from a backup"),
+    ("cluster.recover_unsafe", "forced a recovery without a quorum", "force a recovery without a quorum"),
+    ("backup.end_schedule", "ended the backup schedule", "end the backup schedule"),
+    ("archive.rotate_key", "rotated the archive key", "rotate the archive key"),
+    ("clock.confirm", "confirmed the cluster’s clock", "confirm the cluster’s clock"),
+    ("clock.return", "set back the cluster’s clock", "set back the cluster’s clock"),
+    ("clock.repair", "repaired the cluster’s clock", "repair the cluster’s clock"),
+    ("node.tick", "reported the time", "report the time"),
+    ("node.open_incarnation", "opened a journal", "open a journal"),
+    ("node.activity", "reported its activity", "report its activity"),
+    ("check.record", "recorded the results of control checks", "record the results of control checks"),
+    ("subject.add_keys", "added personal data keys", "add personal data keys"),
+    ("subject.rewrap", "re-encrypted personal data keys", "re-encrypt personal data keys"),
+    ("erasure.want_generation", "requested a new key generation", "request a new key generation"),
+    ("erasure.offer_generation", "offered a new key generation", "offer a new key generation"),
+    ("erasure.begin_generation", "began a new key generation", "begin a new key generation"),
+    ("erasure.adopt_keys", "restored personal data keys", "restore personal data keys"),
+    ("audit.set_retention", "changed the audit trail’s retention", "change the audit trail’s retention"),
+    ("audit.run_retention", "ran retention", "run retention"),
+    ("audit.drop_payloads", "dropped expired audit events", "drop expired audit events"),
+];
+
+/// Actions that their last part does not describe, likewise. The resource follows as the object.
+const ACTIONS: [(&str, &str, &str); 22] = [
+    ("node.set_role", "changed the role of", "change the role of"),
+    ("node.set_signing_key", "set the signing key of", "set the signing key of"),
+    ("node.seal_journal", "closed the journal of", "close the journal of"),
+    ("erasure.destroyed", "destroyed old keys on", "destroy old keys on"),
+    ("principal.recover_admin", "recovered administrator access for", "recover administrator access for"),
+    ("principal.end_sessions", "ended the sessions of", "end the sessions of"),
+    ("scim_user.put", "provisioned", "provision"),
+    ("scim_user.delete", "deprovisioned", "deprovision"),
+    ("subject.erase", "erased the personal data of", "erase the personal data of"),
+    ("subject.hold", "changed the legal hold on", "change the legal hold on"),
+    ("tenant.purge", "purged", "purge"),
+    ("alert.report", "evaluated", "evaluate"),
+    ("schedule.request", "requested a run of", "request a run of"),
+    ("budget.force_close", "force-closed the allowances of", "force-close the allowances of"),
+    ("cost.opening_balance", "added earlier usage to", "add earlier usage to"),
+    ("duty.assign", "assigned", "assign"),
+    ("duty.advance", "recorded the progress of", "record the progress of"),
+    ("upstream.reset", "reset", "reset"),
+    ("upstream.claim_home", "claimed a home directory of", "claim a home directory of"),
+    ("upstream.delete_homes", "deleted home directories of", "delete home directories of"),
+    ("upstream_login.claim", "began a token refresh for", "begin a token refresh for"),
+    ("upstream_login.release", "ended a token refresh for", "end a token refresh for"),
+];
+
+/// The steps that a person takes with their own credentials, likewise.
+const OWN_STEPS: [(&str, &str, &str); 7] = [
+    ("credential.pass", "passed a login step", "pass a login step"),
+    ("credential.send_code", "requested a code by text message", "request a code by text message"),
+    ("credential.accept", "accepted an invitation", "accept an invitation"),
+    ("credential.add", "added a second factor", "add a second factor"),
+    ("credential.change", "changed their password or backup codes", "change their password or backup codes"),
+    ("credential.remove", "removed a login method", "remove a login method"),
+    ("credential.finish", "completed a login", "complete a login"),
 ];
 
 /// Describes events of one tenant, whose people it knows by name.
@@ -167,7 +227,14 @@ impl Narrator {
     fn without_actor(&self, event: &Event) -> Option<Markup> {
         let content = &event.content;
         let (id, is_done) = (content.resource.id.as_str(), content.outcome == EventOutcome::Success);
+        if let Some((_, past, infinitive)) =
+            OWN_STEPS.into_iter().find(|(known, ..)| *known == content.action.as_str())
+        {
+            let person = self.person(&self.tenant, id);
+            return Some(html! { (person) " " @if is_done { (past) } @else { "tried to " (infinitive) } });
+        }
         Some(match content.action.as_str() {
+            "credential.fail" => html! { (self.person(&self.tenant, id)) " failed a login step" },
             "call.complete" => html! {
                 @if let Some(origin) = &event.record.origin {
                     (self.person(&origin.principal_tenant, &origin.principal)) "’s call to " (code(&origin.item))
@@ -244,6 +311,10 @@ impl Narrator {
             "upstream_login.end" => {
                 return ("disconnected an account from", "disconnect an account from", code(&resource.id));
             }
+            "credential.reset" => {
+                let (past, infinitive) = reset_verb(event);
+                return (past, infinitive, whom(""));
+            }
             "tools/call" => return ("called", "call", code(&resource.id)),
             "models/call" => return ("called model", "call model", code(&resource.id)),
             "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
@@ -282,14 +353,16 @@ impl Narrator {
             .filter(|label| label != only1mcp_domain::free_text::OMITTED)
             .unwrap_or_default();
         let object = match resource.kind.as_str() {
-            "principal" => whom("the account of "),
+            "principal" => whom(""),
             "api_key" => {
                 html! { "key " @if label.is_empty() { (code(&resource.id)) } @else { "“" bdi { (visible(&label)) } "”" } (whom(" of ")) }
             }
+            "duty" => html! { "job " (code(&resource.id)) },
             kind => html! { (kind.replace('_', " ")) " " (code(&resource.id)) },
         };
         let verb = action.rsplit('.').next().unwrap_or_default();
-        match (switched(event), VERBS.into_iter().find(|(known, ..)| *known == verb)) {
+        let phrase = ACTIONS.into_iter().find(|(known, ..)| *known == action);
+        match (switched(event), phrase.or_else(|| VERBS.into_iter().find(|(known, ..)| *known == verb))) {
             (Some(true), _) => ("enabled", "enable", object),
             (Some(false), _) => ("disabled", "disable", object),
             (None, Some((_, past, infinitive))) => (past, infinitive, object),
@@ -298,10 +371,25 @@ impl Narrator {
     }
 }
 
+/// Returns a flag of the changed record, before and after the change.
+fn flag_change(event: &Event, field: &str) -> Option<(bool, bool)> {
+    let flag =
+        |json: &Option<String>| serde_json::from_str::<Value>(json.as_ref()?).ok()?.get(field)?.as_bool();
+    Some((flag(&event.content.before_state)?, flag(&event.content.after_state)?))
+}
+
+/// Invitations, unlocks and resets share one action, and their events do not always show which one it was.
+fn reset_verb(event: &Event) -> (&'static str, &'static str) {
+    match flag_change(event, "invited") {
+        Some((false, true)) => ("invited", "invite"),
+        Some((true, true)) => ("reinvited or unlocked", "reinvite or unlock"),
+        Some((_, false)) => ("unlocked or reset", "unlock or reset"),
+        None => ("invited, unlocked or reset", "invite, unlock or reset"),
+    }
+}
+
 /// Returns the new value of the record's `enabled`, if the event changed it.
 fn switched(event: &Event) -> Option<bool> {
-    let enabled =
-        |json: &Option<String>| serde_json::from_str::<Value>(json.as_ref()?).ok()?.get("enabled")?.as_bool();
-    let (before, after) = (enabled(&event.content.before_state)?, enabled(&event.content.after_state)?);
+    let (before, after) = flag_change(event, "enabled")?;
     (before != after).then_some(after)
 }

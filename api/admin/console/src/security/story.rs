@@ -34,7 +34,7 @@ fn placeholder(ctx: &Context) -> Markup {
 
 fn frame(ctx: &Context, title: &str, option: &str, value: &str) -> Outcome {
     Page::new(title)
-        .parent("Audit log", ctx.url("audit"))
+        .parent("Audit trail", ctx.url("audit"))
         .description("What led up to it and what followed: the key, the grant, approvals, the session and related changes.")
         .add(placeholder(ctx))
         .add(ctl_command(&["audit", "story", "--tenant", &ctx.tenant, option, value]))
@@ -69,7 +69,7 @@ fn warning(story: &Story<'_>, ended: Ended) -> Result<Markup, ConsoleError> {
         Ok(Err(error)) => return Err(error.into()),
         Ok(Ok(())) if story.truncated.is_empty() => return Ok(Markup::default()),
         Ok(Ok(())) => {
-            format!("It has only {} events of each kind. The audit log has all.", format::count(EVENTS_MAX))
+            format!("It has only {} events of each kind. The audit trail has all.", format::count(EVENTS_MAX))
         }
         Err(_) => "The search took too long. Use the command below, which has no time limit.".to_owned(),
     };
@@ -91,7 +91,7 @@ fn caption(part: &str) -> String {
         "its approval" => "The approval".to_owned(),
         "its session" => "The MCP session".to_owned(),
         "what was approved" => "What was approved".to_owned(),
-        "done to them" => "Concerns this account".to_owned(),
+        "done to them" => "Concerns them".to_owned(),
         other => other
             .strip_prefix("same ")
             .map(|kind| format!("Same {}", kind.replace('_', " ")))
@@ -156,8 +156,8 @@ pub(super) async fn of_person(ctx: &Context) -> Outcome {
     });
     let bar = person.bar(ctx).await;
     Page::new(&format!("Story of {}", person.name))
-        .parent("Audit log", ctx.url("audit"))
-        .description("What this account did, how its calls ended, and what was changed about it.")
+        .parent("Audit trail", ctx.url("audit"))
+        .description("What they did, how their calls ended, and what was changed about them.")
         .add(bar)
         .add(filters)
         .add(placeholder(ctx))
@@ -198,7 +198,7 @@ async fn around_person(ctx: &Context, story: Story<'_>, ended: Ended) -> Outcome
             results.values().filter(|result| result.content.outcome == EventOutcome::Failure).count(),
         ),
         figure("Refusals", refusals),
-        figure("Events about the account", parts.iter().filter(|part| *part == "done to them").count()),
+        figure("Events about them", parts.iter().filter(|part| *part == "done to them").count()),
     ]);
     let steps = html! {
         ol.story {

@@ -49,7 +49,7 @@ fn settings(ctx: &Context, product: &Product, fields: &Params, rejection: &Rejec
     html! {
         @if product.key == "saml" {
             (filled(Field::input("url", "metadata_url", "Metadata URL").hint("The gateway then follows new signing certificates."), "metadata_url"))
-            (filled(Field::text_area("metadata", "Metadata XML", 4).code().hint("Paste it if the provider has no URL for it."), "metadata"))
+            (filled(Field::text_area("metadata", "Metadata XML", 4).code().hint("Paste it if there is no metadata URL."), "metadata"))
         } @else {
             @if !product.issuer.is_empty() {
                 (filled(Field::input("url", "issuer", "Issuer URL").hint(&format!("Such as {}", product.issuer)).required(), "issuer"))
@@ -60,7 +60,7 @@ fn settings(ctx: &Context, product: &Product, fields: &Params, rejection: &Rejec
         }
         div.fields {
             (filled(Field::text("title", "Name on the login page"), "title"))
-            @if product.key == "oidc" { (filled(Field::text("scopes", "Scopes").hint("Remove those that your provider lacks."), "scopes")) }
+            @if product.key == "oidc" { (filled(Field::text("scopes", "Scopes").hint("Remove those that your identity provider lacks."), "scopes")) }
             @else if !is_new(ctx) { input type="hidden" name="scopes" value=(fields.get("scopes")); }
         }
     }
@@ -78,8 +78,8 @@ fn page(ctx: &Context, fields: &Params, rejection: &Rejection) -> Outcome {
         input type="hidden" name="preset" value=(product.key);
         // The id is part of the URI that the person has registered, so it is not derived again.
         input type="hidden" name="id" value=(fields.get("id"));
-        (Card::new("1. Register the gateway at your provider").body(registration))
-        (Card::new("2. Enter what your provider shows").body(settings(ctx, product, fields, rejection)))
+        (Card::new("1. Register the gateway at your identity provider").body(registration))
+        (Card::new("2. Enter the values that it shows").body(settings(ctx, product, fields, rejection)))
         @if is_new(ctx) && ctx.may_write("login_policy") {
             (Field::checkbox(OWN_KEYS_FIELD, "Let people create their own API keys", !fields.get(OWN_KEYS_FIELD).is_empty())
                 .hint("For scripts, and for clients that cannot log in. Such a key has only its owner's tools and models, and expires."))

@@ -39,7 +39,7 @@ pub(super) async fn begin(ctx: &Context) -> Outcome {
     let url = url.filter(|_| provider.enabled && is_single_sign_on(&provider));
     let content = html! {
         @if checked.problems.is_empty() {
-            p { "The provider's settings have passed the checks." }
+            p { "The settings have passed the checks." }
             (task::warnings(&checked.warnings))
             @if let Some(url) = &url {
                 // The content security policy forbids a form's redirect to another site.
@@ -48,7 +48,7 @@ pub(super) async fn begin(ctx: &Context) -> Outcome {
             }
         } @else {
             (callout(Tone::Danger, html! {
-                strong { "Logins at this provider would fail" }
+                strong { "Logins would fail" }
                 ul { @for problem in &checked.problems { li { (as_sentence(&visible(problem))) } } }
             }))
             (task::warnings(&checked.warnings))

@@ -32,7 +32,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     for record in &list.records {
         table.push(row(ctx, record, recent.as_ref()));
     }
-    let add = |class| ctx.link_button("add-server", class, html! { (icon(icons::LuPlus)) "Add server" });
+    let add = |class| ctx.link_button("add-server", class, html! { (icon(icons::LuPlus)) "Add upstream" });
     let empty = match (request.search.is_empty(), request.needing_attention) {
         (true, false) => Empty::new(
             icons::LuServer,

@@ -48,7 +48,7 @@ pub(super) fn report(
 ) -> Markup {
     if !result.works {
         let content = html! {
-            strong { "The test failed. " } "The server " (advice::render_with(ctx, &result.error, field)) "."
+            strong { "The test failed. " } "The upstream " (advice::render_with(ctx, &result.error, field)) "."
             p { (advice::render_with(ctx, &as_sentence(&result.advice), field)) }
         };
         return callout(Tone::Danger, content);

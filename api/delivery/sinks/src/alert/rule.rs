@@ -28,7 +28,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             EVENT,
         ),
         AlertSource::Budget => {
-            (90, 0, &["item", "actor"], "{count} % of a budget are used: {subject}", "Since {time}.")
+            (90, 0, &["item", "actor"], "A budget is at {count}%: {subject}", "Since {time}.")
         }
         AlertSource::SinkLag => (
             0,
@@ -37,7 +37,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             "The sink {item} of {tenant} is {count} events behind",
             "Since {time}: {reason}",
         ),
-        AlertSource::NodeLost => (0, 30_000, &["item"], "The node {item} does not answer", "Since {time}."),
+        AlertSource::NodeLost => (0, 30_000, &["item"], "Node {item} is not responding", "Since {time}."),
         AlertSource::Certificate => {
             (30, 0, &["item"], "A certificate of the node {item} expires in {count} days", "Renew it.")
         }
@@ -45,7 +45,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             WARNING_PERCENT,
             0,
             &["item", "actor"],
-            "{count} % of a limit are used: {subject}",
+            "A limit is at {count}%: {subject}",
             "At {time}, {reason}.",
         ),
         AlertSource::Spike | AlertSource::AverageSpike => (

@@ -145,7 +145,7 @@ async fn describe(
     Ok([
         ("actor", first(&who)),
         ("item", first(&what)),
-        ("reason", format!("By principal: {}. By tool: {}.", list(&who), list(&what))),
+        ("reason", format!("By caller: {}. By tool: {}.", list(&who), list(&what))),
         ("spent", usd(spike.spent)),
         ("usual", usd(spike.usual)),
     ])

@@ -54,11 +54,11 @@ impl Connector {
             user_agent: String::new(),
             geo_location: None,
             before_state: None,
-            after_state: Some(r#"{"text":"This is a test. Nothing is to be done."}"#.to_owned()),
+            after_state: Some(r#"{"text":"This is a test. No action is needed."}"#.to_owned()),
             diff: None,
             details: vec![
                 ("subject".to_owned(), subject.to_owned()),
-                ("title".to_owned(), format!("Test of the {} of Only1MCP", self.sink.job())),
+                ("title".to_owned(), format!("Only1MCP test of {}", self.sink.job())),
             ],
             personal: Vec::new(),
             signature: None,

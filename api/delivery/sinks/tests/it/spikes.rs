@@ -113,7 +113,7 @@ async fn spike_names_its_cause_once_and_resolves_with_the_day() {
     };
     for part in [
         "had cost 15.00 USD; a usual day costs 5.00 USD",
-        "By principal: bob +9.99 USD, eve +0.01 USD. By tool: demo__render +10.00 USD.",
+        "By caller: bob +9.99 USD, eve +0.01 USD. By tool: demo__render +10.00 USD.",
         "about 15 USD",
     ] {
         assert!(text.contains(part), "{text}");

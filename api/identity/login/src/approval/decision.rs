@@ -58,7 +58,7 @@ impl ApprovalView<'_> {
     /// The fields and buttons. `fill` adds the value and the error to the field of a name.
     pub fn decision_fields(&self, fill: impl Fn(Field, &str) -> Field) -> Markup {
         let comment = Field::text_area("comment", "Comment", 2)
-            .hint("The requester sees it, and the audit log keeps it.")
+            .hint("The requester sees it, and the audit trail keeps it.")
             .required();
         html! {
             @if self.is_unreadable() { p.muted { "You cannot see the arguments here, so you can only reject this call." } }

@@ -104,7 +104,7 @@ impl ApprovalView<'_> {
             (_, Some(region)) => {
                 format!("The arguments stay in the region {region}. Open the console there.")
             }
-            _ => "This node does not have the key of the arguments. Reload the page to try again.".to_owned(),
+            _ => "This node cannot decrypt the arguments yet. Reload the page to try again.".to_owned(),
         };
         html! { p.muted { (missing) } }
     }

@@ -111,7 +111,7 @@ pub(crate) async fn begin_test(
         return Err(test.finish(
             &site,
             &asked,
-            TestReport::failed("the provider is not enabled at this address"),
+            TestReport::failed("the identity provider is not enabled at this address"),
         ));
     };
     Ok(asked.keep(&site, flow.authenticate_at(&site, &asked, provider, &request).await?))
@@ -174,7 +174,7 @@ impl BrowserFlow {
     ) -> Option<Answer> {
         let test = asked.test.as_ref()?;
         if provider.id.as_str() != test.provider {
-            return asked.fail_test(site, "the response came from another provider");
+            return asked.fail_test(site, "the response came from another identity provider");
         }
         let (state, now) = self.port.state();
         let mut report = TestReport::of(&state, provider, person);
@@ -183,7 +183,7 @@ impl BrowserFlow {
                 let known = state.principals.get(&(provider.tenant.clone(), id)).map(|record| &record.value);
                 report.principal = known.map(|known| known.id.to_string());
                 if known.is_some_and(|known| !known.enabled) {
-                    report.problem = "this person's account is disabled".to_owned();
+                    report.problem = "this person is disabled".to_owned();
                 }
             }
             Err(LoginError::Refused(why)) => {

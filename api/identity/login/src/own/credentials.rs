@@ -229,9 +229,7 @@ impl<'h> Credentials<'h> {
             Err(ProposalError::Rejected(Rejection::RevisionMismatch { .. })) => {
                 Err(FactorError::Wrong.into())
             }
-            Err(ProposalError::Rejected(why)) => {
-                Err(StepError::Message(format!("That cannot be done: {why}.")))
-            }
+            Err(ProposalError::Rejected(why)) => Err(StepError::Message(format!("That was refused: {why}."))),
             Err(ProposalError::Unavailable(why)) => {
                 tracing::warn!(code = "LOGIN_WAITS", why, "a step of a login was not committed");
                 Err(StepError::Unavailable)

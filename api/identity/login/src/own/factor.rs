@@ -23,7 +23,7 @@ impl PendingLogin<'_> {
                 site.page("Set up a second factor").text("One of your roles requires it.").alert(alert);
             if !Method::FACTORS.into_iter().any(|method| site.offers(provider, method)) {
                 return Ok(page
-                    .alert("None of the methods that your organization allows is available. Contact your administrator.")
+                    .alert("None of the allowed methods is available. Contact your administrator.")
                     .done());
             }
             return Ok(self.with_new_factors(page, &holder).done());

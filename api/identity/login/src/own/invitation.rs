@@ -32,7 +32,7 @@ fn invited<'h>(
     let Some((provider, person)) = provider.zip(person) else {
         flow.port.failed(provider, request.source, "the invitation is used or has expired");
         return Err(
-            site.refused("This invitation was used or has expired, or the account's email address has changed. Ask your administrator for a new one.")
+            site.refused("This invitation was used or has expired, or your email address has changed. Ask your administrator for a new one.")
         );
     };
     if !flow.port.is_invitation_valid(&site.state, &site.tenant.id, &person) {
@@ -53,9 +53,9 @@ fn invited<'h>(
             request.source,
             "the email address has changed since the invitation",
         );
-        return Err(site.refused(
-            "The email address of this account has changed. Ask your administrator for a new invitation.",
-        ));
+        return Err(
+            site.refused("Your email address has changed. Ask your administrator for a new invitation.")
+        );
     }
     Ok(holder)
 }

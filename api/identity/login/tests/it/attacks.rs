@@ -44,7 +44,7 @@ async fn answer_of_another_provider_is_not_taken() {
     let back = world.be_ann(&page).await;
     let mixed = world.get(&format!("{back}&iss=https://evil.example"), &page.cookie).await;
     assert!(
-        mixed.status == StatusCode::FORBIDDEN && mixed.text.contains("a different provider"),
+        mixed.status == StatusCode::FORBIDDEN && mixed.text.contains("a different identity provider"),
         "{}",
         mixed.text
     );

@@ -119,7 +119,7 @@ impl Lint<'_> {
                     && one.id.as_str().contains('@')
                     && self.state.feature_level() >= FEATURE_LEVEL_INTEROP =>
             {
-                "this email address becomes the person's permanent ID, which stays in the audit log after an erasure. For a \
+                "this email address becomes the person's permanent ID, which stays in the audit trail after an erasure. For a \
                  generated ID, add the person by their own address, before any budget names it"
             }
             AnyRecord::Tenant(tenant) if tenant.quotas.max_connections == Quota::AtMost(0) => {

@@ -81,7 +81,7 @@ impl Lint<'_> {
         if let AnyRecord::ModelAlias(alias) = record {
             let missing = alias.targets.iter().filter(|item| !self.known().has_model(item));
             return missing
-                .map(|item| format!("no provider declares the model {item}{}", self.similar_item(item)))
+                .map(|item| format!("no model provider declares the model {item}{}", self.similar_item(item)))
                 .collect();
         }
         let References { tools, names } = References::of(record);

@@ -65,7 +65,7 @@ impl Lint<'_> {
         if becomes_id {
             return Some(format!(
                 "nobody has the email address {name}. A person who is added later would get it as a permanent ID, which \
-                 stays in the audit log after an erasure. Check the address, or add the person first"
+                 stays in the audit trail after an erasure. Check the address, or add the person first"
             ));
         }
         Some(format!(

@@ -114,7 +114,7 @@ impl Lint<'_> {
             return None;
         }
         let names: Vec<&str> = roles.iter().map(RoleId::as_str).collect();
-        let text = format!("nobody can pass it: no enabled principal has role {}", names.join(" or "));
+        let text = format!("nobody can pass it: nobody who is enabled has role {}", names.join(" or "));
         Some((Code::Unreachable, text, self.of_people()))
     }
 
@@ -144,7 +144,8 @@ impl Lint<'_> {
         {
             return None;
         }
-        let text = "nobody can approve: no enabled principal is among its approvers. Name other approvers, or grant their role";
+        let text =
+            "nobody can approve: it has no enabled approver. Name other approvers, or grant their role";
         Some((Code::Unreachable, text.to_owned(), self.of_people()))
     }
 

@@ -82,7 +82,7 @@ impl Review {
         }
         if pattern.contains('*') {
             return at_login.next().map(|provider| {
-                format!("without SCIM, {shown} only matches the groups that the provider {} maps to a role or project", provider.id)
+                format!("without SCIM, {shown} only matches the groups that the identity provider {} maps to a role or project", provider.id)
             });
         }
         at_login
@@ -90,7 +90,10 @@ impl Review {
                 !provider.roles.contains_key(pattern) && !provider.projects.contains_key(pattern)
             })
             .map(|provider| {
-                format!("members of {shown} at the provider {} count from their next login", provider.id)
+                format!(
+                    "members of {shown} at the identity provider {} count from their next login",
+                    provider.id
+                )
             })
     }
 
@@ -143,7 +146,7 @@ impl Review {
         } else {
             return None;
         };
-        Some(format!("its principal {gap}, and only calls that match the whole scope count"))
+        Some(format!("the caller that it names {gap}, and only calls that match the whole scope count"))
     }
 
     fn model_gap(&self, Budget { tenant, scope, .. }: &Budget) -> Option<String> {
@@ -156,7 +159,7 @@ impl Review {
         let mut names =
             names.flat_map(|model| [model.name.as_str(), model.provider_id(), upstream.priced_as(model).1]);
         names.all(|known| model_base_name(known) != model_base_name(name)).then(|| {
-            format!("the provider {} has no model {}, so no call counts", upstream.id, visible(name))
+            format!("the model provider {} has no model {}, so no call counts", upstream.id, visible(name))
         })
     }
 
@@ -189,7 +192,7 @@ impl Review {
                 keys.map(|key| &key.value).partition(|key| key.first_id() == Some(first));
             if let Some(next) = others.iter().find(|key| key.rotated_from.as_ref() == Some(first)) {
                 return Some(format!(
-                    "the key {} replaced this one before the upgrade to 0.36, and does not count. Name that key",
+                    "the key {} replaced this one before an upgrade, and does not count. Name that key",
                     next.id
                 ));
             }
@@ -199,7 +202,7 @@ impl Review {
         }
         let has_own_keys = state.login_policy(tenant).is_some_and(|policy| policy.own_keys_max > 0);
         (budget.per == Some(Dimension::Key) && has_own_keys).then(|| {
-            "people can create their own keys, and each new key gets the whole amount. Add a budget for each principal too"
+            "people can create their own keys, and each new key gets the whole amount. Add a budget for each person too"
                 .to_owned()
         })
     }

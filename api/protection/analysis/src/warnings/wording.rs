@@ -69,10 +69,10 @@ impl Review {
             (Reason::BudgetExceeded | Reason::ConcurrencyExceeded, Some(LimitUse { limit, used, .. })) => {
                 let [amount, spent] = [limit.amount, *used].map(|units| limit.measure.quantity(units));
                 let usage = if *used > 0 && limit.amount > 0 { format!(" after {spent} in this period") } else { String::new() };
-                format!("The {noun} of {amount} has no room for one call{usage}. Raise it{or_soft}")
+                format!("The {noun} of {amount} is too low for one call{usage}. Raise it{or_soft}")
             }
-            (Reason::BudgetExceeded | Reason::ConcurrencyExceeded, None) => format!("A {noun} has no room for one call. Raise it{or_soft}"),
-            (Reason::ContextExceeded, _) => "The quota on context size has no room for an ordinary call. Raise it".to_owned(),
+            (Reason::BudgetExceeded | Reason::ConcurrencyExceeded, None) => format!("A {noun} is too low for one call. Raise it{or_soft}"),
+            (Reason::ContextExceeded, _) => "The quota on context size is too low for an ordinary call. Raise it".to_owned(),
             (Reason::TlsRequired, _) => "Health data needs an encrypted connection. Use an https URL".to_owned(),
             (Reason::AgreementRequired, _) => "Health data needs a current business associate agreement. Record one for each recipient".to_owned(),
             (Reason::ToolRestricted, _) => "Nobody has both the permission and a role that the restriction allows. Allow more roles, or grant one of them".to_owned(),

@@ -23,7 +23,7 @@ await page.getByLabel('API key').fill(keys.viewer.slice(0, -1));
 await press('Log in');
 await page.getByText('not a complete API key').waitFor();
 await check(page, 'login-wrong-key');
-await page.getByLabel('Organization').fill('Logins');
+await page.getByLabel('Tenant', { exact: true }).fill('Logins');
 await press('Continue');
 await page.getByRole('link', { name: 'Continue with the example company' }).waitFor();
 
@@ -39,7 +39,7 @@ assert.deepEqual(await statuses(), ['active']);
 assert(!(await page.evaluate('document.cookie')).includes('only1mcp-console'));
 
 await page.goto(`${site}/console/acme/people`);
-await page.getByText('logged in to another organization').waitFor();
+await page.getByText('logged in to another tenant').waitFor();
 await page.getByRole('link', { name: 'Go to your start page' }).click();
 await press('Log out');
 await page.getByText('You are logged out.').waitFor();

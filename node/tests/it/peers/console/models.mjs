@@ -47,8 +47,8 @@ await press('link', 'Add provider');
 await field('preset').selectOption('azure');
 const valid = { url: provider, key: 'hush-wrong-key', id: '', models: 'a' };
 for (const [name, value, error] of [
-  ['url', `${provider}?key=hush-wrong-key`, /without a user or a query/],
-  ['key', '', /Enter the provider's API key/],
+  ['url', `${provider}?key=hush-wrong-key`, /without a username or query/],
+  ['key', '', /Enter the API key/],
   ['key', '${vault:hush-wrong-key}', /reference without a key/],
   ['id', 'My models', /lowercase letters/],
   ['id', 'demo', /with this ID exists/],
@@ -60,7 +60,7 @@ for (const [name, value, error] of [
 }
 await field('preset').selectOption('openai');
 await submit({ ...valid, models: '' });
-assert.match(await words(main()), /The test failed\. The provider answered HTTP 401/);
+assert.match(await words(main()), /The test failed\. The model provider answered HTTP 401/);
 await checkBothSizes('models-add');
 assert.equal(await field('url').inputValue(), `${provider}/`);
 await submit({ key: 'hush-good-key' }, 'Save and test again');
@@ -113,7 +113,7 @@ assert.match(await errorAt('region'), /Enter the region/);
 await checkBothSizes('models-add-cloud');
 await field('preset').selectOption('bedrock');
 await submit({ region: 'us-east-1', key: 'hush-wrong-key' });
-assert.match(await words(main()), /The test failed\. The provider answered HTTP 401/);
+assert.match(await words(main()), /The test failed\. The model provider answered HTTP 401/);
 await atelier('model alias set pool bedrock__claude,weight=2 --wait');
 await fetch(at(1, '/v1/messages'), { method: 'POST', headers: { 'x-api-key': owner }, body: '{"model":"pool","messages":[]}' });
 await openMenu(page, 'Models');

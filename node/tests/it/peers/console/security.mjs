@@ -58,7 +58,7 @@ for await (const text of resumed.body.pipeThrough(new TextDecoderStream())) {
 assert.deepEqual([...received.matchAll(/audit\/events\/(\d+)/g)].map((found) => found[1]), [refusal]);
 
 // The search keeps the filter, and exports what it shows.
-await link(page.getByRole('navigation', { name: 'Views of the audit log' }), 'Search').click();
+await link(page.getByRole('navigation', { name: 'Views of the audit trail' }), 'Search').click();
 await page.waitForURL(/audit\?/);
 await page.getByLabel('Outcome').selectOption('allowed');
 await page.waitForURL(/outcome=allowed/);

@@ -26,7 +26,7 @@ async function shows(text) {
 }
 async function paste(text, name = '') {
   await page.goto(`${root}/add-server`);
-  await field('Server URL or mcp.json').fill(text);
+  await field('URL or mcp.json').fill(text);
   await field('Name').fill(name);
   await press('Test connection');
 }
@@ -34,13 +34,13 @@ async function paste(text, name = '') {
 // Five steps, although the server wants a token.
 await openMenu(page, 'Add server');
 await check(page, 'add-server');
-await field('Server URL or mcp.json').fill(url);
+await field('URL or mcp.json').fill(url);
 await press('Test connection');
 await shows('401');
 await check(page, 'add-server-failed');
 await assert.rejects(ctl('get upstream server --tenant acme'));
 await field('Token').fill('hush-token');
-await press('Add server');
+await press('Add upstream');
 await shows('server__find_ticket');
 await check(page, 'add-server-done');
 await until(async () => (await ctlText('audit query --tenant acme --output json')).split(`unsaved upstream server: ${url}`).length > 2);
@@ -48,7 +48,7 @@ await until(async () => (await ctlText('audit query --tenant acme --output json'
 const broken = '{"a": {"url": "hush" "b"}}';
 await paste(broken);
 await shows('line 1 column');
-assert.equal(await field('Server URL or mcp.json').inputValue(), broken);
+assert.equal(await field('URL or mcp.json').inputValue(), broken);
 
 await paste(`{ // From a laptop.
   "mcpServers": {
@@ -62,7 +62,7 @@ for (const text of ['close_ticket', 'server-2__', 'asks for a login', 'only an o
 await check(page, 'add-server-several');
 await field('DESK_TOKEN').fill('hush-token');
 await page.getByLabel('Add personal').uncheck();
-await press('Add servers');
+await press('Add upstreams');
 await shows('help-desk__find_ticket');
 await assert.rejects(ctl('get upstream personal --tenant acme'));
 await page.goto(`${root}/upstreams/server-2`);
@@ -87,7 +87,7 @@ page = await logIn(dev.root_key, PHONE);
 await paste(JSON.stringify({ command: binary, args: ['demo', '--stdio'] }), 'Local demo');
 await shows('The connection works');
 await check(page, 'add-server-phone');
-await press('Add server');
+await press('Add upstream');
 await shows('local-demo__echo');
 for (const id of ['server', 'server-2', 'help-desk', 'locked', 'local-demo']) await ctl(`delete upstream ${id} --tenant acme`);
 await finish();

@@ -66,11 +66,11 @@ for (const group of (await menu.locator('summary').all()).reverse()) {
 }
 
 await task('server', 'Add server', async (step) => {
-  await step(field(admin, 'Server URL or mcp.json').fill(JSON.stringify({ mcpServers: { tickets: { url: server.url } } })));
+  await step(field(admin, 'URL or mcp.json').fill(JSON.stringify({ mcpServers: { tickets: { url: server.url } } })));
   await step(button(admin, 'Test connection').click());
   await admin.getByText('refund').first().waitFor();
   await checkOnBoth(admin, 'server');
-  await step(button(admin, 'Add server').click());
+  await step(button(admin, 'Add upstream').click());
   await field(admin, 'Select tickets__refund').waitFor();
 });
 

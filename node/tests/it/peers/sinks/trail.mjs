@@ -77,7 +77,7 @@ await Promise.all([syslog.start(), database.start()]);
 await eventually(call);
 await calls(CALLS / 2);
 await delivered(CALLS);
-await eventually(() => assert.deepEqual(pager.got.map((one) => one.payload.summary), [`The node node-${victim.id} does not answer`]));
+await eventually(() => assert.deepEqual(pager.got.map((one) => one.payload.summary), [`Node node-${victim.id} is not responding`]));
 
 const trail = await events(), last = trail.at(-1).index, named = (event) => `${event.index} ${event.hash}`;
 const json = (event) => [event.audit_index, event.event_hash], ocsf = ({ metadata }) => [metadata.sequence, metadata.uid];

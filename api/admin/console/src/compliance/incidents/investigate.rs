@@ -36,7 +36,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     }
     let filters = ctx.filters(html! {
         (Field::text("key", "Key ID").value(&scope.api_key).code())
-        (Field::text("principal", "Person or service").value(&scope.principal).placeholder("ID or email address"))
+        (Field::text("principal", "Person or service account").value(&scope.principal).placeholder("ID or email address"))
         (Field::text("upstream", "Upstream").value(&scope.upstream))
         (time_field(&ctx.query, "from", "From", ctx.now_ms))
         (time_field(&ctx.query, "to", "To", ctx.now_ms))
@@ -89,14 +89,14 @@ async fn open_form(ctx: &Context, found: &pb::IncidentReport) -> Markup {
         }
         div.fields {
             (Field::text("id", "ID").placeholder("leaked-key").required().code())
-            (Field::text("title", "Title").hint("It stays in the audit log, so name no data subjects."))
+            (Field::text("title", "Title").hint("It stays in the audit trail, so name no data subjects."))
             (crate::zone::time_input("aware_at", "Aware since", None).hint("Empty: now."))
             (Field::select("ticket", "Ticket", sinks).hint("A sink, such as Jira or ServiceNow."))
         }
         (Field::text_area("holds", "Legal hold", 2)
             .value(&found.principals_to_hold.join(" "))
             .code()
-            .hint("These principals cannot be erased, and their events are kept, until the incident is closed."))
+            .hint("These people cannot be erased, and their events are kept, until the incident is closed."))
         div.actions { button.button.primary { "Open incident" } }
     };
     let card =

@@ -55,7 +55,9 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         ]);
     }
     Page::new("Incidents")
-        .description("Open incidents, and those closed in the last 30 days. Older ones are in the audit log.")
+        .description(
+            "Open incidents, and those closed in the last 30 days. Older ones are in the audit trail.",
+        )
         .action(ctx.link_button(INVESTIGATION, "primary", "Investigate"))
         .add(panel(ctx.list(table).nouns("incident", "incidents")))
         .add(ctl_command(&["compliance", "incident", "list", "--tenant", &ctx.tenant]))

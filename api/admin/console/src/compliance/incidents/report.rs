@@ -24,7 +24,7 @@ pub(super) async fn load(
     ctx: &Context,
     scope: pb::IncidentScope,
 ) -> Result<pb::IncidentReport, ConsoleError> {
-    let advice = "Reading the audit log takes too long. Choose a shorter period, or use the command line, which waits.";
+    let advice = "Reading the audit trail takes too long. Choose a shorter period, or use the command line, which waits.";
     let report =
         crate::progress::timeout(ctx, TIMEOUT, Box::pin(ctx.admin.investigate(scope, |_, _| {}))).await;
     Ok(report.map_err(|_| ConsoleError::Invalid(advice.to_owned()))??)
@@ -50,7 +50,7 @@ pub(super) async fn render(ctx: &Context, report: &pb::IncidentReport, extra: Ma
             @if !report.gaps.is_empty() { (callout(Tone::Info, html! { @for gap in &report.gaps { p { (gap) } } })) }
             (extra)
             (tallies("Tools", "Tool", &report.items, |name| html! { code { bdi { (visible(name)) } } }))
-            (tallies("Callers", "Principal", &report.callers, |id| actor(ctx, &names, id)))
+            (tallies("Callers", "Caller", &report.callers, |id| actor(ctx, &names, id)))
             (timeline(ctx, report, &names))
         }
     }

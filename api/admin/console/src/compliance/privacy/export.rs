@@ -18,7 +18,7 @@ pub(crate) fn fields(ctx: &Context) -> Markup {
     let formats = [("html", "HTML, to read"), ("json", "JSON, to process")];
     html! {
         (Field::select("format", "Format", formats).value(ctx.form.get("format"))
-            .hint("Of very long tables the page has the latest rows. JSON has all."))
+            .hint("HTML shows only the latest rows of very long tables. JSON has all."))
         div.actions { button.button.primary data-download { "Download" } }
     }
 }

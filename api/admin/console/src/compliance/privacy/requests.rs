@@ -44,7 +44,7 @@ fn page(ctx: &Context, principal: &str) -> Page {
     let users = html! {
         div.stack {
             p {
-                "The export has the person's account, roles, keys, SCIM profile, calls with their outcomes, costs and "
+                "The export has the person's details, roles, keys, SCIM profile, calls with their outcomes, costs and "
                 "recorded content. It can hold other people's data, so review it before you hand it over."
             }
             @if !ctx.has(&Permission::RecordingView) {
@@ -64,8 +64,8 @@ fn page(ctx: &Context, principal: &str) -> Page {
     };
     super::page(ctx, "Answer a person who asks what you hold about them.")
         .add(
-            Card::new("A user of the gateway")
-                .note("Users can also download it themselves, under My data.")
+            Card::new("A person who uses the gateway")
+                .note("People can also download it themselves, under My data.")
                 .body(users),
         )
         .add(Card::new("A customer").body(customers))

@@ -163,7 +163,7 @@ fn decision_controls(view: &Params) -> Markup {
         }
     };
     html! {
-        (Field::text("reason", "Comment").value(view.get("reason")).hint("Optional. The audit log keeps it. Decisions are final."))
+        (Field::text("reason", "Comment").value(view.get("reason")).hint("Optional. The audit trail keeps it. Decisions are final."))
         div.actions {
             button.button.danger type="button" command="show-modal" commandfor=(DIALOG) { "Revoke selected" }
             button.button.primary name="decision" value="keep" { "Keep selected" }

@@ -153,7 +153,7 @@ fn read_form(ctx: &Context) -> Result<pb::Budget, Rejection> {
     let ((unit, measure), (every, period)) =
         (chosen(ctx, "measure", MEASURES)?, chosen(ctx, "period", PERIODS)?);
     let ((each, per), (_, soft)) = (chosen(ctx, "per", SHARES)?, chosen(ctx, "mode", IS_SOFT)?);
-    // An id stays in the audit log, so it never contains the person.
+    // An id stays in the audit trail, so it never contains the person.
     let subject = PICKERS.iter().find_map(|(name, ..)| given(name)).unwrap_or_default();
     let scope = BudgetScope {
         project: given("project"),

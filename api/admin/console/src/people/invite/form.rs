@@ -65,7 +65,7 @@ impl<'p> LoginMethod<'p> {
         let (label, hint) = match self {
             Self::SingleSignOn(provider, _) if provider.mail_domains.is_empty() => (
                 sso::title(provider),
-                "Their company account. The provider is then trusted for the email addresses of this domain."
+                "Their company account. The identity provider is then trusted for the email addresses of this domain."
                     .to_owned(),
             ),
             Self::SingleSignOn(provider, _) => (
@@ -79,7 +79,7 @@ impl<'p> LoginMethod<'p> {
             }
             Self::Later => (
                 "No login yet".to_owned(),
-                "Only adds the account, for example to give it an API key.".to_owned(),
+                "Only adds the person, for example to give it an API key.".to_owned(),
             ),
         };
         html! {

@@ -90,7 +90,7 @@ async fn existing(ctx: &Context) -> Option<Rejection> {
     let email = Some(ctx.form.get("email"))
         .filter(|email| email.contains('@') && ctx.may(&pb::principals_methods::GET_PRINCIPAL))?;
     let id = crate::task::get(ctx, "principal", email).await.ok()??.name?.name;
-    let mut rejection = Rejection::at("email", "This person already has an account.");
+    let mut rejection = Rejection::at("email", "This person already exists.");
     rejection.status = StatusCode::CONFLICT;
     rejection.callout = callout(
         Tone::Info,
@@ -182,7 +182,7 @@ pub(in crate::people) fn link(issued: &pb::ResetCredentialResponse, sets_passwor
             @if sets_password {
                 "This link is shown only once, and expires in three days. Whoever opens it chooses the password, so give it only to this person."
             } @else {
-                "Their first login finds this account by its email address, which the provider must report as verified."
+                "Their first login finds them by their email address, which the identity provider must report as verified."
             }
         }
     }

@@ -19,17 +19,17 @@ const NEEDS_OPERATOR: &str =
     "A local process (stdio) runs on the gateway's nodes, so only an operator can add one.";
 
 fn frame(ctx: &Context, description: &str, content: Markup) -> Page {
-    Page::new("Add server")
+    Page::new("Add an upstream")
         .description(description)
         .add(html! { div.narrow { (ctx.post_form(&ctx.path, content)) } })
 }
 
 pub(super) fn source(ctx: &Context, problem: &str) -> Page {
-    let text = Field::text_area(SOURCE_FIELD, "Server URL or mcp.json", 8)
+    let text = Field::text_area(SOURCE_FIELD, "URL or mcp.json", 8)
         .placeholder("https://mcp.example.com/mcp")
         .hint("Paste a URL, or the configuration from a README, Claude, Cursor or VS Code. You are asked for missing tokens.");
     let name = Field::text("name", "Name")
-        .hint("Optional, for a single server. By default it is taken from the text.");
+        .hint("Optional, for a single upstream. By default it is taken from the text.");
     let fields = html! {
         div data-precheck=(ctx.here_with(&[(FRAGMENT_PARAM, "check")])) { (text.code().sensitive().required().focus(true).error(problem)) }
         (name.value(ctx.form.get("name")))
@@ -57,12 +57,12 @@ pub(super) fn servers(ctx: &Context, pasted: &Pasted, all: &[Candidate<'_>], rej
         // These fields belong to the text, which no draft has.
         div.stack data-no-draft { @for one in all { (card(one, all.len() == 1)) } }
         @if !pasted.skipped.is_empty() {
-            (callout(Tone::Warning, html! { strong { "These servers cannot be added" } (places(&pasted.skipped)) }))
+            (callout(Tone::Warning, html! { strong { "These upstreams cannot be added" } (places(&pasted.skipped)) }))
         }
         @if !pasted.ignored.is_empty() { details { summary { "Settings that are not imported" } (places(&pasted.ignored)) } }
         div.actions {
             @if !all.iter().all(Candidate::needs_operator) {
-                button.button.primary name=(ACTION_FIELD) value=(ADD) { @if all.len() == 1 { "Add server" } @else { "Add servers" } }
+                button.button.primary name=(ACTION_FIELD) value=(ADD) { @if all.len() == 1 { "Add upstream" } @else { "Add upstreams" } }
                 button.button { (icon(icons::LuPlugZap)) "Test again" }
             }
             @if has_failure { button.button name=(ACTION_FIELD) value=(ADD_ANYWAY) { "Add without a test" } }
@@ -92,7 +92,7 @@ fn card(one: &Candidate<'_>, is_alone: bool) -> Card {
         return Card::new(&title).body(html! { (target) (callout(Tone::Warning, NEEDS_OPERATOR)) });
     }
     let naming = html! {
-        @if one.id != slug(&one.name, "server") { "Another server has this name. " }
+        @if one.id != slug(&one.name, "server") { "Another upstream has this name. " }
         "The names of its tools begin with " code { (one.id) "__" } "."
     };
     let content = html! {
@@ -100,7 +100,7 @@ fn card(one: &Candidate<'_>, is_alone: bool) -> Card {
         @if server.is_disabled() { (callout(Tone::Info, "It is disabled in the pasted file. If you add it, it is enabled.")) }
         @if !server.lost_restrictions().is_empty() {
             (callout(Tone::Warning, html! {
-                "These settings are not imported, so the server may allow more than before: "
+                "These settings are not imported, so the upstream may allow more than before: "
                 (crate::upstreams::settings::names(server.lost_restrictions().iter()))
             }))
         }
@@ -139,7 +139,7 @@ fn result(one: &Candidate<'_>) -> Markup {
         Test::Rejected(rejection) => rejection.callout.clone(),
         Test::AsksForLogin => callout(
             Tone::Info,
-            "The server responds and asks for a login. Each person sees its tools after logging in to it.",
+            "The upstream responds and asks for a login. Each person sees its tools after logging in to it.",
         ),
         Test::Done(result) => trial::report(one.ctx, &one.id, result, &field),
     }
@@ -153,12 +153,12 @@ fn connection(one: &Candidate<'_>) -> Markup {
         .hint("An API key or token that all callers share.");
     let header = Field::text(&one.field("header"), "Header")
         .placeholder("Authorization")
-        .hint("Only if the server expects another one.");
+        .hint("Only if the upstream expects another one.");
     let address =
         Field::text(&one.field("address"), "Gateway URL").hint("Where browsers return to after the login.");
     let url = Field::text(&one.field("url"), "Corrected URL").hint("Leave it empty to keep the one above.");
     let authority = Field::text_area(&one.field("ca"), "Certificate authority", 2)
-        .hint("In PEM, if the server's certificate is from a private CA.");
+        .hint("In PEM, if the upstream's certificate is from a private CA.");
     html! {
         details open[has_failed || one.has_login()] {
             summary { "Authentication and connection" }

@@ -37,14 +37,14 @@ pub(crate) async fn open(ctx: &Context) -> Outcome {
 /// Errors: sentences that quote no value.
 fn read(text: &str) -> Result<Pasted, String> {
     if text.len() > SOURCE_BYTES_MAX {
-        return Err("The text is larger than 1 MiB. Paste only its servers.".to_owned());
+        return Err("The text is larger than 1 MiB. Paste only its MCP servers.".to_owned());
     }
     let pasted = Pasted::read(text).map_err(|problem| format!("The text cannot be read: {problem}."))?;
     match (pasted.servers.len(), pasted.skipped.first()) {
-        (0, Some((_, why))) => Err(format!("The server cannot be added: {why}.")),
-        (0, None) => Err("The text has no server. Each one needs a “url” or a “command”.".to_owned()),
+        (0, Some((_, why))) => Err(format!("The upstream cannot be added: {why}.")),
+        (0, None) => Err("The text has no MCP server. Each one needs a “url” or a “command”.".to_owned()),
         (..=SERVERS_MAX, _) => Ok(pasted),
-        _ => Err(format!("The text has more than {SERVERS_MAX} servers. Paste them in parts.")),
+        _ => Err(format!("The text has more than {SERVERS_MAX} MCP servers. Paste them in parts.")),
     }
 }
 
@@ -119,12 +119,16 @@ async fn save(ctx: &Context, pasted: &Pasted, all: &[Candidate<'_>]) -> Outcome 
     let selected: Vec<&Candidate<'_>> = all.iter().filter(|one| one.is_selected()).collect();
     let (question, target, notice) = match selected.as_slice() {
         [] => {
-            let rejection =
-                Rejection::above(StatusCode::BAD_REQUEST, callout(Tone::Danger, "Select a server to add."));
+            let rejection = Rejection::above(
+                StatusCode::BAD_REQUEST,
+                callout(Tone::Danger, "Select an upstream to add."),
+            );
             return pages::servers(ctx, pasted, all, &rejection).reply();
         }
-        [one] => ("Add the server?", path(&one.id), "The server was added.".to_owned()),
-        several => ("Add the servers?", "tools".to_owned(), format!("{} servers were added.", several.len())),
+        [one] => ("Add the upstream?", path(&one.id), "The upstream was added.".to_owned()),
+        several => {
+            ("Add the upstreams?", "tools".to_owned(), format!("{} upstreams were added.", several.len()))
+        }
     };
     let mut task = Task::new(ctx, question);
     for one in selected {
