@@ -10,8 +10,14 @@ use crate::run::{self, Cmd, say};
 /// An executable, and the Debian package that contains it.
 type Tool = (&'static str, &'static str);
 
-const TEST_TOOLS: [Tool; 5] =
-    [("curl", "curl"), ("git", "git"), ("kill", "procps"), ("npm", "npm"), ("ssh-keygen", "openssh-client")];
+const TEST_TOOLS: [Tool; 6] = [
+    ("curl", "curl"),
+    ("git", "git"),
+    ("jq", "jq"),
+    ("kill", "procps"),
+    ("npm", "npm"),
+    ("ssh-keygen", "openssh-client"),
+];
 /// These break networks and disks.
 const FAULT_TOOLS: [Tool; 5] = [
     ("ip", "iproute2"),

@@ -48,6 +48,9 @@ pub(crate) enum Command {
     /// People and service accounts: create, invite and offboard them.
     #[command(subcommand)]
     Principal(Lazy<principal::Command>),
+    /// Groups, and the tools and models that their members get.
+    #[command(subcommand)]
+    Group(Lazy<crate::identity::group::Command>),
     /// Identity providers, where people log in.
     #[command(subcommand)]
     Provider(Lazy<provider::Command>),
@@ -241,6 +244,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Cluster(Lazy(command)) => cluster::run(&session, command).await,
         Command::Tenant(Lazy(command)) => Box::pin(tenant::run(&session, *command)).await,
         Command::Principal(Lazy(command)) => principal::run(&session, command).await,
+        Command::Group(Lazy(command)) => crate::identity::group::run(&session, command).await,
         Command::Provider(Lazy(command)) => provider::run(&session, command).await,
         Command::Subject(Lazy(command)) => Box::pin(subject::run(&session, command)).await,
         Command::Erasure(Lazy(command)) => subject::run_erasure(&session, command).await,

@@ -32,7 +32,7 @@ async fn extended_every_page_is_accessible_in_both_themes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_an_empty_tenant_is_set_up_within_the_step_goals() {
-    run(&Cluster::start_at(16_100, &[], &[]).await, "console", &["setup", "search"]).await;
+    run(&Cluster::start_at(16_100, &[], &[]).await, "console", &["company", "setup", "search"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -206,7 +206,7 @@ impl KeyTable {
             }
             so_far.purged_tenants.extend(page.purged_tenants);
             for key in page.keys {
-                let wrapped = key.key.context("the server's answer is incomplete")?;
+                let wrapped = key.key.context("the node's answer is incomplete")?;
                 so_far.keys.push(Key {
                     tenant: key.tenant,
                     principal: key.principal,

@@ -1,5 +1,6 @@
 //! Tests of `SurveyTools` and `PlanToolChange`. The gateway lists `files__list`, `files__read` and `files__write`.
 
+use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
@@ -57,7 +58,21 @@ async fn change_as(
     names: &str,
     change: Change,
 ) -> Result<pb::PlanToolChangeResponse, Status> {
-    let names = names.split_whitespace().map(|name| format!("files__{name}")).collect();
+    plan_and_apply(
+        world,
+        key,
+        names.split_whitespace().map(|name| format!("files__{name}")).collect(),
+        change,
+    )
+    .await
+}
+
+async fn plan_and_apply(
+    world: &World,
+    key: &str,
+    names: Vec<String>,
+    change: Change,
+) -> Result<pb::PlanToolChangeResponse, Status> {
     let request = pb::PlanToolChangeRequest { tools: names, change: Some(change), ..Default::default() };
     let plan = tools(world, key).plan_tool_change(request).await?.into_inner();
     let mut request = pb::ApplyRequest::default();
@@ -239,4 +254,67 @@ inspection_rules: [{{id: w, tools: files__list, checker: {id}, action: refuse}}]
         assert_eq!([rows[0].status.as_str(), rows[1].status.as_str()], [status, "enabled"]);
         assert_eq!(rows[0].status_detail.contains("inspection_failed"), status == "blocked");
     }
+}
+
+const MODELS: &str = "upstreams: [{id: llm, models: {preset: openai, models: [{name: large}]}}]";
+
+async fn plan_for_model(world: &World, change: Change) {
+    let tools = vec!["llm__large".to_owned()];
+    let plan = plan_and_apply(world, "acme/admin", tools, change).await.unwrap();
+    assert_eq!(plan.obstacles, Default::default());
+}
+
+#[tokio::test]
+async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
+    let world = world(GROUPS).await;
+    let request = only1mcp_files::read("f.yaml", MODELS, "acme", &Nothing).unwrap().request();
+    world.records(&world.root_key).apply(request).await.unwrap();
+    plan_for_model(&world, Change::GiveAccess(group("a"))).await;
+    plan_for_model(&world, Change::RequireApproval(String::new())).await;
+    let prices = pb::TokenPrices { input: "2.5".to_owned(), output: "10".to_owned() };
+    plan_for_model(&world, Change::SetTokenPrices(prices)).await;
+
+    let request = pb::SurveyToolsRequest { kind: "model".to_owned(), ..Default::default() };
+    let found = tools(&world, "acme/admin").survey_tools(request).await.unwrap().into_inner().tools;
+    let [row] = found.as_slice() else { panic!("{found:?}") };
+    assert!(row.callers.iter().any(|caller| caller.role == "group-a"), "{row:?}");
+    assert_eq!(row.approval_rules.len(), 1);
+    let lines = &row.price.as_ref().unwrap().lines;
+    let rates = lines.iter().map(|line| format!("{} {}/{}", line.meter, line.price, line.unit));
+    assert_eq!(Vec::from_iter(rates), ["uncached_input 2.5/1000000", "output 10/1000000"]);
+    // Clients of earlier releases ask for no kind, and get tools only.
+    assert!(rows(&world, "acme/admin").await.iter().all(|row| row.model.is_none()));
+}
+
+#[tokio::test]
+async fn an_added_member_has_the_tools_and_the_budget_of_the_group() {
+    let records = "principals: [{id: bot, kind: service}]
+budgets: [{id: b, scope: {group: a}, measure: calls, period: month, amount: 5}]";
+    let world = world(&format!("{GROUPS}\n{records}")).await;
+    let group = Some(pb::ProviderGroup { name: "a".to_owned(), ..Default::default() });
+    let edit = pb::GroupEdit { group, ..Default::default() };
+    let groups_of_bot =
+        || world.memory.state().groups_of(&TenantId::new("acme").unwrap(), &PrincipalId::new("bot").unwrap());
+    let (add_tools, members) = (vec!["files__read".to_owned()], vec!["bot".to_owned()]);
+
+    let added = pb::GroupEdit { add_tools, add_members: members.clone(), ..edit.clone() };
+    change(&world, "", Change::EditGroup(added)).await.unwrap();
+    assert_eq!(groups(&world).await, ["ab", "a", ""]);
+    assert_eq!(groups_of_bot(), ["a"]);
+
+    change(&world, "", Change::EditGroup(pb::GroupEdit { remove_members: members, ..edit })).await.unwrap();
+    assert_eq!(groups_of_bot(), [""; 0]);
+    assert_eq!(groups(&world).await, ["ab", "a", ""]);
+}
+
+#[tokio::test]
+async fn approvers_can_be_changed() {
+    let world =
+        world("principals: [{id: ann}]\nroles: [{id: lead}]\ngrants: [{principal: ann, role: lead}]").await;
+    for approvers in ["", "lead"] {
+        change(&world, "read", Change::RequireApproval(approvers.to_owned())).await.unwrap();
+    }
+    let state = world.memory.state();
+    let rules: Vec<_> = state.restrictions.values().map(|rule| format!("{:?}", rule.value)).collect();
+    assert!(matches!(rules.as_slice(), [rule] if rule.contains("\"lead\"")), "{rules:?}");
 }

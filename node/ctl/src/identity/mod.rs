@@ -1,7 +1,7 @@
 //! Principals and their credentials: `ctl principal`, `key`, `provider`, `login`, `whoami` and `subject`.
 
 mod account_access;
-mod group;
+pub(crate) mod group;
 pub(crate) mod key;
 pub(crate) mod login;
 pub(crate) mod principal;

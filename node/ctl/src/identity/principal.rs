@@ -32,6 +32,7 @@ pub(crate) enum Command {
     /// Lists the tenant's principals.
     List(ListArgs),
     /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
+    #[command(hide = true)]
     Groups(group::ListArgs),
     /// Shows one principal.
     Show(PrincipalRef),
@@ -102,7 +103,7 @@ pub(crate) struct ListArgs {
     /// Only those who hold this role.
     #[arg(long)]
     role: Option<String>,
-    /// Only the members of this SCIM group, by its id in `ctl principal groups`.
+    /// Only the members of this SCIM group, by its id in `ctl group list`.
     #[arg(long, value_name = "ID")]
     group: Option<String>,
     /// Only the members of the group with this name.

@@ -71,6 +71,17 @@ fn kind_of_page(url: &str) -> String {
     parts.chain(names).collect::<Vec<_>>().join(" ")
 }
 
+/// Only the pages under Advanced lead to generated editors, and the menu stays short.
+fn assert_fit_for_newcomers(url: &str, html: &str) {
+    let is_editor = |link: &str| link.starts_with("/console/acme/new/") || link.ends_with("/edit");
+    let is_advanced = url.starts_with("/console/acme/records") || is_editor(url.split('?').next().unwrap());
+    let editors: Vec<_> =
+        values(html, "href=\"").filter(|link| is_editor(link.split('?').next().unwrap())).collect();
+    assert!(is_advanced || editors.is_empty(), "{url} leads to {editors:?}");
+    let menu = html.split("<nav aria-label=\"Main\">").nth(1).and_then(|rest| rest.split("</nav>").next());
+    assert!(menu.unwrap_or_default().matches("<li>").count() <= 20, "{url} has too long a menu");
+}
+
 pub async fn names_stay_text_on_every_page(cluster: &Cluster) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let upstream_url = format!("http://{}/mcp", listener.local_addr().unwrap());
@@ -94,6 +105,7 @@ pub async fn names_stay_text_on_every_page(cluster: &Cluster) {
             shown.extend(
                 sources.map(|rest| rest.split(|c: char| !c.is_ascii_lowercase()).next().unwrap().to_owned()),
             );
+            assert_fit_for_newcomers(&url, &html);
             // Filters combine without end, so a filtered page leads only to unfiltered ones.
             let links = values(&html, "href=\"").filter(|link| !(url.contains('?') && link.contains('?')));
             let links =

@@ -13,6 +13,7 @@ mod literals;
 pub mod page;
 mod reference;
 mod tutorial;
+mod wording;
 
 use std::collections::BTreeSet;
 

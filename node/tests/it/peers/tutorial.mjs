@@ -1,17 +1,17 @@
-// Follows the tutorial as a reader does: its commands in one shell, and the links that they print in Chromium.
+// Follows a page of the manual as a reader does: its commands in one shell, and the links that they print in Chromium.
 // A command must succeed unless it ends in "# fails", and print the lines shown under it, where "…" is any text.
-// Arguments: the directory of peers, the binary, and the page's code blocks as JSON.
+// Arguments: the directory of peers, the binary, the page's code blocks as JSON, and what replaces the 74 in its ports.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 
-const [kit, binary, page] = process.argv.slice(2);
+const [kit, binary, page, ports] = process.argv.slice(2);
 /** @type {{kind: string, text: string, introduction: string}[]} */
-const blocks = JSON.parse(page.replace(/:740(\d)/g, ':1748$1'));
+const blocks = JSON.parse(page.replace(/(:|port )74(\d\d)/g, `$1${ports}$2`));
 const PASSWORD = 'a password for the tutorial';
 const DEADLINE_MS = 240_000;
 // `cargo xtask test` has built and downloaded these already.
@@ -23,14 +23,14 @@ const INSTALLED = new Map([
 const home = mkdtempSync(`${tmpdir()}/tutorial-`);
 const shell = spawn('bash', {
   cwd: home,
-  env: { HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, ONLY1MCP_TEST_KEEP_PRIORITY: 'true' },
+  env: { HOME: home, PATH: `${dirname(process.execPath)}:${dirname(binary)}:/usr/bin:/bin`, ONLY1MCP_TEST_KEEP_PRIORITY: 'true' },
   detached: true,
 });
 const lines = createInterface({ input: shell.stdout })[Symbol.asyncIterator]();
 process.on('exit', (code) => {
   process.kill(-Number(shell.pid), 'SIGKILL');
   try {
-    if (code !== 0) console.error(readFileSync(`${home}/only1mcp-tutorial/node.log`, 'utf8'));
+    if (code !== 0) console.error(readFileSync([`${home}/only1mcp-tutorial/node.log`, `${home}/dev.log`].find(existsSync) ?? '', 'utf8'));
   } finally {
     rmSync(home, { recursive: true, maxRetries: 5 });
   }
@@ -50,6 +50,12 @@ tab.setDefaultTimeout(60_000);
  * @param {string} line
  */
 async function followLink(line) {
+  if (/^http:\/\/127\.0\.0\.1:\S+\/authorize\?/.test(line)) {
+    await tab.goto(line);
+    await tab.getByRole('button', { name: /example company/ }).click();
+    await tab.getByRole('link', { name: 'Ann' }).click();
+    return;
+  }
   const step = /^http:\/\/localhost:\S+\/(invitation|authorize)\?/.exec(line)?.[1];
   if (!step) return;
   await tab.goto(line);

@@ -17,7 +17,8 @@ high_availability:
 
 async fn form(moto: &Moto) -> Site {
     let command =
-        documented("operations/cluster-planning.md", "Deploy on AWS with Terraform", "only1mcp plan").join(" ");
+        documented("operations/cluster-planning.md", "Deploy on AWS with Terraform", "only1mcp plan")
+            .join(" ");
     let flags = command.replace("plan -f ha-deployment.yaml", "--domain test").replace(" --dir plan", "");
     let plan = Planned::new(TOPOLOGY, &Vec::from_iter(flags.split(' '))).unwrap();
     let variables: Value = serde_json::from_str(&plan.read("aws/terraform.tfvars.json")).unwrap();

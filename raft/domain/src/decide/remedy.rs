@@ -206,7 +206,7 @@ fn constraint_remedies(source: &str, constraints: &Constraints, failed: Failures
     let mut found = Vec::new();
     if failed.has(Failures::MFA) {
         found.push(format!(
-            "sign in with a second factor (demanded by {source}); for a service account, a grant may waive it"
+            "log in with a second factor (demanded by {source}); for a service account, a grant may waive it"
         ));
     }
     if let Some(projects) = constraints.allowed_projects.as_ref().filter(|_| failed.has(Failures::PROJECT)) {

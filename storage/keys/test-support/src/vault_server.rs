@@ -89,8 +89,8 @@ impl Vault {
 
     /// Creates the keys and the policy of the manual. Returns a section `keys:` that uses them.
     pub fn keys_section(&self) -> Value {
-        let page =
-            std::fs::read_to_string(repository().join("deploy/manual/security/encryption-at-rest.md")).unwrap();
+        let page = std::fs::read_to_string(repository().join("deploy/manual/security/encryption-at-rest.md"))
+            .unwrap();
         let policy = page.split_once("```hcl").unwrap().1.split_once("```").unwrap().0;
         for key in ["only1mcp", "only1mcp-tenant-acme"] {
             self.root("POST", &format!("transit/keys/{key}"), json!({}));

@@ -79,7 +79,8 @@ impl Choices {
         let scheme = if host.starts_with("127.0.0.1:") { "http" } else { "https" };
         let here = origin(&format!("{scheme}://{host}")).ok().filter(|_| !is_admin_port);
         let address = here.or_else(|| node_address(&self.status).ok()).unwrap_or_default();
-        [("admin".to_owned(), "admin".to_owned()), ("address".to_owned(), address)].into_iter().collect()
+        let values = [("admin", "admin"), ("isolation", "logical"), ("address", &address)];
+        values.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     pub(super) fn validate(&self, form: &Params) -> Result<NewTenant, Errors> {

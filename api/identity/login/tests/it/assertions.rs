@@ -116,4 +116,6 @@ async fn tokens_name_their_agent() {
     let agent = login(&setup, &refreshed).agent().unwrap().to_string();
     assert!(agent.starts_with("self-registered:") && !agent.contains("Editor"), "{agent}");
     assert_eq!(claims(&refreshed)["act"]["sub"], agent);
+    let shown = login(&setup, &refreshed).name_of_agent(&agent, str::to_owned);
+    assert_eq!(shown.as_deref(), Some("Editor (self-registered)"));
 }

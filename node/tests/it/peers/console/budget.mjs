@@ -30,17 +30,18 @@ await main.locator('details').getByText('tickets__read', { exact: true }).waitFo
 await shows('Would be refused');
 await check(page, 'budget-review');
 
-await openMenu(page, 'Add budget');
+await openMenu(page, 'Budgets and prices');
+await main.getByRole('link', { name: 'Add budget' }).first().click();
 await main.getByLabel('Amount').fill('$1,000');
 await main.getByText('Count only some calls').click();
-await main.getByLabel('Server', { exact: true }).fill('tikets');
+await main.getByLabel('Upstream', { exact: true }).fill('tikets');
 await check(page, 'budget-add');
 await press('Create budget');
 await shows('there is no upstream tikets (did you mean "tickets"?)');
 await press('Back to editing');
 await page.setViewportSize(PHONE);
 await check(page, 'budget-add-phone');
-await main.getByLabel('Server', { exact: true }).fill('');
+await main.getByLabel('Upstream', { exact: true }).fill('');
 await press('Create budget');
 await check(page, 'budget-confirm-phone');
 await press('Treat as free and save');

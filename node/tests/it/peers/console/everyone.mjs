@@ -15,7 +15,7 @@ const page = await logIn(issued.key);
 const row = (text) => page.getByRole('row').filter({ hasText: text });
 const openTab = (name) => page.locator('nav.tabs').getByRole('link', { name }).click();
 
-await openMenu(page, 'My tools');
+await openMenu(page, 'My workspace');
 await row('demo__fail').getByText('No access').waitFor();
 await page.getByRole('main').getByRole('searchbox').fill('returns the given text');
 await page.keyboard.press('Enter');
@@ -31,7 +31,7 @@ const configuration = JSON.parse(await page.getByRole('group', { name: 'Configur
 assert.equal(configuration.mcpServers.only1mcp.url, at(1, '/t/acme/mcp'));
 await check(page, 'me-connect');
 
-await openMenu(page, 'My keys');
+await openMenu(page, 'My workspace', 'My keys');
 await page.getByRole('link', { name: 'Create key' }).click();
 await page.getByRole('textbox', { name: 'Name' }).fill(' ');
 await page.getByRole('button', { name: 'Create key' }).click();
@@ -46,7 +46,7 @@ const call = (name, args) => ask(at(2, '/mcp'), 'tools/call', { name, arguments:
 assert.equal(said(await call('demo__echo', { text: 'hello' })), 'hello');
 await assert.rejects(call('demo__fail', { reason: 'why' }), coded('no_permission'));
 
-await openMenu(page, 'My usage');
+await openMenu(page, 'My workspace', 'My calls');
 await until(async () => {
   await page.reload();
   await page.getByRole('table').waitFor();
@@ -56,7 +56,7 @@ assert.match(await row('demo__echo').innerText(), /Succeeded\s+Laptop/);
 assert.match(await row('demo__fail').innerText(), /Refused\s+No role allows this\./);
 assert.match(await row('demo__fail').getByRole('link', { name: 'Request access' }).getAttribute('href'), /me\/access\?tool=demo__fail$/);
 await check(page, 'me-calls');
-await openTab('Spend and limits');
+await openTab('My spend');
 await page.getByText('CostViewOwn').waitFor();
 assert.match(await row('Daily calls').innerText(), /50 calls per day/);
 await check(page, 'me-spend');
@@ -67,7 +67,7 @@ await ownCtl(`key revoke ${(await ownCtl('key create --label Script --ttl 1h')).
 const listed = (await ownCtl('key list')).map(({ label, status }) => `${label} ${status}`);
 assert.deepEqual(listed, ['Script revoked', 'Laptop active', 'Issued active']);
 
-await openMenu(page, 'My keys');
+await openMenu(page, 'My workspace', 'My keys');
 assert.ok(!(await page.content()).includes(key), 'a key is shown once');
 await check(page, 'me-keys');
 await row('Laptop').getByRole('button', { name: 'Revoke' }).click();

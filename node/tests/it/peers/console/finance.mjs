@@ -60,7 +60,7 @@ assert.match(await row('demo__echo').innerText(), /\$13\.25$/);
 await page.goto(page.url().replace(/\/costs.*/, '/audit/people/finance-fay'));
 await main.getByText('Session run-1').first().waitFor();
 
-await openMenu(page, 'Budgets');
+await openMenu(page, 'Budgets and prices');
 assert.match(await row('finance-fay').innerText(), /\$20\.00.*\$13\.25\s+66%/s);
 await check(page, 'budgets');
 await follow('finance-fay');
@@ -76,7 +76,7 @@ assert.match(await main.getByRole('link', { name: '4,711' }).getAttribute('href'
 await follow('demo__echo');
 await main.getByRole('heading', { name: '$13.25 in 53 records' }).waitFor();
 
-await openMenu(page, 'SQL');
+await openMenu(page, 'Costs', 'SQL');
 const editor = main.getByRole('textbox', { name: 'Query' });
 await editor.fill('SELECT nothing FROM cost_records');
 await editor.press('Control+Enter');
@@ -98,7 +98,7 @@ await press('Save query');
 await main.getByText('The query Finance test is saved.').waitFor();
 const saved = await ctl('dashboard show query-finance-test --tenant globex');
 assert.deepEqual(saved.widgets[0].rows.at(-1), ['demo__echo', '=1+1', '13.25']);
-await openMenu(page, 'SQL');
+await openMenu(page, 'Costs', 'SQL');
 await follow('Finance test');
 await main.getByRole('heading', { name: 'Finance test' }).waitFor();
 assert.equal(await editor.inputValue(), query);
@@ -108,7 +108,7 @@ await page.getByRole('dialog', { name: 'Delete this query?' }).getByRole('button
 await main.getByText('The query Finance test is deleted.').waitFor();
 await assert.rejects(ctl('dashboard show query-finance-test --tenant globex'));
 
-await openMenu(page, 'Statements');
+await openMenu(page, 'Costs', 'Statements');
 await check(page, 'statements');
 await row('Current month').getByRole('link', { name: 'Preview' }).click();
 await check(page, 'statement-preview');
@@ -122,7 +122,7 @@ assert.equal(await main.getByRole('button', { name: 'Close month' }).count(), 0)
 // Closing an earlier month makes the last one due, although it has no costs.
 const monthsAgo = (count) => new Date(Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - count)).toISOString().slice(0, 7);
 await ctl(`statement close ${monthsAgo(2)} --tenant globex`);
-await openMenu(page, 'Statements');
+await openMenu(page, 'Costs', 'Statements');
 await row('Ended, not closed').getByRole('link', { name: 'Preview' }).click();
 await press('Close month');
 await page.getByRole('dialog').filter({ hasText: 'This is final.' }).getByRole('button', { name: 'Close month' }).click();

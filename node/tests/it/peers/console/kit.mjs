@@ -64,14 +64,12 @@ export async function logIn(key, viewport, timezoneId) {
   return page;
 }
 
-/** Follows an entry of the sidebar. */
-export async function openMenu(page, name) {
+/** Follows an entry of the sidebar, and then one of its tabs. */
+export async function openMenu(page, name, tab) {
   const toggle = page.getByRole('button', { name: 'Menu', exact: true });
   if (await toggle.isVisible()) await toggle.click();
-  const link = page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true, includeHidden: true });
-  await link.waitFor({ state: 'attached' });
-  if (!(await link.isVisible())) await link.locator('xpath=ancestor::details/summary').click();
-  await link.click();
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true }).click();
+  if (tab) await page.getByRole('navigation', { name, exact: true }).getByRole('link', { name: tab, exact: true }).click();
   await page.waitForLoadState();
 }
 

@@ -41,9 +41,9 @@ async function submit(fields, button = 'Add and test') {
   await press('button', button);
 }
 
-await openMenu(page, 'Models');
+await openMenu(page, 'Model providers');
 assert.match(await words(main()), /not a language model.*demo-model__echo.*Input 3 USD, output 15 USD 200,000 4,096/);
-await press('link', 'Add provider');
+await press('link', 'Add model provider');
 await field('preset').selectOption('azure');
 const valid = { url: provider, key: 'hush-wrong-key', id: '', models: 'a' };
 for (const [name, value, error] of [
@@ -83,30 +83,37 @@ assert.match(await words(row('openai__big')), /Input 2\.5 USD, output 10 USD 9,0
 assert.deepEqual((await atelier('price list')).map(({ id }) => id), ['openai/big']);
 
 await atelier('model alias set smart openai__big-2026-01-01 openai__gone');
-await openMenu(page, 'Models');
+await openMenu(page, 'Model providers');
 assert.match(await words(row('smart')), /openai__gone priority 2 Not declared/);
 await checkBothSizes('models');
-await press('link', 'Set price: openai__small-1b');
-await submit({ 'lines.0.price': '0.1', 'lines.1.price': '0.4' }, 'Review changes');
-await press('button', 'Save');
+await press('link', 'Set price of openai__small-1b');
+await submit({ input: '0.1', output: '0.4' }, 'Set price');
 assert.match(await words(row('openai__small-1b')), /Input 0\.1 USD, output 0\.4 USD/);
+await press('link', 'openai');
 await main().getByRole('button', { name: 'Discover models' }).click();
 await press('button', 'Discover models');
 await page.getByText('openai has 2 models, 2 with a price.').waitFor();
-await press('link', 'Create a role');
-await press('button', 'Review changes');
-await press('button', 'Save');
-await atelier('grant create --principal writer --role openai-user --wait');
+await main().getByLabel('Select all').check();
+await press('button', 'Give access');
+await main().getByLabel('Person', { exact: true }).fill('writer');
+await press('button', 'Give access');
 
-await openMenu(page, 'Models');
-await press('link', 'Access: openai__small-1b');
-await row('writer').waitFor();
+// Models have the rows and buttons of tools, and their prices have a history.
+await press('link', 'Who has access');
+assert.match(await words(row('openai__small-1b')), /writer.*Input \$0\.10 per 1M/);
+await checkBothSizes('models-in-tools');
+await press('link', 'Set price of openai__small-1b');
+await submit({ input: '0.2', output: '0.4' }, 'Set price');
+await press('link', 'Price history of openai__small-1b');
+assert.match(await words(row('In force')), /\$0\.20 per 1M/);
+assert.doesNotMatch(await words(row('$0.10 per 1M')), /In force/);
+await checkBothSizes('price-history');
 await openMenu(page, 'Upstreams');
 assert.match(await words(row('openai')), /Idle/);
 
 // A cloud needs no model list. The provider of an alias's target fails.
-await openMenu(page, 'Models');
-await press('link', 'Add provider');
+await openMenu(page, 'Model providers');
+await press('link', 'Add model provider');
 await field('preset').selectOption('vertex');
 await submit({ url: provider, key: '{}', models: 'claude' });
 assert.match(await errorAt('region'), /Enter the region/);
@@ -116,7 +123,7 @@ await submit({ region: 'us-east-1', key: 'hush-wrong-key' });
 assert.match(await words(main()), /The test failed\. The model provider answered HTTP 401/);
 await atelier('model alias set pool bedrock__claude,weight=2 --wait');
 await fetch(at(1, '/v1/messages'), { method: 'POST', headers: { 'x-api-key': owner }, body: '{"model":"pool","messages":[]}' });
-await openMenu(page, 'Models');
+await openMenu(page, 'Model providers');
 assert.match(await words(row('pool')), /priority 1, weight 2 Failing node-1: answered HTTP 401/);
 await checkBothSizes('models-health');
 for (const [query, path] of [['models', 'models'], ['add provider', 'models/-/new'], ['small-1b', 'models/openai']]) {
@@ -125,7 +132,7 @@ for (const [query, path] of [['models', 'models'], ['add provider', 'models/-/ne
 }
 
 page = await logIn(writer);
-await openMenu(page, 'My models');
+await openMenu(page, 'My workspace', 'My models');
 const listed = await (await fetch(at(1, '/v1/models'), { headers: { authorization: `Bearer ${writer}` } })).json();
 const names = ['smart', 'openai__big-2026-01-01', 'openai__small-1b'];
 assert.deepEqual([await main().locator('tbody a').allInnerTexts(), listed.data.map(({ id }) => id)], [names, names]);

@@ -33,7 +33,7 @@ await apply({ sinks: [{ id: 'operator-chat', type: 'slack', secret: url }] }, 'g
 await page.getByRole('link', { name: 'Switch tenant' }).click();
 await link('Switch to globex').click();
 await page.waitForURL('**/console/globex/*');
-await openMenu(page, 'Sinks');
+await openMenu(page, 'Alerts and sinks', 'Sinks');
 await confirm('Send test', row('Sinks', 'operator-chat'));
 await page.getByText('operator-chat accepted the test.').waitFor();
 assert.equal(received.length, 1);

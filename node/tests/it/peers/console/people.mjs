@@ -33,7 +33,7 @@ const press = (name, within = main) => within.getByRole('button', { name }).firs
 const sees = (words) => main.getByText(words).first().waitFor();
 const roles = async () => (await ctl(`grant list --tenant ${tenant} --principal release-bot`)).map(({ role }) => role);
 
-await openMenu(page, 'People');
+await openMenu(page, 'People and login');
 await check(page, 'people-list');
 await follow('Add service account');
 await page.getByLabel('ID', { exact: true }).fill('release bot');
@@ -44,12 +44,9 @@ await check(page, 'people-add');
 await page.getByLabel('ID', { exact: true }).fill('release-bot');
 await press('Add service account');
 
-await follow('Grant role');
-await page.getByLabel(/^Role\b/).fill('builder');
-await press('Review changes');
-await sees('Nothing has changed yet');
-assert.deepEqual(await roles(), []);
-await press('Save');
+await press('Grant role');
+await page.getByRole('dialog').getByRole('combobox', { name: 'Role' }).selectOption('builder');
+await press('Grant role', page.getByRole('dialog'));
 await sees('Ada Admin');
 assert.deepEqual(await roles(), ['builder']);
 
@@ -76,19 +73,20 @@ await check(page, 'people-person');
 await follow(/^builder$/);
 for (const words of ['Call tools that match', 'Inherited from viewer', 'A SCIM group of own']) await sees(words);
 await check(page, 'people-role');
-await follow('Revoke builder from Release robot');
-await press('Revoke');
+await page.getByLabel('Select Release robot: builder').check();
+await press('Revoke selected');
+await press('Revoke 1 grant');
 await until(async () => (await roles()).length === 0);
 
 await page.goto(`${root}/groups`);
 await check(page, 'people-groups');
 await follow('Engineering');
-await sees('1 account');
+await sees('1 member');
 await follow('Zoë <i>Müller</i>');
 await sees('Engineering');
 const ids = async (...filter) => (await ctl(`principal list --tenant ${tenant}`, ...filter)).map(({ id }) => id);
 assert.deepEqual([await ids('--search', 'MÜLLER zoë'), await ids('--group', group)], [[zoe], [zoe]]);
-const [{ name, members }] = await ctl(`principal groups --tenant ${tenant} --principal ${zoe}`);
+const [{ name, members }] = await ctl(`group list --tenant ${tenant} --principal ${zoe}`);
 assert.deepEqual([name, members], ['Engineering', 1]);
 
 await page.goto(`${root}/people/vic`);

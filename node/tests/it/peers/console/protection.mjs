@@ -82,7 +82,7 @@ await page.goto(site + await link('Show the content').getAttribute('href'));
 await shows('<b>Ann</b> [masked:pattern.1]', 'audit-recording');
 
 await prints('alert show decoys', 'office__salaries');
-await openMenu(page, 'Alerts');
+await openMenu(page, 'Alerts and sinks');
 await shows('called the decoy tool', 'alerts-firing');
 await link('Replay decoys').click();
 await shows('It would have fired 1 time', 'alerts-replay-fired');

@@ -26,7 +26,7 @@ async function press(name, role = 'button') {
 }
 
 // Create, with a mistake on the way, and a detour through YAML.
-await openMenu(page, 'Configuration');
+await openMenu(page, 'Advanced');
 await main.getByRole('link', { name: /^Deny rules/ }).click();
 await press('New deny rule', 'link');
 await field('ID').fill('no-erase');

@@ -31,7 +31,7 @@ async function download(page, scope, name) {
 
 // The live tail, filtered by a part of the name.
 const page = await logIn(keys.auditor);
-await openMenu(page, 'Audit log');
+await openMenu(page, 'Audit trail');
 await link(page, 'Live tail').click();
 await page.waitForURL(/audit\/live/);
 await page.getByLabel('Person').fill('audited test');
@@ -88,7 +88,7 @@ assert.equal(JSON.parse(readFileSync(proof, 'utf8')).index, Number(admission));
 await run(binary, ['audit', 'verify', '--proof', proof, '--keys', signers]);
 
 // The explorer, now and before the grant.
-await openMenu(page, 'Access explorer');
+await openMenu(page, 'Groups and roles', 'Access explorer');
 await page.getByLabel('Tool', { exact: true }).fill('demo__echo');
 await button(page, 'Apply').click();
 await page.waitForURL(/tool=/);
@@ -113,7 +113,7 @@ assert.match(await rows.innerText(), /demo__fail/);
 
 // An administrator disables and enables the account, and revokes the key, with two clicks each.
 const admin = await logIn(keys.admin);
-await openMenu(admin, 'API keys');
+await openMenu(admin, 'People and login', 'API keys');
 await admin.getByLabel('Key ID').fill(keyId);
 await button(admin, 'Apply').click();
 await admin.waitForURL(/key=/);

@@ -32,7 +32,8 @@ async function paste(text, name = '') {
 }
 
 // Five steps, although the server wants a token.
-await openMenu(page, 'Add server');
+await openMenu(page, 'Upstreams');
+await page.getByRole('link', { name: 'Add upstream' }).first().click();
 await check(page, 'add-server');
 await field('URL or mcp.json').fill(url);
 await press('Test connection');

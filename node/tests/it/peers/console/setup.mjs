@@ -13,6 +13,7 @@ const LAPTOP = { width: 1366, height: 660 };
 const root = `${site}/console/${TENANT}`;
 const issuer = `http://127.0.0.1:${port(5)}`;
 const button = (page, name) => page.getByRole('main').getByRole('button', { name, exact: true });
+const link = (page, name) => page.getByRole('link', { name, exact: true }).first();
 const field = (page, name) => page.getByRole('main').getByLabel(name, { exact: true });
 
 const called = [], messages = [];
@@ -60,12 +61,10 @@ const doneSteps = () => admin.getByRole('main').getByText('Done', { exact: true 
 await checkOnBoth(admin, 'first-steps');
 assert.equal(await doneSteps(), 0);
 const menu = admin.getByRole('navigation', { name: 'Main' });
-for (const group of (await menu.locator('summary').all()).reverse()) {
-  await group.click();
-  assert.ok(await menu.evaluate((nav) => nav.scrollHeight <= nav.clientHeight), `${await group.innerText()} does not fit`);
-}
+assert.ok(await menu.evaluate((nav) => nav.scrollHeight <= nav.clientHeight), 'the menu does not fit');
 
-await task('server', 'Add server', async (step) => {
+await task('server', 'Upstreams', async (step) => {
+  await step(link(admin, 'Add upstream').click());
   await step(field(admin, 'URL or mcp.json').fill(JSON.stringify({ mcpServers: { tickets: { url: server.url } } })));
   await step(button(admin, 'Test connection').click());
   await admin.getByText('refund').first().waitFor();
@@ -74,7 +73,8 @@ await task('server', 'Add server', async (step) => {
   await field(admin, 'Select tickets__refund').waitFor();
 });
 
-await task('sso', 'Single sign-on', async (step) => {
+await task('sso', 'People and login', async (step) => {
+  await step(link(admin, 'Single sign-on').click());
   await step(admin.getByRole('link', { name: 'OpenID Connect' }).click());
   await admin.context().grantPermissions(['clipboard-read', 'clipboard-write']);
   await step(button(admin, 'Copy Redirect URI').click());
@@ -91,11 +91,11 @@ await task('sso', 'Single sign-on', async (step) => {
   await step(button(admin, 'Save and test login').click());
   await logInAtProvider(admin, 'ann');
   await admin.getByRole('heading', { name: 'Test login succeeded' }).waitFor();
-  await admin.getByRole('group', { name: 'Roles of support' }).waitFor();
+  await link(admin, 'support').waitFor();
   await checkOnBoth(admin, 'sso-result');
 });
 
-await task('access', 'Tools', async (step) => {
+await task('access', 'Tools and models', async (step) => {
   for (const name of names.slice(0, 3)) await step(field(admin, `Select tickets__${name}`).check());
   await step(button(admin, 'Give access').click());
   await step(field(admin, 'Group').fill('support'));
@@ -104,7 +104,7 @@ await task('access', 'Tools', async (step) => {
   await admin.getByRole('row', { name: /tickets__refund.*support/ }).waitFor();
 });
 
-await task('approval', 'Tools', async (step) => {
+await task('approval', 'Tools and models', async (step) => {
   await step(field(admin, 'Select tickets__refund').check());
   await step(button(admin, 'Require approval').click());
   await checkOnBoth(admin, 'approval');
@@ -112,14 +112,15 @@ await task('approval', 'Tools', async (step) => {
   await field(admin, 'Select tickets__refund').waitFor();
 });
 
-await task('price', 'Tools', async (step) => {
+await task('price', 'Tools and models', async (step) => {
   await step(field(admin, 'Price per call of tickets__refund').fill('$0.25'));
   await step(button(admin, 'Save price of tickets__refund').click());
   await checkOnBoth(admin, 'tools');
 });
 
 // Only an operator may send to a receiver without TLS.
-await task('alerts', 'Send alerts', async (step, page) => {
+await task('alerts', 'Alerts and sinks', async (step, page) => {
+  await step(link(page, 'Send alerts').click());
   await step(field(page, 'Webhook URL').fill(`${slack}/services/hook`));
   await checkOnBoth(page, 'alerts');
   await step(button(page, 'Send test message and save').click());
@@ -127,7 +128,8 @@ await task('alerts', 'Send alerts', async (step, page) => {
   assert.equal(messages.length, 1);
 }, await logIn(dev.root_key, LAPTOP));
 
-await task('invite', 'Invite a person', async (step) => {
+await task('invite', 'People and login', async (step) => {
+  await step(link(admin, 'Invite a person').click());
   await step(field(admin, 'Email address').fill('bo@acme.example'));
   await step(admin.getByRole('combobox', { name: 'Role' }).selectOption({ label: 'Developer' }));
   await checkOnBoth(admin, 'invite');
@@ -135,7 +137,7 @@ await task('invite', 'Invite a person', async (step) => {
   await admin.getByRole('group', { name: 'Invitation link' }).waitFor();
 });
 
-assert.deepEqual(counts, { server: 4, sso: 7, access: 7, approval: 4, price: 3, alerts: 3, invite: 4 });
+assert.deepEqual(counts, { server: 5, sso: 8, access: 7, approval: 4, price: 3, alerts: 4, invite: 5 });
 
 // A member of the group logs in, and has exactly its tools.
 const ann = await newPage(LAPTOP);
@@ -144,7 +146,7 @@ await ann.getByRole('link', { name: 'Continue with Single sign-on' }).click();
 await logInAtProvider(ann, 'ann');
 await ann.getByText('tickets__refund').waitFor();
 assert.deepEqual(await ann.getByRole('main').getByText(/^tickets__/).allInnerTexts(), ['tickets__read', 'tickets__refund', 'tickets__search']);
-await openMenu(ann, 'Playground');
+await openMenu(ann, 'Tools and models', 'Playground');
 await ann.getByRole('link', { name: 'tickets__refund' }).click();
 await button(ann, 'Call tool').click();
 await until(() => messages.some((message) => message.includes('tickets__refund')));
@@ -163,7 +165,7 @@ assert.deepEqual(called, ['refund']);
 const costs = await ctl(`sql --tenant ${TENANT}`, 'SELECT tool_name, total_cost FROM cost_records');
 assert.deepEqual(costs.map((row) => [row.tool_name, Number(row.total_cost)]), [['tickets__refund', 0.25]]);
 await openMenu(admin, 'First steps');
-assert.equal(await doneSteps(), 8);
+assert.equal(await doneSteps(), 6);
 
 // A pasted key finds its record, and a pasted secret is in no URL.
 const urls = [];
@@ -176,7 +178,7 @@ for (const [pasted, result] of [[key, 'pasted-laptop'], ['correct-horse-battery'
   await admin.getByRole('main').getByText(result).first().waitFor();
   await check(admin, `setup-search-${result.length}`);
 }
-await openMenu(admin, 'Audit log');
+await openMenu(admin, 'Audit trail');
 await field(admin, 'Contains').fill(key);
 await button(admin, 'Apply').click();
 await admin.waitForURL(new RegExp(`q=${key.split('_')[1]}$`));

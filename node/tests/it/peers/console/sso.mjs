@@ -1,4 +1,4 @@
-// In an empty tenant, an administrator invites a person, connects a real OpenID provider, tests it and maps its groups.
+// In an empty tenant, an administrator invites a person, connects a real OpenID provider, tests it and gives its groups roles.
 // The invited people log in, and one decides an approval through its link.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -22,7 +22,8 @@ const follow = (name, on = page) => on.locator('main').getByRole('link', { name,
 const press = (name, on = page) => on.getByRole('button', { name, exact: true }).click();
 const sees = (words, on = page) => on.locator('main').getByText(words).first().waitFor();
 const fact = (name) => page.locator(`dt:text-is("${name}") + dd`).innerText();
-const box = (group, role, on = page) => on.getByRole('group', { name: `Roles of ${group}` }).getByLabel(role);
+const box = (role, on = page) => on.getByLabel(role, { exact: true });
+const openGroup = (name, on = page) => on.goto(`${root}/group?name=${name}`);
 const rolesOf = async (who) => (await own(`grant list --principal ${who}`)).map(({ role }) => role).sort();
 
 /** When pictures are taken, also on a phone. */
@@ -33,6 +34,10 @@ async function checkBoth(name, on = page) {
   await on.setViewportSize(PHONE);
   await check(on, `${name}-phone`);
   await on.setViewportSize(size);
+}
+async function saveGroup(on = page) {
+  await press('Save group', on);
+  await sees('The group was saved', on);
 }
 async function invite(email, label) {
   await page.goto(`${root}/invite`);
@@ -82,41 +87,26 @@ await press('Save and test login');
 await sees('rejects this client_id and client_secret');
 await checkBoth('sso-problems');
 
-// The generated editor shows the URI, and accepts a group twice.
 await follow('Edit settings');
 await sees(back);
-await page.locator('[name=client_secret]').fill('secret');
-for (const [row, role] of ['viewer', 'hiring'].entries()) {
-  await page.locator('button[value="add:roles"]').click();
-  await page.locator(`[name="roles.${row}.key"]`).fill('staff');
-  await page.locator(`[name="roles.${row}.value"]`).fill(role);
-}
-await check(page, 'sso-editor');
-await press('Review changes');
-await sees('includes Hiring, Viewer');
-await press('Save anyway');
-assert(await box('staff', 'Hiring').isChecked());
-await follow('Full record');
-await sees(back);
-await check(page, 'sso-record');
-
+await page.getByLabel('Client secret').fill('secret');
+await check(page, 'sso-settings');
 const counts = () => Promise.all(['principal', 'grant', 'key'].map(async (kind) => (await own(`${kind} list`)).length));
 const before = await counts();
-await follow('Test login');
+await press('Save and test login');
 await atProvider('ann');
 await sees('Test login succeeded');
 assert.deepEqual([await fact('Email'), await fact('Groups')], ['ann@acme.example', 'engineering, 開発']);
-await box('engineering', 'Developer').check();
-await box('engineering', 'Hiring').check();
-await box('開発', 'Viewer').check();
-await press('Save roles');
-await sees('The roles were saved');
-assert.equal(await fact('Roles'), 'Developer, Hiring, Viewer');
 await checkBoth('sso-result');
 assert.deepEqual(await counts(), before);
 const colleague = await logIn(key);
 await colleague.goto(page.url());
 await sees('started in another session', colleague);
+for (const [group, roles] of [['engineering', ['Developer', 'Hiring']], ['開発', ['Viewer']]]) {
+  await openGroup(group);
+  for (const role of roles) await box(role).check();
+  await saveGroup();
+}
 
 const smtp = await real.smtp(place);
 await apply({ senders: [{ id: 'mail', url: smtp.url, user: smtp.user, password: smtp.password, from: 'gate@example.com', ...trusting }] }, tenant);
@@ -138,7 +128,7 @@ await checkBoth('invite');
 await press('Send invitation');
 assert.match(await invitation(), /secret=/);
 
-// A member has the roles of her groups. Edits from an older page merge, and a group without roles leaves nothing behind.
+// A member has the roles of her groups. Edits from an older page merge.
 const ann = await newPage();
 await ann.goto(`${root}/invite`);
 await follow('Continue with Single sign-on', ann);
@@ -146,18 +136,12 @@ await atProvider('ann', ann);
 await ann.getByLabel('Email address').fill('new@acme.example');
 await press('Add person', ann);
 await sees('The person was added', ann);
-await page.goto(`${root}/sso/sso`);
-await box('engineering', 'Viewer').check();
-await press('Save roles');
-await sees('The roles were saved');
-await box('engineering', 'Hiring', colleague).uncheck();
-await box('開発', 'Viewer', colleague).uncheck();
-await press('Save roles', colleague);
-await sees('1 person loses the role', colleague);
-await press('Save anyway', colleague);
-await sees('The roles were saved', colleague);
-assert.deepEqual((await own('role list')).filter(({ id }) => id.startsWith('group-')).map((role) => [role.id, role.inherits_from]),
-  [['group-engineering', ['developer', 'viewer']], ['group-staff', ['hiring', 'viewer']]]);
+for (const on of [page, colleague]) await openGroup('engineering', on);
+await box('Viewer').check();
+await saveGroup();
+await box('Hiring', colleague).uncheck();
+await saveGroup(colleague);
+assert.deepEqual((await own('role show group-engineering')).inherits_from, ['developer', 'viewer']);
 assert.equal((await ann.goto(`${root}/sso/sso/test`)).status(), 403);
 
 // The link of an approval, with a session and without one.

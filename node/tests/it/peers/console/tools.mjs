@@ -29,7 +29,7 @@ const press = (name) => page.getByRole('button', { name, exact: true }).click();
 const sees = (words) => page.getByText(words).first().waitFor();
 const row = (name, on = page) => on.getByRole('row').filter({ hasText: `tickets__${name}` }).innerText();
 async function choose(action, ...names) {
-  await openMenu(page, 'Tools');
+  await openMenu(page, 'Tools and models');
   for (const name of names) await field(`Select tickets__${name}`).check();
   await press(action);
   await page.getByRole('heading', { name: action }).waitFor();
@@ -48,7 +48,7 @@ await choose('Give access', 'read', 'search', 'comment');
 await field('Group').fill('engineering');
 await checkWidths('tools-give');
 await press('Give access');
-await sees(/Access was given to 3 tools\. It applies from each member's next login/);
+await sees(/Access was given to tickets__\w+ and 2 more\. It applies from each member's next login/);
 assert.match(await row('read'), /Enabled[^]*engineering/);
 assert.match(await row('purge'), /Blocked[^]*no-purge[^]*Nobody/);
 const ann = await newPage();
@@ -62,7 +62,7 @@ await field('Person').fill('bot');
 await press('Give access');
 await sees(/tickets__purge will be skipped\. The deny rule no-purge/);
 await press('Save anyway');
-await sees('Access was given to 1 tool. 1 tool was skipped.');
+await sees('Access was given to tickets__close. 1 was skipped.');
 assert.equal(await call('close'), 'ok');
 
 await choose('Remove access', 'close');
@@ -74,7 +74,7 @@ await check(page, 'tools-obstacle');
 await choose('Require approval', 'close');
 await check(page, 'tools-approval');
 await press('Require approval');
-await sees('Approval is now required for 1 tool.');
+await sees('Approval is now required for tickets__close.');
 assert.match(await call('close'), /approval_required/);
 
 // Prices survive a reload and an error, and are saved together.
@@ -87,7 +87,7 @@ await sees('Use a period before the decimals');
 await check(page, 'tools-price-error');
 await field('Price per call of tickets__read').fill('0');
 await press('Set price');
-await sees('The price was set for 2 tools.');
+await sees('The price was set for tickets__close and 1 more.');
 assert.equal(await field('Price per call of tickets__close').inputValue(), '$0.05');
 assert.equal(await field('Price per call of tickets__read').inputValue(), 'Free');
 await checkWidths('tools');
@@ -97,7 +97,7 @@ await field('Price per call of tickets__close').fill('0.06');
 await press('Save price of tickets__close');
 await sees('was changed to $3.00 after you opened the page');
 await press('Save anyway');
-await sees('The price was set for 1 tool.');
+await sees('The price was set for tickets__close.');
 assert.equal((await run('price list')).length, 4);
 
 await choose('Stop requiring approval', 'close');
@@ -134,12 +134,13 @@ await press('Create role');
 await page.getByRole('heading', { name: 'サポート' }).waitFor();
 assert(await field('東京').isChecked());
 
-// Once a group's role is shared, the group needs a new one, which its members get without another login.
+// Whoever is granted a group's role is a member, and gains what the group gains.
 await run('grant create --principal bot --role group-engineering --wait');
 await choose('Give access', LONG);
 await field('Group').fill('engineering');
 await press('Give access');
-await sees('It applies at once to members');
+await sees('It applies at once');
+assert.equal(await call(LONG), 'ok');
 await ann.goto(`${site}/console/${TENANT}/me/tools`);
 assert.match(await row(LONG, ann), /Allowed/);
 
@@ -167,6 +168,6 @@ await press('Set price');
 await page.getByRole('heading', { name: 'Set price' }).waitFor();
 await field('Price per call').fill('2');
 await press('Set price');
-await sees('The price was set for 50 tools.');
+await sees(/The price was set for many__t\d+ and 49 more/);
 await run('upstream disable many');
 await finish();

@@ -140,7 +140,7 @@ fn failed_condition_names_its_record_and_remedy() {
     assert_eq!(
         explained.remedies,
         [
-            "sign in with a second factor (demanded by role auditor); for a service account, a grant may waive it",
+            "log in with a second factor (demanded by role auditor); for a service account, a grant may waive it",
             "call from one of 10.0.0.0/8, 192.168.0.0/16 (demanded by grant ann-auditor)"
         ]
     );
