@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::decide::split_item;
+use only1mcp_domain::decide::{Hints, split_item};
 use only1mcp_domain::ids::{CallId, TenantId, UpstreamId};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
@@ -15,8 +15,8 @@ use only1mcp_tables::Completion;
 use pb::call_tool_response::Outcome;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::audit::scan_matching;
@@ -78,30 +78,56 @@ impl Inventory {
 pub(crate) struct InventoryEntry {
     name: String,
     /// Only the definitions on the requested page are parsed in full.
-    pub(crate) definition: Box<RawValue>,
+    definition: Box<RawValue>,
     callable: bool,
     hidden: bool,
 }
 
-/// The members of a definition that a search covers.
+/// A definition without its schemas, which are most of it.
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct SearchedMembers {
+struct Summary {
     title: Value,
     description: Value,
     annotations: Value,
 }
 
 impl InventoryEntry {
-    fn matches(&self, search: &Search) -> bool {
-        if search.is_empty() {
-            return true;
-        }
-        let SearchedMembers { title, description, annotations } =
+    /// Returns the tool without its input schema, and its hints.
+    pub(crate) fn summary(&self) -> (pb::ListedTool, Hints) {
+        let Summary { title, description, annotations } =
             serde_json::from_str(self.definition.get()).unwrap_or_default();
-        let texts =
-            [self.name.clone(), text(&title, ""), text(&annotations, "/title"), text(&description, "")];
-        search.matches(&texts.each_ref().map(String::as_str))
+        let hint = |name: &str| annotations.get(name)?.as_bool();
+        let (upstream, own_name) = split_item(&self.name).unwrap_or_default();
+        let titles = [text(&title, ""), text(&annotations, "/title")];
+        let listed = pb::ListedTool {
+            name: self.name.clone(),
+            upstream: upstream.to_owned(),
+            own_name: own_name.to_owned(),
+            title: titles.into_iter().find(|title| !title.is_empty()).unwrap_or_default(),
+            description: text(&description, ""),
+            input_schema_json: String::new(),
+            read_only: hint("readOnlyHint"),
+            destructive: hint("destructiveHint"),
+            idempotent: hint("idempotentHint"),
+            open_world: hint("openWorldHint"),
+            callable: self.callable,
+            hidden: self.hidden,
+        };
+        (listed, Hints::of_definition(&json!({"annotations": annotations}).to_string()))
+    }
+
+    fn into_listed(self) -> pb::ListedTool {
+        let definition: Value = serde_json::from_str(self.definition.get()).unwrap_or_default();
+        let input_schema_json = definition.get("inputSchema").map(Value::to_string).unwrap_or_default();
+        pb::ListedTool { input_schema_json, ..self.summary().0 }
+    }
+
+    fn matches(&self, search: &Search) -> bool {
+        search.is_empty() || {
+            let (tool, _) = self.summary();
+            search.matches(&[&tool.name, &tool.title, &tool.description])
+        }
     }
 }
 
@@ -170,7 +196,7 @@ pub(crate) async fn list(
         tools.into_iter().filter(matches).map(|tool| (tool.name.clone(), tool)).collect();
     let total = u32::try_from(by_name.len()).unwrap_or(u32::MAX);
     let mut rest = by_name.into_values().skip_while(|tool| tool.name <= after);
-    let tools: Vec<_> = rest.by_ref().take(size).map(listed_tool).collect();
+    let tools: Vec<_> = rest.by_ref().take(size).map(InventoryEntry::into_listed).collect();
     let cursor = rest.next().and(tools.last()).map(|last| Cursor { log_index: 0, after: last.name.clone() });
     Ok(pb::ListToolsResponse {
         next_page_token: cursor.and_then(|cursor| cursor.seal(&view, filter)).unwrap_or_default(),
@@ -178,29 +204,6 @@ pub(crate) async fn list(
         total,
         unavailable,
     })
-}
-
-pub(crate) fn listed_tool(
-    InventoryEntry { name, definition, callable, hidden }: InventoryEntry,
-) -> pb::ListedTool {
-    let definition: Value = serde_json::from_str(definition.get()).unwrap_or_default();
-    let hint = |name: &str| definition.get("annotations")?.get(name)?.as_bool();
-    let (upstream, own_name) = split_item(&name).unwrap_or_default();
-    let titles = ["/title", "/annotations/title"].map(|pointer| text(&definition, pointer));
-    pb::ListedTool {
-        upstream: upstream.to_owned(),
-        own_name: own_name.to_owned(),
-        title: titles.into_iter().find(|title| !title.is_empty()).unwrap_or_default(),
-        description: text(&definition, "/description"),
-        input_schema_json: definition.get("inputSchema").map(Value::to_string).unwrap_or_default(),
-        read_only: hint("readOnlyHint"),
-        destructive: hint("destructiveHint"),
-        idempotent: hint("idempotentHint"),
-        open_world: hint("openWorldHint"),
-        name,
-        callable,
-        hidden,
-    }
 }
 
 pub(crate) async fn call(

@@ -75,8 +75,9 @@ impl Terms<'_> {
         let (state, facts) = (self.state, call.facts);
         let find = || self.accounts(call, path, &owner, groups);
         // The account of a URI depends on the ledger, which routes do not follow. Definitions must not share the
-        // accounts of a tool that has their name.
+        // accounts of a tool that has their name. A preview may assume other groups than the caller's.
         let is_current = !is_free_item(call.item)
+            && call.route.groups.get().is_some_and(|own| own == groups)
             && !call.estimated.is_some_and(Estimated::is_definitions)
             && call.provider_tools().is_empty()
             && self.has_current_route(call);

@@ -201,7 +201,7 @@ pub(crate) static SECTIONS: [Section; 18] = [
             page("me/logins", "My logins", "sessions connections"),
             page("me/runs", "My runs", ""),
             page("me/calls", "My calls", "refusals usage"),
-            page("me/spend", "My spend", "rate limits budget"),
+            page("me/spend", "My spend", "allowance budget"),
             page("me/data", "My data", "download export"),
         ],
         others: &[],

@@ -7,9 +7,11 @@ pub(crate) fn capitalized(text: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// Returns the words with a capital letter and one period.
+/// Returns the words with one period, and with a capital letter unless they begin with a name such as `files__read`.
 pub(crate) fn as_sentence(words: &str) -> String {
-    capitalized(words.trim_end_matches('.')) + "."
+    let words = words.trim_end_matches('.');
+    let is_name = words.split(' ').next().is_some_and(|first| first.contains(['_', '@', '/']));
+    format!("{}.", if is_name { words.to_owned() } else { capitalized(words) })
 }
 
 /// Renders what stands in backticks as code.

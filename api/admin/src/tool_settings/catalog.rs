@@ -5,10 +5,8 @@ use std::sync::Arc;
 
 use only1mcp_analysis::tool_settings::{Scope, Tool};
 use only1mcp_domain::activity::Caller;
-use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::Permission;
-use only1mcp_proto::admin as pb;
 
 use crate::authority::RequiredAuthority::InTenant;
 use crate::call::AdminCall;
@@ -75,8 +73,7 @@ impl Catalog {
             found.extend(names.iter().map(|name| (name.clone(), Tool::unlisted(name))));
         }
         for entry in inventory.tools {
-            let hints = Some(Hints::of_definition(entry.definition.get()));
-            let mut listed = pb::ListedTool { input_schema_json: String::new(), ..tools::listed_tool(entry) };
+            let (mut listed, hints) = entry.summary();
             if listed.hidden && changeable.get(listed.upstream.as_str()) != Some(&true) {
                 if !reads_all {
                     continue;
@@ -85,7 +82,7 @@ impl Catalog {
             }
             // The gateway's own stand-in for an upstream that waits for a login has no settings.
             if !unavailable.iter().any(|one| one.login_required && one.upstream == listed.upstream) {
-                found.insert(listed.name.clone(), Tool { listed, hints });
+                found.insert(listed.name.clone(), Tool { listed, hints: Some(hints) });
             }
         }
         found

@@ -1,7 +1,7 @@
 //! Tests of `SurveyTools` and `PlanToolChange`. The gateway lists `files__list`, `files__read` and `files__write`.
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
 use pb::plan_tool_change_request::Change;
@@ -18,7 +18,7 @@ providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'htt
 
 async fn world(records: &str) -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_MODELS);
+    set_level(&world, FEATURE_LEVEL_MAX);
     let text =
         format!("upstreams: [{{id: files, transport: {{http: 'https://files.example/mcp'}}}}]\n{records}");
     let request = only1mcp_files::read("f.yaml", &text, "acme", &Nothing).unwrap().request();
@@ -316,5 +316,5 @@ async fn approvers_can_be_changed() {
     }
     let state = world.memory.state();
     let rules: Vec<_> = state.restrictions.values().map(|rule| format!("{:?}", rule.value)).collect();
-    assert!(matches!(rules.as_slice(), [rule] if rule.contains("\"lead\"")), "{rules:?}");
+    assert!(matches!(rules.as_slice(), [rule] if rule.contains("roles: [lead]")), "{rules:?}");
 }

@@ -1,6 +1,6 @@
 //! Tests of the warnings that writes return.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
+use only1mcp_domain::limits::{FEATURE_LEVEL_MAX, FEATURE_LEVEL_MODELS};
 use only1mcp_files::read;
 use only1mcp_proto::{admin as pb, model as m};
 
@@ -83,6 +83,15 @@ async fn first_budget_names_the_unpriced_tools_on_every_path() {
         [""; 0],
         "nothing new stops"
     );
+}
+
+#[tokio::test]
+async fn budget_of_a_group_without_members_names_the_unpriced_tools() {
+    let provider = "providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'https://gw.example', roles: {sales: reader}}]";
+    let world = world(provider).await;
+    set_level(&world, FEATURE_LEVEL_MAX);
+    let budget = BUDGET.replace("amount", "scope: {group: sales}, amount");
+    check(&world, &[(&budget, "2 tools (files__read, files__write)")]).await;
 }
 
 #[tokio::test]

@@ -57,7 +57,7 @@ const LABELS: &[(&str, &str)] = &[
     ("for_max", "Maximum duration"),
     ("form", "Format"),
     ("gather", "Batch interval"),
-    ("http", "Remote MCP server (HTTP)"),
+    ("http", "Remote MCP server over HTTP"),
     ("idle", "Idle timeout"),
     ("administrator_idle", "Idle timeout of administrators"),
     ("approval", "Approval validity"),

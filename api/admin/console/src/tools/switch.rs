@@ -60,14 +60,10 @@ pub(super) async fn submit(ctx: &Context, tools: &[&str], action: &str) -> Outco
     let (verb, participle) = if enable { ("Enable", "enabled") } else { ("Disable", "disabled") };
     let effect =
         "They disappear from clients, and every call is refused. Their access, approval and price are kept.";
-    let words = BulkAction {
-        verb,
-        participle,
-        nouns: ("tool or model", "tools or models"),
-        effect,
-        is_destructive: !enable,
-    };
     let before = load(ctx, tools).await?;
+    let has_models = before.values().any(|row| row.model.is_some());
+    let nouns = if has_models { ("tool or model", "tools or models") } else { ("tool", "tools") };
+    let words = BulkAction { verb, participle, nouns, effect, is_destructive: !enable };
     let mut items: Vec<_> = tools.iter().map(|id| item(id, before.get(*id), enable)).collect();
     if !enable && !bulk::is_confirmed(ctx) {
         return words.confirmation(

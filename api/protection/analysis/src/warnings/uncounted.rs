@@ -73,7 +73,9 @@ impl Review {
             .any(|one| state.groups_of(tenant, &one.id).iter().any(|name| scope.covers_group(name)));
         let mut at_login = of_tenant(&state.plain.providers, tenant)
             .filter(|provider| state.scim_groups(provider).next().is_none());
-        if !has_member {
+        // A group is usually set up before its first member logs in.
+        let is_mapped = of_tenant(&state.plain.providers, tenant).any(|one| one.roles.contains_key(pattern));
+        if !has_member && !is_mapped {
             let which = if pattern == "*" { "any group".to_owned() } else { format!("the group {shown}") };
             return Some(format!(
                 "nobody is known to be in {which}, so no call counts for it yet. Names are case-sensitive. Members come from \

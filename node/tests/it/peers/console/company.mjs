@@ -67,7 +67,7 @@ await press('Add upstream');
 
 await step(openMenu(admin, 'First steps'));
 await follow('Add model provider');
-await step(field('Preset').selectOption('openai'));
+await step(main().getByRole('combobox', { name: 'Preset' }).selectOption('openai'));
 // The two addresses are no steps: the defaults are the public ones.
 await field('Base URL').fill(models);
 await fill('API key', 'sample-key');

@@ -69,7 +69,7 @@ await check(page, 'budget');
 await follow('$13.25');
 await main.getByRole('link', { name: /^Total cost \$13\.25/ }).waitFor();
 
-await follow('Dashboards');
+await openMenu(page, 'Costs', 'Dashboards');
 await follow('Tools of one person');
 await check(page, 'dashboard');
 assert.match(await main.getByRole('link', { name: '4,711' }).getAttribute('href'), /\/sql\?dashboard=finance-tools&widget=constant$/);

@@ -48,7 +48,7 @@ await check(page, 'lists-budgets');
 
 await open('people');
 await follow('Name');
-await sees('1–50 of 61 accounts');
+await sees('1–50 of 61 people');
 assert.deepEqual((await firstCells()).slice(0, 3), [NAMES[0], NAMES[2], NAMES[1]]);
 await follow('Next');
 assert.equal((await firstCells()).at(-1), 'Ada Admin');
@@ -57,8 +57,8 @@ await main.getByLabel('Select Person 10').click({ modifiers: ['Shift'] });
 await sees('3 selected');
 await checkBothSizes('people');
 await press('Disable selected');
-await press('Disable 3 accounts');
-await sees('3 accounts disabled.');
+await press('Disable 3 people');
+await sees('3 people disabled.');
 assert.deepEqual((await ctl(`principal list --tenant ${tenant}`)).filter(({ enabled }) => !enabled).map(({ id }) => id), ['p10', 'p11', 'p12']);
 
 await open('keys?type=keys');

@@ -89,7 +89,7 @@ await checkBothSizes('models');
 await press('link', 'Set price of openai__small-1b');
 await submit({ input: '0.1', output: '0.4' }, 'Set price');
 assert.match(await words(row('openai__small-1b')), /Input 0\.1 USD, output 0\.4 USD/);
-await press('link', 'openai');
+await page.goto(`${site}/console/${TENANT}/models/openai`);
 await main().getByRole('button', { name: 'Discover models' }).click();
 await press('button', 'Discover models');
 await page.getByText('openai has 2 models, 2 with a price.').waitFor();

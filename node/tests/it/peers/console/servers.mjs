@@ -81,8 +81,7 @@ await press('Review changes');
 await press('Save');
 await press('Test connection');
 await shows('The test failed');
-await press('a token or header', 'link');
-await page.locator('[value="add:headers"]:focus').waitFor();
+await shows('a token or header under Advanced');
 
 page = await logIn(dev.root_key, PHONE);
 await paste(JSON.stringify({ command: binary, args: ['demo', '--stdio'] }), 'Local demo');

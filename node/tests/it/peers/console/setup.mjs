@@ -146,7 +146,7 @@ await ann.getByRole('link', { name: 'Continue with Single sign-on' }).click();
 await logInAtProvider(ann, 'ann');
 await ann.getByText('tickets__refund').waitFor();
 assert.deepEqual(await ann.getByRole('main').getByText(/^tickets__/).allInnerTexts(), ['tickets__read', 'tickets__refund', 'tickets__search']);
-await openMenu(ann, 'Tools and models', 'Playground');
+await openMenu(ann, 'Tools and models');
 await ann.getByRole('link', { name: 'tickets__refund' }).click();
 await button(ann, 'Call tool').click();
 await until(() => messages.some((message) => message.includes('tickets__refund')));

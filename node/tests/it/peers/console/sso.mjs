@@ -13,7 +13,7 @@ const own = (line) => ctl(`${line} --tenant ${tenant}`);
 await ctl(`tenant create ${tenant} --name Initech --wait`);
 await apply({
   principals: [{ id: 'ada' }],
-  roles: [{ id: 'hiring', name: 'Hiring', permissions: ['UserCreate'] }],
+  roles: [{ id: 'hiring', name: 'Hiring', permissions: ['UserCreate'] }, { id: 'reading', name: 'Reading', permissions: ['ServerView'] }],
   grants: [{ principal: 'ada', role: 'admin' }],
 }, tenant);
 const keyOf = async (who) => (await own(`key create --wait --principal ${who}`)).key;
@@ -62,7 +62,7 @@ await pat.getByLabel('New password').fill('seven green lanterns');
 await press('Set the password', pat);
 await sees('You are logged in', pat);
 await invite('pat+x@guest.example', 'Administrator');
-await sees('already has an account');
+await sees('already exists');
 assert.deepEqual(await rolesOf('pat+x@guest.example'), ['developer']);
 
 await page.goto(`${root}/sso`);
@@ -137,11 +137,11 @@ await ann.getByLabel('Email address').fill('new@acme.example');
 await press('Add person', ann);
 await sees('The person was added', ann);
 for (const on of [page, colleague]) await openGroup('engineering', on);
-await box('Viewer').check();
+await box('Reading').check();
 await saveGroup();
 await box('Hiring', colleague).uncheck();
 await saveGroup(colleague);
-assert.deepEqual((await own('role show group-engineering')).inherits_from, ['developer', 'viewer']);
+assert.deepEqual((await own('role show group-engineering')).inherits_from, ['developer', 'reading']);
 assert.equal((await ann.goto(`${root}/sso/sso/test`)).status(), 403);
 
 // The link of an approval, with a session and without one.

@@ -108,7 +108,7 @@ for (const [index, [options, warning]] of [
   ['--each project', /share one amount/],
   ['--group oncall', /nobody is known to be in the group oncall/],
   ['--model m*', /a model is an exact name/],
-  ['--model other --upstream a', /the provider a has no model other/],
+  ['--model other --upstream a', /the model provider a has no model other/],
   ['--principal ann --group Oncall', /is not in the group/],
   ['--principal ann --team search', /is not attributed to the team/],
   [`--principal bob --key-id ${idOf(successor)}`, /does not own the key/],
