@@ -2,7 +2,7 @@
 
 use futures_util::future::BoxFuture;
 use http::StatusCode;
-use maud::html;
+use maud::{Markup, html};
 use only1mcp_client::error_code;
 use only1mcp_design::{Tone, callout, icon, icons};
 use only1mcp_domain::hex;
@@ -29,6 +29,8 @@ const SAVE: &str = "save";
 const BACK: &str = "back";
 /// The digest of the warnings that the person has seen.
 const SEEN_FIELD: &str = "_seen";
+
+const SUFFIX_FIELD: &str = "_suffix";
 
 /// Pairs the API's names of fields, as `FIELD` or `KIND:FIELD`, with the form's.
 type Fields<'f> = &'f [(&'f str, &'static str)];
@@ -248,6 +250,16 @@ fn digest(warnings: &[String]) -> String {
 /// Returns whether this submission comes from the confirmation.
 pub(crate) fn is_continued(ctx: &Context) -> bool {
     !ctx.form.get(SEEN_FIELD).is_empty()
+}
+
+/// A hidden field with the random end of a new record's id, which a confirmation must not change.
+pub(crate) fn suffix_field() -> Markup {
+    html! { input type="hidden" name=(SUFFIX_FIELD) value=(format!("{:.6}", crate::widgets::random_id())); }
+}
+
+/// Returns the submitted value of [`suffix_field`].
+pub(crate) fn suffix(ctx: &Context) -> &str {
+    ctx.form.get(SUFFIX_FIELD)
 }
 
 pub(crate) fn plain(record: m::plain_record::Kind) -> pb::record::Kind {

@@ -11,7 +11,8 @@ pub(crate) fn capitalized(text: &str) -> String {
 pub(crate) fn as_sentence(words: &str) -> String {
     let words = words.trim_end_matches('.');
     let is_name = words.split(' ').next().is_some_and(|first| first.contains(['_', '@', '/']));
-    format!("{}.", if is_name { words.to_owned() } else { capitalized(words) })
+    let end = if words.ends_with('?') { "" } else { "." };
+    (if is_name { words.to_owned() } else { capitalized(words) }) + end
 }
 
 /// Renders what stands in backticks as code.

@@ -20,7 +20,7 @@ use crate::reply::Outcome;
 use crate::security::period::moment;
 use crate::task::{self, Task};
 use crate::time::last_use_of;
-use crate::widgets::{NONCE_FIELD, PAGE_PARAM};
+use crate::widgets::PAGE_PARAM;
 use crate::zone::time_input;
 
 pub(super) const PATH: &str = "grants";
@@ -109,6 +109,7 @@ impl<'a> Grants<'a> {
         let content = html! {
             input type="hidden" name=(field.0) value=(field.1);
             input type="hidden" name="return" value=(here);
+            (task::suffix_field())
             (typed.required())
             (time_input("expires", "Expires", None).hint("Optional."))
         };
@@ -146,7 +147,7 @@ pub(super) async fn create(ctx: &Context) -> Outcome {
     let [principal, role] = ["principal", "role"].map(|name| ctx.form.get(name).to_owned());
     let expires_at_ms = Some(moment(ctx.form.get("expires"), ctx.now_ms)?).filter(|ms| *ms > 0);
     // The id stays in the audit trail, so it does not name the person.
-    let id = format!("{}-{:.8}", task::slug(&role, "grant"), ctx.form.get(NONCE_FIELD));
+    let id = format!("{}-{}", task::slug(&role, "grant"), task::suffix(ctx));
     let mut task = Task::new(ctx, "Grant the role?");
     let grant =
         m::Grant { tenant: ctx.tenant.clone(), id, principal, role, expires_at_ms, ..Default::default() };

@@ -14,7 +14,6 @@ use super::target::{SHORTEN_FIELD, Target};
 use super::values::Values;
 use crate::free_prices;
 use crate::reply::Outcome;
-use crate::text::capitalized;
 use crate::widgets::{ctl_command, panel};
 
 /// Reviews writing a record, or without `edit` deleting the target.
@@ -99,9 +98,7 @@ pub(crate) fn warnings(all: &[String]) -> Markup {
             (callout(Tone::Warning, html! {
                 strong { (if all.len() == 1 { "Warning" } else { "Warnings" }) }
                 ul {
-                    @for text in all.iter().map(|warning| capitalized(&crate::advice::plain(warning))) {
-                        li { (text) @if !text.ends_with(['.', '?']) { "." } }
-                    }
+                    @for warning in all { li { (crate::text::as_sentence(&crate::advice::plain(warning))) } }
                 }
             }))
         }

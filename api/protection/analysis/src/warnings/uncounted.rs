@@ -7,7 +7,7 @@ use only1mcp_domain::limits::CALL_ACCOUNTS_MAX;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
     AnyRecord, Attribution, AttributionTarget, Budget, BudgetOverride, BudgetScope, Dimension, Measure,
-    Principal,
+    Principal, Protocol,
 };
 use only1mcp_text::visible;
 
@@ -72,6 +72,7 @@ impl Review {
             .principals_of(tenant)
             .any(|one| state.groups_of(tenant, &one.id).iter().any(|name| scope.covers_group(name)));
         let mut at_login = of_tenant(&state.plain.providers, tenant)
+            .filter(|provider| provider.protocol() != Protocol::Password)
             .filter(|provider| state.scim_groups(provider).next().is_none());
         // A group is usually set up before its first member logs in.
         let is_mapped = of_tenant(&state.plain.providers, tenant).any(|one| one.roles.contains_key(pattern));

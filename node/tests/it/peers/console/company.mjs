@@ -13,11 +13,11 @@ const root = `${site}/console/${TENANT}`, issuer = `http://127.0.0.1:${port(6)}`
 
 const server = await serve(OLD, { tools: { search: tool({}, () => text('found')), purge: tool({}, () => text('purged')) } });
 const models = await listen((request, response) => reply(response, 200, request.url === '/v1/models' ? { data: [{ id: 'big' }] } : {
-  id: 'answer', object: 'chat.completion', model: 'big', usage: { prompt_tokens: 1000, completion_tokens: 1000, total_tokens: 2000 },
+  id: 'answer', object: 'chat.completion', model: 'big', usage: { prompt_tokens: 10, completion_tokens: 1000, total_tokens: 1010 },
   choices: [{ index: 0, finish_reason: 'stop', message: { role: 'assistant', content: 'Hello' } }],
 }));
 const priceMap = await listen((_, response) => reply(response, 200, {
-  big: { litellm_provider: 'openai', input_cost_per_token: 5e-5, output_cost_per_token: 2e-4, max_input_tokens: 9000, max_output_tokens: 1000 },
+  big: { litellm_provider: 'openai', input_cost_per_token: 5e-3, output_cost_per_token: 2e-4, max_input_tokens: 9000, max_output_tokens: 1000 },
 }));
 const peer = spawn(process.execPath, [`${import.meta.dirname}/../provider.mjs`, `${kit}/oidc-provider`, port(6), `${site}/t/${TENANT}/login/sso`]);
 process.on('exit', () => peer.kill());
@@ -107,7 +107,8 @@ await step(main(ann).getByRole('link', { name: 'Create key' }).first().click());
 await step(ann.getByRole('textbox', { name: 'Name' }).fill('Laptop'));
 await step(ann.getByRole('button', { name: 'Create key' }).click());
 const key = await ann.getByRole('group', { name: 'Your new key' }).innerText();
-assert(steps <= STEPS_MAX, `${steps} steps`);
+console.log(`${steps} steps`);
+assert(steps <= STEPS_MAX);
 
 const call = (name) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: {} }, { key });
 assert.equal(said(await call('tickets__search')), 'found');
@@ -139,8 +140,8 @@ if (await main().getByRole('button', { name: 'Save anyway' }).count()) await pre
 assert.equal(await members(), 1);
 
 // "Yesterday" is a day in the viewer's time zone.
-await admin.goto(`${root}/audit?period=yesterday`);
-await sees(/Los.Angeles/);
+await admin.goto(`${root}/audit?since=yesterday`);
+assert.match(await main().locator('[name=since] :checked').innerText(), /Los.Angeles/);
 
 await openMenu(admin, 'People and login');
 await field('Select ann of Acme').check();

@@ -12,11 +12,8 @@ use crate::records::suggestions;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
 use crate::task::{self, Step, Task};
-use crate::widgets::random_id;
 
 pub(super) const PATH: &str = "add-budget";
-/// The random end of the id. Usage outlives a deleted budget, and a new one with the same id would inherit it.
-const SUFFIX_FIELD: &str = "_suffix";
 
 /// The value in the form, its label and its meaning. The first is the default.
 type Choices<T> = [(&'static str, &'static str, T)];
@@ -98,7 +95,7 @@ async fn fields(ctx: &Context, rejection: &Rejection) -> Markup {
         .any(|name| !ctx.form.get(name).is_empty());
     html! {
         (rejection.callout)
-        input type="hidden" name=(SUFFIX_FIELD) value=(format!("{:.6}", random_id()));
+        (task::suffix_field())
         div.fields {
             (text("amount", "Amount").required())
             (select(ctx, "measure", "Unit", MEASURES).error(rejection.error("measure")))
@@ -187,7 +184,8 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         Ok(budget) => budget,
         Err(rejection) => return page(ctx, rejection).await,
     };
-    let name = format!("{} {}", budget.id, ctx.form.get(SUFFIX_FIELD));
+    // Usage outlives a deleted budget, and a new one with the same id would inherit it.
+    let name = format!("{} {}", budget.id, task::suffix(ctx));
     let id = Box::pin(task::free_id(ctx, "budget", &name)).await?;
     let mut task = Task::new(ctx, "Create the budget?");
     task.create(pb::record::Kind::Budget(pb::Budget { id, ..budget }));

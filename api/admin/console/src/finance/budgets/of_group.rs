@@ -15,7 +15,6 @@ use crate::list::WINDOW_ROWS;
 use crate::params::segment;
 use crate::rejection::Rejection;
 use crate::task;
-use crate::widgets::NONCE_FIELD;
 
 const FIELD: &str = "budget";
 /// What [`FIELD`] showed.
@@ -127,7 +126,7 @@ impl GroupBudgets {
                 p { (ctx.anchor(&format!("budgets/{}", segment(&budget.id)), cells::name(budget))) ": " (amount_text(budget, &budget.amount)) " " (cells::period_text(budget)) }
             }
         };
-        html! { @if self.spend.is_some() || self.monthly.is_some() { (Card::new("Budget").body(html! { (field) (others) })) } }
+        html! { @if self.spend.is_some() || self.monthly.is_some() { (Card::new("Budget").body(html! { (field) (task::suffix_field()) (others) })) } }
     }
 
     /// Returns the write of the monthly budget, if the form has changed its amount.
@@ -145,7 +144,7 @@ impl GroupBudgets {
         };
         let (budget, if_revision) = Self::stored(ctx, group).await?.monthly.unwrap_or_else(|| {
             // Usage outlives a deleted budget, and a new one with the same id would inherit it.
-            let id = format!("{}-{:.6}", task::slug(group, "group"), ctx.form.get(NONCE_FIELD));
+            let id = format!("{}-{}", task::slug(group, "group"), task::suffix(ctx));
             let (measure, period) = (Measure::Cost.into(), PeriodKind::Month.into());
             let (tenant, description) = (ctx.tenant.clone(), group.to_owned());
             (
