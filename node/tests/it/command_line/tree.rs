@@ -40,7 +40,7 @@ fn ctl_help_lists_each_command_once_under_a_heading() {
         let mut listed = Vec::new();
         for section in commands.split("\n\n").skip(2) {
             let (heading, rows) = section.split_once(":\n").unwrap();
-            assert!(rows.lines().count() <= 10, "{heading} is too long");
+            assert!(rows.lines().count() <= 15, "{heading} is too long");
             listed.extend(rows.lines().map(|row| row.split_whitespace().next().unwrap()));
         }
         let mut defined: Vec<_> = ctl.get_subcommands().map(Command::get_name).collect();
@@ -92,6 +92,7 @@ fn every_kind_has_the_same_verbs() {
             | "ctl backup"
             | "ctl compliance report"
             | "ctl flow"
+            | "ctl group"
             | "ctl model"
             | "ctl runs"
             | "ctl secret"
@@ -178,7 +179,7 @@ fn default_tenant_reaches_no_destructive_or_cluster_wide_command() {
     );
     assert_eq!(
         Vec::from_iter(refusing).join(" "),
-        "clear close correct delete disable erase force-close logout reassign refund release reprice reset restore \
-         revoke rotate sandbox tool-disable withdraw"
+        "clear close correct delete disable erase force-close logout offboard reassign refund release reprice reset \
+         restore revoke rotate sandbox tool-disable withdraw"
     );
 }

@@ -60,7 +60,7 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
 /// The code in a literal: the whole text, or the end of a message in parentheses.
 fn code(literal: &Literal<'_>) -> Option<String> {
     let Literal { before, text } = literal;
-    let first_line = text.split("\\n").next().unwrap_or_default();
+    let first_line = text.lines().next().unwrap_or_default();
     if let Some((_, code)) = first_line.strip_suffix(')').and_then(|text| text.rsplit_once(" (")) {
         return is_upper(code).then(|| code.to_owned());
     }

@@ -51,6 +51,7 @@ fn quoted(rest: &str) -> Option<(String, usize)> {
             '"' => return Some((text, at + 2)),
             '\\' => match chars.next()?.1 {
                 '\n' => while chars.next_if(|(_, c)| c.is_whitespace()).is_some() {},
+                'n' => text.push('\n'),
                 escaped => text.push(escaped),
             },
             _ => text.push(c),
