@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::client::session::Session;
 use crate::output::Column;
 
-/// The headings of the columns that hold a principal.
-const HEADINGS: [&str; 4] = ["PRINCIPAL", "ACTOR", "IMPERSONATOR", "OF"];
+/// The headings of the columns that hold a principal or an agent.
+const HEADINGS: [&str; 5] = ["PRINCIPAL", "ACTOR", "IMPERSONATOR", "OF", "AGENT"];
 const NAMES_PER_REQUEST: usize = 1_000;
 
 pub(super) fn unknown(name: &str) -> anyhow::Error {

@@ -84,7 +84,7 @@ pub struct Lookup {
     /// (tenant, name or pattern of a group, budget or attribution that depends on it).
     pub(crate) groups_in_use: OrdSet<(TenantId, String, String)>,
     /// SCIM groups that have former names, by each of those and by their current one.
-    pub(crate) renamed_groups: OrdSet<(TenantId, String, RecordId)>,
+    pub renamed_groups: OrdSet<(TenantId, String, RecordId)>,
     /// SCIM groups by their names in lower case.
     pub groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,

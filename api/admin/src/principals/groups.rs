@@ -29,9 +29,10 @@ impl Group<'_> {
         self.scim.map_or("", |group| group.id.as_str())
     }
 
-    /// A mapping can name a SCIM group by its name or by its id at the provider.
     fn mapped(&self, mapping: &BTreeMap<String, String>) -> Vec<String> {
-        let names = [self.name].into_iter().chain(self.scim.map(|group| group.external_id.as_str()));
+        let names = [self.name]
+            .into_iter()
+            .chain(self.scim.into_iter().flat_map(ScimGroup::names).map(String::as_str));
         names.filter_map(|name| mapping.get(name)).collect::<BTreeSet<_>>().into_iter().cloned().collect()
     }
 
@@ -49,6 +50,7 @@ impl Group<'_> {
             projects: self.mapped(&self.provider.projects),
             members: self.scim.map_or(0, |group| state.lookup.members(&group.tenant, &group.id).len() as u64),
             added_members: Vec::new(),
+            former_names: self.scim.map(|group| group.former_names.clone()).unwrap_or_default(),
         }
     }
 }
@@ -57,8 +59,9 @@ fn groups_of<'s>(state: &'s State, provider: &'s Provider) -> Vec<Group<'s>> {
     let mut unmatched: BTreeSet<&String> = provider.roles.keys().chain(provider.projects.keys()).collect();
     let mut groups = Vec::new();
     for group in state.scim_groups(provider) {
-        unmatched.remove(&group.name);
-        unmatched.remove(&group.external_id);
+        for name in group.names() {
+            unmatched.remove(name);
+        }
         groups.push(Group { provider, name: &group.name, scim: Some(group) });
     }
     groups.extend(unmatched.into_iter().map(|name| Group { provider, name, scim: None }));

@@ -271,7 +271,8 @@ async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
     world.records(&world.root_key).apply(request).await.unwrap();
     plan_for_model(&world, Change::GiveAccess(group("a"))).await;
     plan_for_model(&world, Change::RequireApproval(String::new())).await;
-    let prices = pb::TokenPrices { input: "2.5".to_owned(), output: "10".to_owned() };
+    let prices =
+        pb::TokenPrices { input: "2.5".to_owned(), output: "10".to_owned(), cached_input: "0.25".to_owned() };
     plan_for_model(&world, Change::SetTokenPrices(prices)).await;
 
     let request = pb::SurveyToolsRequest { kind: "model".to_owned(), ..Default::default() };
@@ -281,7 +282,10 @@ async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
     assert_eq!(row.approval_rules.len(), 1);
     let lines = &row.price.as_ref().unwrap().lines;
     let rates = lines.iter().map(|line| format!("{} {}/{}", line.meter, line.price, line.unit));
-    assert_eq!(Vec::from_iter(rates), ["uncached_input 2.5/1000000", "output 10/1000000"]);
+    assert_eq!(
+        Vec::from_iter(rates),
+        ["uncached_input 2.5/1000000", "output 10/1000000", "cache_read 0.25/1000000"]
+    );
     // Clients of earlier releases ask for no kind, and get tools only.
     assert!(rows(&world, "acme/admin").await.iter().all(|row| row.model.is_none()));
 }

@@ -1,8 +1,11 @@
 //! Completes the login of an authenticated person: finds or creates the principal, and proposes the login.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::limits::LABEL_BYTES_MAX;
 use only1mcp_domain::model::{ApiKey, Glob, Login, NewLogin, Principal, Protocol, Provider};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
@@ -134,7 +137,7 @@ impl LoginStore {
             self_service: None,
             terms: None,
         };
-        Ok(NewLogin { link, groups: named(&state, provider, &person.groups), person: record, key })
+        Ok(NewLogin { link, groups: recorded_groups(&state, provider, &person.groups), person: record, key })
     }
 
     /// Returns whose login it is, and the person's record if that is new or has changed.
@@ -256,12 +259,37 @@ impl LoginStore {
     }
 }
 
-/// Returns the groups that are mapped to roles or projects, or that a budget or attribution names. Other groups are not
-/// stored.
-pub(crate) fn named(state: &State, provider: &Provider, groups: &[String]) -> Vec<String> {
-    let more = provider.projects.keys().filter(|group| !provider.roles.contains_key(*group));
-    let mapped: Vec<&str> = provider.roles.keys().chain(more).map(String::as_str).collect();
-    let in_use = state.groups_in_use(&provider.tenant).into_iter().filter(|group| !mapped.contains(group));
-    let all = mapped.iter().copied().chain(in_use);
-    all.filter(|name| groups.iter().any(|group| group == name)).map(str::to_owned).collect()
+/// Entra ID puts at most so many groups into a token.
+const RECORDED_GROUPS: usize = 200;
+
+/// Returns the groups that a login records: first all that a mapping, budget or attribution names, and then others up
+/// to [`RECORDED_GROUPS`], so that a budget which is created later finds its members.
+pub(crate) fn recorded_groups(state: &State, provider: &Provider, groups: &[String]) -> Vec<String> {
+    let in_use = state.groups_in_use(&provider.tenant);
+    let (mut named, others): (Vec<_>, Vec<_>) = BTreeSet::from_iter(groups).into_iter().partition(|group| {
+        provider.roles.contains_key(*group)
+            || provider.projects.contains_key(*group)
+            || in_use.contains(group.as_str())
+    });
+    let room = RECORDED_GROUPS.saturating_sub(named.len());
+    named.extend(others.into_iter().filter(|group| group.len() <= LABEL_BYTES_MAX).take(room));
+    named.into_iter().cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::ids::{RecordId, TenantId};
+
+    use super::*;
+
+    #[test]
+    fn mapped_groups_come_first_and_others_fill_the_bound() {
+        let mut provider = Provider::new(TenantId::system(), RecordId::new("sso").unwrap());
+        provider.roles.insert("staff".to_owned(), "viewer".to_owned());
+        for (others, recorded) in [(199, 200), (200, 200), (1, 2)] {
+            let groups: Vec<_> = (0..others).map(|n| format!("g{n}")).chain(["staff".to_owned()]).collect();
+            let found = recorded_groups(&State::default(), &provider, &groups);
+            assert_eq!((found[0].as_str(), found.len()), ("staff", recorded));
+        }
+    }
 }

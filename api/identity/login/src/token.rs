@@ -20,7 +20,7 @@ use url::Url;
 use crate::answer::{Answer, json_text, later, ok, refuse};
 use crate::auth_request::{registered_agent, short};
 use crate::cipher::Purpose;
-use crate::complete_login::named;
+use crate::complete_login::recorded_groups;
 use crate::foreign::ForeignTokens;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
@@ -317,7 +317,7 @@ impl TokenIssuer {
                     return Some(Err(()));
                 }
                 token = person.refresh_token.unwrap_or(token);
-                Some(named(&site.state, provider, &person.groups))
+                Some(recorded_groups(&site.state, provider, &person.groups))
             }
             Err(error @ (ProviderError::Refused(_) | ProviderError::Denied { .. })) => {
                 tracing::info!(provider = %provider.id, cause = error.cause(), "the provider ended a login");

@@ -12,6 +12,8 @@ use crate::output::warn;
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
     /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
+    ///
+    /// It counts only the members that SCIM reports. `ctl principal list --members-of GROUP` lists all.
     List(ListArgs),
     /// Changes a group's tools, models, roles or members, and keeps the rest. For its budget, see `ctl budget --help`.
     #[command(

@@ -226,7 +226,7 @@ async fn update(
 
 async fn offboard(session: &Session, who: PrincipalRef) -> anyhow::Result<()> {
     let done = Box::pin(session.offboard(&who.tenant, &who.id)).await?;
-    let sentence = format!("{} is offboarded; API keys revoked: {}", who.id, done.revoked_keys.len());
+    let sentence = format!("{} is offboarded; their logins, keys and runs have ended", who.id);
     let record = json!({"principal": done.principal, "revoked_keys": done.revoked_keys});
     match done.result {
         Some(result) => session.report_write(&sentence, Some(result), record),

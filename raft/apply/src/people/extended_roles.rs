@@ -26,8 +26,9 @@ pub(super) fn find<'p>(state: &State, old: &'p Provider, kept: Option<&Provider>
     let extensions = old.roles.iter().filter_map(|(group, from)| {
         let to = new.roles.get(group).filter(|to| *to != from)?;
         let (from, to) = (RoleId::new(from).ok()?, RoleId::new(to).ok()?);
-        let is_provisioned =
-            state.scim_groups(old).any(|one| one.name == *group || one.external_id == *group);
+        let is_provisioned = state
+            .scim_groups(old)
+            .any(|one| one.name == *group || one.external_id == *group || one.former_names.contains(group));
         let inherits = reachable_roles(state, &old.tenant, &to).contains(&from);
         inherits.then_some(Extension { group, from, to, is_provisioned })
     });

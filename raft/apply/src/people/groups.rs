@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Constraints, Grant, Principal, Protocol, Provider};
+use only1mcp_domain::model::{Constraints, Grant, Principal, Protocol, Provider, ScimGroup};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 use sha3::{Digest as _, Sha3_256};
@@ -103,15 +103,11 @@ pub(super) fn was_reported(state: &State, provider: &Provider, person: &Principa
     subject.is_some_and(|subject| subject.login_groups.contains(&provider.group_fingerprint(group)))
 }
 
-/// The names and external ids of the groups that SCIM has the user in.
+/// All names of the groups that SCIM has the user in.
 pub(super) fn scim_groups(state: &State, provider: &Provider, person: &PrincipalId) -> Vec<String> {
     let ids = state.scim_user(provider, person).into_iter().flat_map(|user| &user.value.groups);
     let groups = ids.filter_map(|id| state.scim_group(provider, id)).map(|group| &group.value);
-    groups
-        .flat_map(|group| [&group.name, &group.external_id])
-        .filter(|name| !name.is_empty())
-        .cloned()
-        .collect()
+    groups.flat_map(ScimGroup::names).cloned().collect()
 }
 
 /// Like [`scim_groups`]; `None` if the user gets nothing by SCIM, not even what `*` maps to.

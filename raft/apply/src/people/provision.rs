@@ -178,6 +178,7 @@ fn put_group(
     let moves: Vec<_> = moves.map(|(id, is_in)| (id, is_in, projects(change.state, provider, id))).collect();
     let level = change.state.feature_level();
     let report = Report::changed(old.map(|old| old.describe(level)), Some(new.describe(level)));
+    take_name(change, provider, &new)?;
     change.put(new);
     for (id, is_in, mut before) in moves {
         before.extend(projects(change.state, provider, id));
@@ -186,10 +187,31 @@ fn put_group(
     Ok(with_members(with_members(report, "joined", joined), "left", left))
 }
 
+/// Takes the name of `group` from the groups that once had it, and from their members what it maps to. INVARIANT: P4
+fn take_name(change: &mut Change<'_>, provider: &Provider, group: &ScimGroup) -> Check {
+    let ids = lookup::of(&change.state.lookup.renamed_groups, &group.tenant, &group.name)
+        .filter(|id| **id != group.id);
+    let others: Vec<_> =
+        ids.filter_map(|id| change.state.scim_group(provider, id.as_str())).cloned().collect();
+    for mut other in others.into_iter().map(|other| other.value) {
+        let members = change.state.lookup.members(&other.tenant, &other.id);
+        let before: Vec<_> = members.iter().map(|id| projects(change.state, provider, id)).collect();
+        other.former_names.retain(|name| *name != group.name);
+        change.put(other);
+        for (id, before) in members.iter().zip(&before) {
+            follow(change, provider, id, before)?;
+        }
+    }
+    Ok(())
+}
+
 /// Returns the former names of a group that is to be called `name`. INVARIANT: P1
 fn former_names(state: &State, old: &ScimGroup, name: &str) -> Vec<String> {
     let mut former = old.former_names.clone();
-    if old.name != name && !former.contains(&old.name) && !state.groups_in_use(&old.tenant).is_empty() {
+    if old.name != name
+        && !former.contains(&old.name)
+        && state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
+    {
         former.truncate(limits::LIST_MAX - 1);
         former.push(old.name.clone());
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::ids::{PrincipalId, TenantId};
 use crate::lookup::{self, members_of_tenant, of_tenant};
-use crate::model::{Grant, Provider, Role, ScimGroup};
+use crate::model::{Grant, Provider, Role};
 use crate::state::State;
 
 /// Whether a name matches a pattern, in which one `*` stands for any text.
@@ -49,7 +49,8 @@ impl State {
             all.extend(self.groups_at(provider, principal, wanted));
             let mappings = provider.roles.iter().take_while(|_| !added.is_empty());
             for (key, _) in mappings.filter(|(key, role)| *key != "*" && added.contains(&role.as_str())) {
-                let provisioned = self.scim_groups(provider).find(|group| group.external_id == *key);
+                let provisioned =
+                    self.scim_groups(provider).find(|group| group.names().any(|name| name == key));
                 all.insert(provisioned.map_or(key, |group| &group.name));
             }
         }
@@ -81,8 +82,7 @@ impl State {
         // The last login can be months old, so SCIM decides for the groups that it knows.
         if !names.is_empty() {
             for group in self.scim_groups(provider) {
-                names.remove(group.name.as_str());
-                names.remove(group.external_id.as_str());
+                names.retain(|name| group.names().all(|known| known != name));
             }
         }
         for group in user.value.groups.iter().filter_map(|id| self.scim_group(provider, id)) {
@@ -92,7 +92,7 @@ impl State {
             let is_lost = |name: &&str| {
                 in_use.iter().any(|one| matches_group(one, name) && !matches_group(one, &group.value.name))
             };
-            names.extend(self.former_names(&group.value).filter(is_lost));
+            names.extend(group.value.former_names.iter().map(String::as_str).filter(is_lost));
         }
         names
     }
@@ -102,18 +102,7 @@ impl State {
         let (renamed, owned) = (&self.lookup.renamed_groups, name.to_owned());
         let groups = lookup::of(renamed, tenant, &owned)
             .filter_map(|id| self.plain.scim_groups.get(&(tenant.clone(), id.clone())));
-        let mut groups = groups.map(|group| &group.value);
-        let group =
-            groups.find(|group| group.name == name || self.former_names(group).any(|former| former == name));
-        group.and_then(|group| self.former_names(group).next()).unwrap_or(name)
-    }
-
-    /// Returns the former names of a group that no other group has taken, oldest first.
-    fn former_names<'s>(&'s self, group: &'s ScimGroup) -> impl Iterator<Item = &'s str> {
-        group.former_names.iter().map(String::as_str).filter(|name| {
-            lookup::of(&self.lookup.groups_named, &group.tenant, &name.to_ascii_lowercase())
-                .all(|id| *id == group.id)
-        })
+        groups.filter_map(|group| group.value.former_names.first()).next().map_or(name, String::as_str)
     }
 
     /// Whether [`Self::groups_of`] returns the same in both states. It may return false although it does.

@@ -56,7 +56,7 @@ reasons! {
     GrantExpired = 17, "grant_expired", "ask for the grant to be renewed";
     UpstreamUnknown = 18, "upstream_unknown", "check the name; list the tools that are offered";
     UpstreamDisabled = 19, "upstream_disabled", "ask an administrator to enable the upstream";
-    ToolDisabled = 20, "tool_disabled", "ask an administrator to enable the tool";
+    ToolDisabled = 20, "tool_disabled", "ask an administrator to enable the tool or model";
     /// A rule that cannot be evaluated refuses (P5).
     BrokenRule = 21, "broken_rule", "ask an administrator to repair the rule";
     /// The node's state is older than the bound (P4).

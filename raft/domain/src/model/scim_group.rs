@@ -17,8 +17,15 @@ pub struct ScimGroup {
     pub external_id: String,
     pub created_at_ms: u64,
     pub updated_at_ms: u64,
-    /// Its names since budgets or attributions depend on groups, oldest first. Feature level 36.
+    /// Its earlier names that no other group has taken since, oldest first. Feature level 36.
     pub former_names: Vec<String>,
+}
+
+impl ScimGroup {
+    /// Returns all texts by which a mapping can name it.
+    pub fn names(&self) -> impl Iterator<Item = &String> {
+        [&self.name, &self.external_id].into_iter().chain(&self.former_names).filter(|name| !name.is_empty())
+    }
 }
 
 impl State {

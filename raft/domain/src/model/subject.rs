@@ -151,7 +151,7 @@ pub struct Subject {
     pub vacated_at: Option<TimestampMs>,
     /// Console sessions and external tokens from before this time are refused. Feature level 26.
     pub sessions_ended_at: Option<TimestampMs>,
-    /// Fingerprints of the mapped groups that the latest login or refresh reported. Feature level 26.
+    /// Fingerprints of the groups that the latest login or refresh reported. Feature level 26.
     pub login_groups: Vec<u64>,
     /// SCIM matched the user by address alone, and no login has confirmed the match yet. Feature level 26.
     pub is_match_unconfirmed: bool,

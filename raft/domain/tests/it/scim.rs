@@ -80,6 +80,23 @@ fn lost_group_takes_roles_and_projects_however_it_is_lost() {
 }
 
 #[test]
+fn renamed_group_keeps_its_roles_until_another_takes_its_name() {
+    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    world.must(put(company()));
+    provision(&mut world, "eve", user("eve", true)).unwrap();
+    let mut has_access_after = |id, what| {
+        provision(&mut world, id, what).unwrap();
+        world.assert_mirrored();
+        (roles(&world, "eve").contains(&"developer".to_owned()), !eve(&world).projects.is_empty())
+    };
+    assert_eq!(has_access_after("g1", group("engineering", &["eve"], &[])), (true, true));
+    assert_eq!(has_access_after("g1", group("renamed", &[], &[])), (true, true));
+    assert_eq!(has_access_after("g2", group("engineering", &[], &[])), (false, false));
+    assert_eq!(has_access_after("g2", Provisioned::GroupGone), (false, false));
+    assert_eq!(has_access_after("eve", user("eve", true)), (false, false));
+}
+
+#[test]
 fn leaver_loses_logins_and_keys_for_good() {
     for what in [user("eve", false), Provisioned::UserGone] {
         let mut world = with_eve();

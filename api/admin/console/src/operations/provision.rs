@@ -146,7 +146,7 @@ fn review(ctx: &Context, status: &pb::StatusResponse, new: &NewTenant) -> Outcom
         (summary)
         (command(new))
         div.actions {
-            button.button.primary name=(STEP_FIELD) value="confirm" { "Provision tenant" }
+            button.button.primary name=(STEP_FIELD) value="confirm" { "Create tenant" }
             button.button name=(STEP_FIELD) value="edit" { "Back" }
         }
     };

@@ -189,7 +189,7 @@ impl Choices {
             }
         };
         let form = Card::new("").body(ctx.post_form(PATH, fields));
-        frame(ctx, "Provision a tenant")
+        frame(ctx, "Create a tenant")
             .description("Creates a tenant with quotas, alerts and a first administrator.")
             .add(notice)
             .add(html! { div.columns { (form) (self.comparison()) } })

@@ -85,11 +85,7 @@ pub(super) async fn list(ctx: &Context) -> Outcome {
     }
     Page::new("Tenants")
         .description("Each tenant has its own people, upstreams, budgets and audit events.")
-        .action(ctx.link_button(
-            "tenants/-/new",
-            "primary",
-            html! { (icon(icons::LuPlus)) "Provision tenant" },
-        ))
+        .action(ctx.link_button("tenants/-/new", "primary", html! { (icon(icons::LuPlus)) "Create tenant" }))
         .add(ctx.filters(Field::input("search", "q", "Search").value(search).placeholder("Name or ID")))
         .add(panel(ctx.list(table).nouns("tenant", "tenants").next(&page.next_page_token)))
         .reply()

@@ -46,7 +46,7 @@ async fn load(ctx: &Context, role: &m::Role) -> Result<Markup, ConsoleError> {
     let (boxes, callable) = (Checkboxes::new(ctx, FIELD, &held), BTreeSet::from_iter(callable.names));
     let remark = |name: &str| match (held.contains(name), callable.contains(name)) {
         (true, false) => "Refused by a rule",
-        (false, true) => "Allowed by another permission",
+        (false, true) => "Already allowed",
         _ => "",
     };
     Ok(html! {

@@ -49,7 +49,7 @@ impl RecordKind {
     pub(super) fn plural_noun(self) -> String {
         let noun = self.noun();
         let ending = if noun.ends_with("alias") { "es" } else { "s" };
-        let stem = noun.strip_suffix('y').filter(|stem| !stem.ends_with('e'));
+        let stem = noun.strip_suffix('y').filter(|stem| !stem.ends_with(['e', 'o']));
         stem.map_or_else(|| format!("{noun}{ending}"), |stem| format!("{stem}ies"))
     }
 

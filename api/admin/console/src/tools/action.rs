@@ -52,7 +52,7 @@ impl Action {
         match self {
             Self::GiveAccess => "Lets a group, a role or a person call them. Nobody else gains access.",
             Self::RemoveAccess => {
-                "Takes them from a group, a role or a person. Members keep what their other groups and roles allow."
+                "A group, a role or a person can no longer call them. Members keep what their other groups and roles allow."
             }
             Self::RequireApproval => {
                 "Each call waits until an approver allows it. If approval is already required, this changes the approvers."

@@ -30,6 +30,8 @@ const ORDER: ServerOrder = ServerOrder {
 };
 const FILTERS: [&str; 7] = ["kind", "q", "upstream", "status", "role", "approval", "priced"];
 const UNAVAILABLE_SHOWN: usize = 5;
+/// A longer description of an upstream is not its name.
+const NAME_CHARS_MAX: usize = 50;
 
 /// Leaves time for the evaluation after the gateway has waited for an upstream that hangs.
 pub(super) fn patient<T>(message: T) -> tonic::Request<T> {
@@ -99,8 +101,10 @@ fn filters(ctx: &Context, found: &pb::SurveyToolsResponse, roles: Vec<(String, S
         Field::select(name, label, [("", "Any")].into_iter().chain(options)).value(ctx.query.get(name))
     };
     let label = |id: &String| match found.upstream_descriptions.get(id).and_then(|text| text.lines().next()) {
-        Some(name) => format!("{id} ({})", only1mcp_text::isolated(name)),
-        None => id.clone(),
+        Some(name) if name.chars().count() <= NAME_CHARS_MAX => {
+            format!("{id} ({})", only1mcp_text::isolated(name))
+        }
+        _ => id.clone(),
     };
     let servers: Vec<_> = found.upstreams.iter().map(|id| (id.as_str(), label(id))).collect();
     ctx.filters(html! {

@@ -14,7 +14,7 @@ use crate::rejection::Rejection;
 use crate::task::{Step, Task};
 use crate::text::as_sentence;
 
-const FIELDS: [(&str, &str); 11] = [
+const FIELDS: [(&str, &str); 12] = [
     ("group", "group"),
     ("provider", "provider"),
     ("role", "role"),
@@ -23,6 +23,7 @@ const FIELDS: [(&str, &str); 11] = [
     ("set_price", "amount"),
     ("input", "input"),
     ("output", "output"),
+    ("cached_input", "cached_input"),
     ("name", "name"),
     ("role:name", "name"),
     ("role:description", "description"),

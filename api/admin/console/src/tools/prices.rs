@@ -87,12 +87,18 @@ pub(super) async fn models_among(ctx: &Context, names: &[String]) -> Result<Vec<
 /// The fields of the form for the selected `names`.
 pub(super) fn fields(ctx: &Context, names: &[String], models: &[String], rejection: &Rejection) -> Markup {
     let field = |name: &str, label: &str| {
-        Field::text(name, label).value(ctx.form.get(name)).error(rejection.error(name)).hint(HINT).required()
+        Field::text(name, label)
+            .value(ctx.form.get(name))
+            .error(rejection.error(name))
+            .hint(HINT)
+            .mark_required(true)
     };
     html! {
         @if models.len() < names.len() { (field("amount", "Price per call").placeholder("$0.05").focus(true)) }
         @if !models.is_empty() {
             div.fields { (field("input", "Price per million input tokens")) (field("output", "Price per million output tokens")) }
+            (field("cached_input", "Price per million cached input tokens").mark_required(false)
+                .hint("Without this price, cached input costs as much as other input."))
         }
     }
 }
@@ -110,10 +116,10 @@ pub(super) fn entered(
         changes.push((tools, Change::SetPrice(amount("amount")?)));
     }
     if !models.is_empty() {
-        changes.push((
-            models,
-            Change::SetTokenPrices(pb::TokenPrices { input: amount("input")?, output: amount("output")? }),
-        ));
+        let (input, output) = (amount("input")?, amount("output")?);
+        let cached_input =
+            if ctx.form.get("cached_input").is_empty() { String::new() } else { amount("cached_input")? };
+        changes.push((models, Change::SetTokenPrices(pb::TokenPrices { input, output, cached_input })));
     }
     Ok(changes)
 }

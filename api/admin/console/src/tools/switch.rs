@@ -61,8 +61,10 @@ pub(super) async fn submit(ctx: &Context, tools: &[&str], action: &str) -> Outco
     let effect =
         "They disappear from clients, and every call is refused. Their access, approval and price are kept.";
     let before = load(ctx, tools).await?;
-    let has_models = before.values().any(|row| row.model.is_some());
-    let nouns = if has_models { ("tool or model", "tools or models") } else { ("tool", "tools") };
+    let nouns = match before.values().filter(|row| row.model.is_some()).count() {
+        0 => ("tool", "tools"),
+        models => ("model", if models == before.len() { "models" } else { "tools and models" }),
+    };
     let words = BulkAction { verb, participle, nouns, effect, is_destructive: !enable };
     let mut items: Vec<_> = tools.iter().map(|id| item(id, before.get(*id), enable)).collect();
     if !enable && !bulk::is_confirmed(ctx) {

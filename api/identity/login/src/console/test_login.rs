@@ -14,7 +14,7 @@ use crate::answer::{Answer, see_other};
 use crate::auth_request::{AuthRequest, short};
 use crate::browser::BrowserFlow;
 use crate::cipher::{Cipher, Purpose};
-use crate::complete_login::{LoginError, named};
+use crate::complete_login::{LoginError, recorded_groups};
 use crate::http_request::HttpRequest;
 use crate::site::Site;
 
@@ -127,8 +127,10 @@ impl TestReport {
     }
 
     fn of(state: &only1mcp_domain::State, provider: &Provider, person: &Person) -> Self {
-        let (mapped, mut groups) = (named(state, provider, &person.groups), person.groups.clone());
-        groups.sort_by_cached_key(|group| (!mapped.contains(group), group.clone()));
+        let (mapped, mut groups) = (recorded_groups(state, provider, &person.groups), person.groups.clone());
+        groups.sort_by_cached_key(|group| {
+            mapped.iter().position(|one| one == group).ok_or_else(|| group.clone())
+        });
         groups.dedup();
         let (count, mut bytes) = (groups.len(), 0);
         groups.retain(|group| {

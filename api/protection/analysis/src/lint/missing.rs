@@ -181,11 +181,7 @@ impl Lint<'_> {
             Referent::Group(provider) => {
                 let groups = of_tenant(&state.plain.scim_groups, tenant)
                     .filter(move |one| one.provider.as_str() == provider);
-                Box::new(
-                    groups
-                        .flat_map(|one| [one.name.clone(), one.external_id.clone()])
-                        .filter(|name| !name.is_empty()),
-                )
+                Box::new(groups.flat_map(|one| one.names().cloned()))
             }
         }
     }

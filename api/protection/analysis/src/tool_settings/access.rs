@@ -217,7 +217,10 @@ impl Grantee {
         for tool in &remove {
             if let Some(ability) = evaluator.ability(&principal, tool) {
                 let source = source(&ability);
-                draft.obstruct(tool, format!("They would still have access {source}. Change that role, take it from them, or add a deny rule."));
+                draft.obstruct(
+                    tool,
+                    format!("They would still have access {source}. Remove that access, or add a deny rule."),
+                );
             }
         }
         for tools in [&mut add, &mut remove] {
@@ -229,9 +232,11 @@ impl Grantee {
 
 fn source(ability: &Ability) -> String {
     let role = ability.path.roles.last().map_or("", RoleId::as_str);
+    let holder =
+        role.strip_prefix(Role::GROUP_PREFIX).map_or(format!("role {role}"), |name| format!("group {name}"));
     match ability.conditions.is_empty() {
-        true => format!("through the role {role}"),
-        false => format!("through the role {role} ({})", ability.conditions.join("; ")),
+        true => format!("through the {holder}"),
+        false => format!("through the {holder} ({})", ability.conditions.join("; ")),
     }
 }
 

@@ -119,8 +119,10 @@ fn candidates<'s>(
     let (state, tenant) = (&scope.view.state, &scope.tenant);
     let mut mapped: BTreeMap<&str, Vec<Kind>> = BTreeMap::new();
     for provider in state.login_providers(tenant) {
-        let names: BTreeMap<_, _> =
-            state.scim_groups(provider).map(|group| (&group.external_id, &group.name)).collect();
+        let names: BTreeMap<_, _> = state
+            .scim_groups(provider)
+            .flat_map(|group| group.names().map(|name| (name, &group.name)))
+            .collect();
         for (key, role) in &provider.roles {
             let name = names.get(key).copied().unwrap_or(key).clone();
             mapped

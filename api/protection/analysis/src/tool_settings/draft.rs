@@ -123,7 +123,9 @@ impl<'s> Draft<'s> {
 
     pub(super) fn note(&mut self, text: impl Into<String>) {
         let text = text.into();
-        if !self.response.notes.contains(&text) {
+        // The first note on when it applies is the strictest.
+        let is_timing = |text: &String| text.starts_with("It applies");
+        if !self.response.notes.iter().any(|known| *known == text || (is_timing(known) && is_timing(&text))) {
             self.response.notes.push(text);
         }
     }

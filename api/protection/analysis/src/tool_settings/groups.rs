@@ -3,7 +3,7 @@
 
 use only1mcp_domain::ids::{GrantId, RecordId, RoleId};
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{BUILT_IN_ROLES, Protocol, Provider, Role};
+use only1mcp_domain::model::{BUILT_IN_ROLES, Protocol, Provider, Role, ScimGroup};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 
@@ -17,14 +17,14 @@ const EVERYONE: &str = "*";
 pub(super) struct Group {
     provider: RecordId,
     name: String,
-    /// The keys by which a mapping can name it: its name, and with SCIM its id at the provider.
+    /// The keys by which a mapping can name it: its name, and with SCIM its other names.
     keys: Vec<String>,
     is_provisioned: bool,
     pub(super) is_known: bool,
 }
 
 fn known_names<'s>(state: &'s State, provider: &'s Provider) -> impl Iterator<Item = &'s String> {
-    let provisioned = state.scim_groups(provider).flat_map(|group| [&group.name, &group.external_id]);
+    let provisioned = state.scim_groups(provider).flat_map(ScimGroup::names);
     provider.roles.keys().chain(provider.projects.keys()).chain(provisioned)
 }
 
@@ -87,19 +87,12 @@ impl Group {
         {
             draft.warn(format!("Group names are case-sensitive: {name} is not the known group {similar}."));
         }
-        let provisioned: Vec<_> = state
-            .scim_groups(provider)
-            .filter(|group| [&group.name, &group.external_id].contains(&name))
-            .collect();
+        let provisioned: Vec<_> =
+            state.scim_groups(provider).filter(|group| group.names().any(|known| known == name)).collect();
         let mut keys = vec![name.clone()];
         match provisioned.as_slice() {
             [] => {}
-            [group] => keys.extend(
-                [&group.name, &group.external_id]
-                    .into_iter()
-                    .filter(|key| !key.is_empty() && *key != name)
-                    .cloned(),
-            ),
+            [group] => keys.extend(group.names().filter(|key| *key != name).cloned()),
             several => draft.warn(format!(
                 "{} groups are named {name}, and the change applies to all of them.",
                 several.len()
@@ -145,7 +138,7 @@ impl Group {
 
     /// Maps the group to a new role, which inherits from its present one. The caller puts the role into the draft.
     pub(super) fn map_to_new_role(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
-        let name = if self.name == EVERYONE { "Everyone" } else { &self.name };
+        let name = if self.name == EVERYONE { "Everybody who logs in" } else { &self.name };
         let mut role = draft.new_role(
             &draft.free_id("role", Role::GROUP_PREFIX, name),
             name,

@@ -43,11 +43,16 @@ pub fn plan_change(
         Some(Change::SetPrice(amount)) => {
             price::set(&mut draft, &tools, &[("set_price", Meter::Call, &amount)])
         }
-        Some(Change::SetTokenPrices(pb::TokenPrices { input, output })) => price::set(
-            &mut draft,
-            &tools,
-            &[("input", Meter::UncachedInput, &input), ("output", Meter::Output, &output)],
-        ),
+        Some(Change::SetTokenPrices(pb::TokenPrices { input, output, cached_input })) => {
+            let mut amounts =
+                vec![("input", Meter::UncachedInput, &*input), ("output", Meter::Output, &output)];
+            amounts.extend((!cached_input.is_empty()).then_some((
+                "cached_input",
+                Meter::CacheRead,
+                &*cached_input,
+            )));
+            price::set(&mut draft, &tools, &amounts)
+        }
         Some(Change::EditGroup(edit)) => edit_group(&mut draft, known, &edit),
         Some(Change::EditRole(edit)) => edit_role(&mut draft, known, &edit),
     }?;

@@ -111,7 +111,9 @@ pub(super) fn set(
                 draft.warn(format!("The volume tiers of the price {id} will no longer apply to {name}."));
             }
             if is_model && keeps_rates {
-                draft.warn(format!("The other rates of {name}, such as those of cached input or long prompts, stay as they are."));
+                draft.warn(format!(
+                    "The other rates of {name}, such as those for long prompts, stay as they are."
+                ));
             }
         }
         if let Some(later) = scheduled.iter().find(|later| later.subject == entry.subject) {

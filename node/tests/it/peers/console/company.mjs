@@ -22,7 +22,7 @@ const priceMap = await listen((_, response) => reply(response, 200, {
 const peer = spawn(process.execPath, [`${import.meta.dirname}/../provider.mjs`, `${kit}/oidc-provider`, port(6), `${site}/t/${TENANT}/login/sso`]);
 process.on('exit', () => peer.kill());
 await once(peer.stdout, 'data');
-await fetch(`${issuer}/people/ann?groups=engineering`);
+await fetch(`${issuer}/people/ann?groups=engineering,oncall`);
 
 const admin = await logIn(dev.root_key, undefined, 'America/Los_Angeles');
 await admin.context().grantPermissions(['clipboard-read', 'clipboard-write']);
@@ -56,7 +56,7 @@ await checkOnBoth('system');
 await follow('Create a tenant');
 await fill('Tenant ID', TENANT);
 await press('Review');
-await press('Provision tenant');
+await press('Create tenant');
 await follow('Switch to tenant');
 
 await checkOnBoth('first-steps');
@@ -128,6 +128,10 @@ await sees('Of $2,000');
 await checkOnBoth('group');
 await openMenu(admin, 'First steps');
 assert.equal(await main().getByText('Done', { exact: true }).count(), 5);
+
+// A group that nothing named at her login knows her too, so its first budget counts her calls.
+await admin.goto(`${root}/group?name=oncall`);
+await row('ann of Acme').waitFor();
 
 await ctl(`principal create nightly --tenant ${TENANT} --kind service`);
 const members = async () => (await ctl(`principal list --tenant ${TENANT} --members-of engineering`)).length;

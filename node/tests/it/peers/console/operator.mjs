@@ -41,7 +41,7 @@ await check(page, 'sinks');
 
 // Provisioning. A taken id is refused at its field.
 await openMenu(page, 'Tenants');
-await link('Provision tenant').click();
+await link('Create tenant').click();
 await page.getByLabel('Tenant ID').fill('acme');
 await page.getByLabel('Display name').fill('Initech <b>');
 await page.getByLabel('Email address').fill('ann@initech.example');
@@ -51,7 +51,7 @@ await page.getByRole('alert').filter({ hasText: 'A tenant with this ID exists' }
 await check(page, 'tenant-form');
 await page.getByLabel('Tenant ID').fill('initech');
 await button('Review').click();
-await button('Provision tenant').waitFor();
+await button('Create tenant').waitFor();
 await check(page, 'tenant-review');
 
 const killed = lastFormNode;
@@ -60,7 +60,7 @@ const survivor = `--endpoint https://127.0.0.1:${port(1 + (killed % 3)) + 2}`;
 await until(() => fetch(`http://127.0.0.1:${port(killed)}/health`).then(() => false, () => true));
 
 const provisioning = page.waitForRequest((request) => request.method() === 'POST');
-await button('Provision tenant').click();
+await button('Create tenant').click();
 await page.getByRole('heading', { name: 'Initech <b> is ready' }).waitFor();
 const secret = (name) => page.getByRole('group', { name }).innerText();
 const [invitation, key] = [await secret('Invitation link'), await secret('API key')];

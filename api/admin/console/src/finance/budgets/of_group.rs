@@ -37,6 +37,13 @@ fn scope(group: &str) -> Option<BudgetScope> {
 
 impl GroupBudgets {
     async fn stored(ctx: &Context, group: &str) -> Result<Self, ConsoleError> {
+        let request = pb::ListGroupsRequest {
+            tenant: ctx.tenant.clone(),
+            name: group.to_owned(),
+            ..Default::default()
+        };
+        let groups = ctx.admin.call_once(request).await?.groups;
+        let former: Vec<String> = groups.into_iter().flat_map(|one| one.former_names).collect();
         let mut found = Self::default();
         let request = pb::ListBudgetsRequest {
             tenant: ctx.tenant.clone(),
@@ -46,9 +53,11 @@ impl GroupBudgets {
         for record in ctx.admin.list_all(request).await? {
             let Some(budget) = record.budget else { continue };
             let is_monthly = (budget.measure(), budget.period()) == (Measure::Cost, PeriodKind::Month);
-            if is_monthly && budget.per.is_none() && budget.scope == scope(group) && found.monthly.is_none() {
+            let named = budget.scope.as_ref().and_then(|scope| scope.group.as_ref());
+            let Some(named) = named.filter(|name| *name == group || former.contains(name)) else { continue };
+            if is_monthly && budget.per.is_none() && budget.scope == scope(named) && found.monthly.is_none() {
                 found.monthly = Some((budget, record.revision));
-            } else if budget.scope.as_ref().is_some_and(|scope| scope.group.as_deref() == Some(group)) {
+            } else {
                 found.others.push(budget);
             }
         }

@@ -183,7 +183,7 @@ pub(super) fn no_costs(ctx: &Context, scope: &Scope) -> Empty {
     if !scope.filter_params().is_empty() {
         return Empty::new(icons::LuSearchX, "No costs match", "Remove a filter, or choose another period.");
     }
-    let text = "Costs appear when a tool that has a price or a metering is called.";
+    let text = "Costs appear when somebody calls a tool or model that has a price.";
     let prices = ctx.link_button("prices", "", "View prices");
     Empty::new(icons::LuCoins, "No costs in this period", text).action(prices)
 }
