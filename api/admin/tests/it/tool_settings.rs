@@ -267,7 +267,12 @@ async fn plan_for_model(world: &World, change: Change) {
 #[tokio::test]
 async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
     let world = world(GROUPS).await;
-    let request = only1mcp_files::read("f.yaml", MODELS, "acme", &Nothing).unwrap().request();
+    let lines = "[{meter: output, price: 2}, {meter: reasoning, price: 2}]";
+    let price = format!(
+        "{{id: p, model: {{provider: openai, model: large}}, valid_from: 2001-01-01, lines: {lines}}}"
+    );
+    let text = format!("{MODELS}\nprices: [{price}]");
+    let request = only1mcp_files::read("f.yaml", &text, "acme", &Nothing).unwrap().request();
     world.records(&world.root_key).apply(request).await.unwrap();
     plan_for_model(&world, Change::GiveAccess(group("a"))).await;
     plan_for_model(&world, Change::RequireApproval(String::new())).await;

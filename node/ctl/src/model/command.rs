@@ -10,8 +10,7 @@ use crate::record::TenantArgs;
 pub(crate) const EXAMPLE: &str = "From a provider's key to the first call:
   only1mcp ctl price import model_prices.json --only 'openai/*'
   only1mcp ctl model provider add openai --preset openai --api-key-env OPENAI_API_KEY
-  only1mcp ctl role create openai-user --permission 'ModelUse(openai__*)'
-  only1mcp ctl grant create --principal ada --role openai-user
+  only1mcp ctl group update engineering --allow 'openai__*'
   only1mcp ctl connect openai-sdk";
 
 #[derive(Subcommand, Debug)]

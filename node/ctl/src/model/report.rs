@@ -192,8 +192,7 @@ pub(super) fn next_steps(Synced { provider, test, .. }: &Synced) -> Vec<String> 
     let client =
         if ModelClient::OpenAiSdk.can_use(&provider.apis()) { "openai-sdk" } else { "claude-code --models" };
     vec![
-        format!("only1mcp ctl role create {id}-user --tenant {tenant} --permission 'ModelUse({id}__*)'"),
-        format!("only1mcp ctl grant create --tenant {tenant} --role {id}-user --principal PRINCIPAL"),
+        format!("only1mcp ctl group update GROUP --tenant {tenant} --allow '{id}__*'"),
         format!("only1mcp ctl connect {client} --tenant {tenant}"),
     ]
 }

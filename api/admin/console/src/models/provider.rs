@@ -61,6 +61,7 @@ pub(super) fn page(ctx: &Context, provider: &Provider, notice: Markup, rejection
         @if let Some(url) = ctx.link("costs", &[("upstream", id), ("by", "model")]) { a.button href=(url) { "Spend" } }
         @if provider.may_change && provider.upstream.tenant == ctx.tenant {
             (ctx.confirm(&path(id), "", "Discover models", &format!("Discover the models of {id}?"), effect))
+            (upstreams::token_button(ctx, &provider.upstream))
         }
         (ctx.link_button(&upstreams::path(id), "", "Settings"))
         @if let Some(url) = ctx.link("tools", &[("upstream", id)]) { a.button href=(url) { "Who has access" } }

@@ -109,7 +109,7 @@ async fn upstreams(ctx: &Context) -> Findings {
         let id = record.upstream.as_ref().map_or("", |upstream| upstream.id.as_str());
         let (health, url) = (Health::of(record), ctx.link(&upstreams::path(id), &[]));
         if let Some(detail) = health.failure() {
-            let title = format!("{id} is {}", health.label().to_lowercase());
+            let title = format!("{id}: {}", health.label().to_lowercase());
             findings.push(Finding {
                 tone: health.tone(),
                 icon: icons::LuServerCrash,

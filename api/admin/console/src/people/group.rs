@@ -16,10 +16,11 @@ use crate::finance::GroupBudgets;
 use crate::page::Page;
 use crate::rejection::Rejection;
 use crate::reply::Outcome;
-use crate::task::Step;
+use crate::task::{self, Step, Task};
 use crate::tools::{Plan, group_name, role_choices};
 
 pub(super) const PATH: &str = "group";
+pub(super) const DELETE_PATH: &str = "group/delete";
 const ROLE_FIELD: &str = "group_role";
 
 pub(crate) fn link(ctx: &Context, provider: &str, name: &str) -> Markup {
@@ -39,11 +40,23 @@ fn named(ctx: &Context) -> pb::ProviderGroup {
     pb::ProviderGroup { provider, name }
 }
 
+fn name_fields(ctx: &Context) -> Markup {
+    let pb::ProviderGroup { provider, name } = named(ctx);
+    html! { input type="hidden" name="of_name" value=(name); input type="hidden" name="of_provider" value=(provider); }
+}
+
 /// A form that changes the group. Empty if the caller may not.
 pub(super) fn form(ctx: &Context, content: Markup) -> Markup {
+    ctx.post_form(PATH, html! { (name_fields(ctx)) (content) })
+}
+
+async fn find(ctx: &Context) -> Result<Option<pb::GroupInfo>, ConsoleError> {
     let pb::ProviderGroup { provider, name } = named(ctx);
-    let fields = html! { input type="hidden" name="of_name" value=(name); input type="hidden" name="of_provider" value=(provider); };
-    ctx.post_form(PATH, html! { (fields) (content) })
+    if name.is_empty() {
+        return Err(ConsoleError::NotFound);
+    }
+    let found = groups::list(ctx, pb::ListGroupsRequest { name, ..Default::default() }).await?;
+    Ok(found.groups.into_iter().find(|one| provider.is_empty() || one.provider == provider))
 }
 
 /// Returns the role that the identity provider maps the group to; an empty one if there is none.
@@ -76,12 +89,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 }
 
 async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
-    let pb::ProviderGroup { provider, name } = named(ctx);
-    if name.is_empty() {
-        return Err(ConsoleError::NotFound);
-    }
-    let found = groups::list(ctx, pb::ListGroupsRequest { name: name.clone(), ..Default::default() }).await?;
-    let known = found.groups.into_iter().find(|one| provider.is_empty() || one.provider == provider);
+    let (name, known) = (named(ctx).name, find(ctx).await?);
     let description = match &known {
         Some(group) => format!("A group of the identity provider {}.", group.provider),
         None => "This group is new. Choose what it gets, and save it.".to_owned(),
@@ -97,7 +105,13 @@ async fn page(ctx: &Context, rejection: &Rejection) -> Outcome {
     let members = Box::pin(group_members::card(ctx, &group, &budgets, rejection)).await?;
     let cards = html! { (tools) (budgets.card(ctx, rejection)) (roles) };
     let settings = form(ctx, html! { (cards) div.actions { button.button.primary { "Save group" } } });
+    let effect = html! {
+        (name_fields(ctx))
+        p { "Its members lose its tools, models and roles, and its monthly budget is deleted. The group stays at your identity provider." }
+    };
+    let delete = ctx.confirm(DELETE_PATH, "danger", "Delete group", "Delete this group?", effect);
     Page::new(&group_name(&group.name))
+        .action(html! { @if !group.roles.is_empty() { (delete) } })
         .menu("groups")
         .status(rejection.status)
         .parent("Groups", ctx.url("groups"))
@@ -138,4 +152,37 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
         Step::Confirm(page) => page.reply(),
         Step::Rejected(rejection) => Box::pin(page(ctx, &rejection)).await,
     }
+}
+
+pub(super) async fn delete(ctx: &Context) -> Outcome {
+    let group = find(ctx).await?.ok_or(ConsoleError::NotFound)?;
+    let mut providers = crate::sso::providers(ctx).await?.into_iter();
+    let (mut provider, revision) =
+        providers.find(|(one, _)| one.id == group.provider).ok_or(ConsoleError::NotFound)?;
+    let mut task = Task::new(ctx, "Delete the group?");
+    for role in &group.roles {
+        // A role of this kind belongs to one group, whichever of its names the mapping has.
+        let is_own = role.starts_with(Role::GROUP_PREFIX);
+        provider.roles.retain(|name, mapped| {
+            *name != group.name && !group.former_names.contains(name) && !(is_own && mapped == role)
+        });
+        if let Some(known) = task::get(ctx, "role", role).await?.filter(|_| is_own) {
+            let request = pb::ListGrantsRequest {
+                tenant: ctx.tenant.clone(),
+                role: role.clone(),
+                ..Default::default()
+            };
+            for record in ctx.admin.list_all(request).await? {
+                // The other grants end with the mapping.
+                let added = record.grant.filter(|grant| {
+                    !["provider ", "scim "].iter().any(|by| grant.created_by.starts_with(by))
+                });
+                added.into_iter().for_each(|grant| task.delete("grant", &grant.id, record.revision));
+            }
+            task.delete("role", role, known.revision);
+        }
+    }
+    task.put(crate::sso::record(provider), revision);
+    Box::pin(GroupBudgets::delete(ctx, &group.name, &mut task)).await?;
+    task.save(&[]).await?.or_page(ctx, "groups", "The group was deleted.")
 }

@@ -46,7 +46,7 @@ const PHRASES: [(&str, &str, &str); 41] = [
     ("session.end", "ended an MCP session", "end an MCP session"),
     ("session.close", "closed an MCP session", "close an MCP session"),
     ("login.renew", "renewed a login", "renew a login"),
-    ("login.expire", "had a login or run end", "end a login or run"),
+    ("login.expire", "finished a login or run", "end a login or run"),
     ("run.start", "started a run", "start a run"),
     ("audit.query", "searched the audit trail", "search the audit trail"),
     ("audit.watch", "followed the audit trail", "follow the audit trail"),

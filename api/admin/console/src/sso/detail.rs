@@ -46,12 +46,12 @@ pub(super) fn settings(ctx: &Context, provider: &m::Provider) -> Card {
 fn groups(ctx: &Context, provider: &m::Provider, reported: &[String]) -> Card {
     let mut seen = BTreeSet::new();
     let names = reported.iter().chain(provider.roles.keys()).map(String::as_str).chain(["*"]);
-    let mut table = Table::new("Groups").column("Group").column("Access");
+    let mut table = Table::new("Groups").column("Group").column("Status");
     for name in names.filter(|name| seen.insert(*name)) {
         let status = if provider.roles.contains_key(name) {
-            badge(Tone::Success, "Has access")
+            badge(Tone::Success, "Set up")
         } else {
-            html! { span.muted { "None yet" } }
+            html! { span.muted { "Not set up" } }
         };
         table.push([group_link(ctx, &provider.id, name), status]);
     }

@@ -162,7 +162,7 @@ fn buttons(ctx: &Context, subject: &Subject) -> Markup {
     html! {
         @if may_change { (ctx.post_form(&path(id), html! { button.button { (icon(icons::LuPlugZap)) "Test connection" } })) }
         @if subject.is_own {
-            @if may_change { (ctx.advanced("upstream", id)) }
+            @if may_change { (super::token_button(ctx, &subject.upstream)) (ctx.advanced("upstream", id)) }
             @if may_change { (super::sandbox::reset_button(ctx, subject)) }
             (ctx.confirm(&subject.action("enabled"), class, verb, &format!("{verb} {id}?"), confirmation))
         } @else if may_change {

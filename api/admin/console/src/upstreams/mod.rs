@@ -11,6 +11,7 @@ mod list;
 mod playground;
 mod sandbox;
 mod settings;
+mod token;
 mod tool_picker;
 mod tools;
 mod trial;
@@ -21,6 +22,7 @@ use crate::route::Route;
 
 pub(crate) use detail::path;
 pub(crate) use health::{Health, tone_and_label};
+pub(crate) use token::button as token_button;
 pub(crate) use tools::annotation_badges;
 pub(crate) use trial::review_test;
 
@@ -38,6 +40,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::post("upstreams/{id}", |ctx| Box::pin(actions::test(ctx))).needs(&methods::TRY_UPSTREAM),
         Route::post("upstreams/{id}/enabled", |ctx| Box::pin(actions::set_enabled(ctx)))
             .needs(&methods::SET_UPSTREAM_ENABLED),
+        Route::post("upstreams/{id}/token", |ctx| Box::pin(token::submit(ctx))).needs(&methods::TRY_UPSTREAM),
         Route::post("upstreams/{id}/reset", |ctx| Box::pin(actions::reset(ctx)))
             .needs(&methods::RESET_UPSTREAM),
         Route::post("upstreams/{id}/tools", |ctx| Box::pin(actions::set_tool_enabled(ctx)))

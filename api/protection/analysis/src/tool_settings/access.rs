@@ -219,7 +219,7 @@ impl Grantee {
                 let source = source(&ability);
                 draft.obstruct(
                     tool,
-                    format!("They would still have access {source}. Remove that access, or add a deny rule."),
+                    format!("They would still have access {source}, possibly by a permission for a whole upstream. Remove that, or add a deny rule."),
                 );
             }
         }

@@ -1,6 +1,7 @@
 //! Reads and sets the price of a tool's calls or of a model's tokens. A change adds an entry, so that past calls keep
 //! theirs when costs are repaired.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_cluster::View;
@@ -111,8 +112,17 @@ pub(super) fn set(
                 draft.warn(format!("The volume tiers of the price {id} will no longer apply to {name}."));
             }
             if is_model && keeps_rates {
+                let kept = entry
+                    .lines
+                    .iter()
+                    .filter(|line| !is_new(line))
+                    .map(|line| line.meter.code().replace('_', " "));
+                let variants =
+                    (!entry.variants.is_empty()).then(|| "long prompts or service tiers".to_owned());
+                let kept: BTreeSet<String> = kept.chain(variants).collect();
                 draft.warn(format!(
-                    "The other rates of {name}, such as those for long prompts, stay as they are."
+                    "These rates of {name} stay as they are: {}.",
+                    Vec::from_iter(kept).join(", ")
                 ));
             }
         }
@@ -145,6 +155,12 @@ fn successor(
 ) -> Result<PriceEntry, SettingsError> {
     let (mut lines, mut free) =
         present.map(|entry| (entry.lines.clone(), entry.free.clone())).unwrap_or_default();
+    // An import repeats the rate of output for reasoning, which follows it without a line of its own.
+    let output: Vec<_> = lines.iter().filter(|line| line.meter == Meter::Output).cloned().collect();
+    lines.retain(|line| {
+        line.meter != Meter::Reasoning
+            || !output.contains(&PriceLine { meter: Meter::Output, ..line.clone() })
+    });
     for new in new_lines {
         lines.retain(|line| line.meter != new.meter);
         free.retain(|meter| *meter != new.meter);

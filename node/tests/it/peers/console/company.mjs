@@ -163,4 +163,12 @@ await ann.getByRole('link', { name: 'Continue with Single sign-on' }).click();
 await ann.getByText(/disabled/).waitFor();
 await admin.goto(`${root}/audit?principal=ann@acme.example`);
 await sees('tickets__search');
+
+await ctl(`group update engineering --tenant ${TENANT} --add-member nightly`);
+await admin.goto(groupPage);
+await press('Delete group');
+await admin.getByRole('dialog').getByRole('button', { name: 'Delete group' }).click();
+await press('Save anyway');
+await sees('The group was deleted.');
+for (const kind of ['group', 'budget']) assert.deepEqual(await ctl(`${kind} list --tenant ${TENANT}`), []);
 await finish();

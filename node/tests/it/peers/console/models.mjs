@@ -68,6 +68,14 @@ await page.getByText('The connection works. openai has 2 models, 0 with a price.
 assert.match(await words(row('openai__small-1b')), /small:1b Idle Unpriced Unknown Unknown/);
 await checkBothSizes('models-provider');
 
+for (const [key, result] of [['hush-wrong-key', /HTTP 401/], ['hush-good-key', /The connection works/]]) {
+  await main().getByRole('button', { name: 'Replace API key' }).click();
+  await main().getByLabel('New API key').fill(key);
+  await press('button', 'Replace API key');
+  assert.match(await words(main()), result);
+}
+await page.goto(`${site}/console/${TENANT}/models/openai`);
+
 async function upload(content) {
   await field('file').setInputFiles({ name: 'prices.json', mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(content)) });
   await press('button', 'Import prices');

@@ -138,6 +138,18 @@ impl GroupBudgets {
         html! { @if self.spend.is_some() || self.monthly.is_some() { (Card::new("Budget").body(html! { (field) (task::suffix_field()) (others) })) } }
     }
 
+    /// Adds the deletion of the monthly budget to a task.
+    pub(crate) async fn delete(
+        ctx: &Context,
+        group: &str,
+        task: &mut task::Task<'_>,
+    ) -> Result<(), ConsoleError> {
+        if let Some((budget, revision)) = Self::load(ctx, group).await?.monthly {
+            task.delete("budget", &budget.id, revision);
+        }
+        Ok(())
+    }
+
     /// Returns the write of the monthly budget, if the form has changed its amount.
     pub(crate) async fn entered(
         ctx: &Context,
