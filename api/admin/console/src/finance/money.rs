@@ -42,7 +42,7 @@ fn uncertain_part(share: &pb::CostShare) -> Option<String> {
     let cost = money_text(&share.cost);
     let unpriced = match share.calls {
         0 => "unpriced usage".to_owned(),
-        calls => format::quantity(calls, "unpriced call", "unpriced calls"),
+        calls => format::quantity(calls, "call of unknown cost", "calls of unknown cost"),
     };
     Some(match CostBasis::ALL.into_iter().find(|basis| basis.code() == share.basis.as_str()) {
         Some(CostBasis::Reported) => return None,
@@ -94,7 +94,7 @@ mod tests {
         assert_eq!(
             caveat(&[part("reported", 1, "2"), part("estimated", 1, "2"), part("unpriced", 61, "0")])
                 .unwrap(),
-            "Includes an estimated $2.00, 61 unpriced calls"
+            "Includes an estimated $2.00, 61 calls of unknown cost"
         );
     }
 

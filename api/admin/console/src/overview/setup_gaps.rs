@@ -75,10 +75,7 @@ pub(super) async fn silent_alerts(ctx: &Context) -> Findings {
         tone: Tone::Warning,
         icon: icons::LuBell,
         title: format!("{} nobody", format::quantity(total, "alert notifies", "alerts notify")),
-        detail: format!(
-            "Choose where to send them: {}.",
-            some_of(alerts.iter().map(|alert| &alert.id), total)
-        ),
+        detail: format!("Choose a sink for {}.", some_of(alerts.iter().map(|alert| &alert.id), total)),
         url: ctx.link("notify", &[]).or_else(|| ctx.link("alerts", &[])),
     })))
 }

@@ -24,8 +24,8 @@ pub(super) async fn submit(ctx: &Context) -> Outcome {
     let kind = RecordKind::of(ctx)?;
     let ((verb, participle), singular, plural) = (verbs(kind), kind.noun(), kind.plural_noun());
     let effect = format!("This takes effect at once, and cannot be undone. {}", kind.info.on_delete);
-    let action =
-        BulkAction { verb, participle, nouns: (&singular, &plural), effect: &effect, is_destructive: true };
+    let nouns = if kind.name() == "principal" { ("person", "people") } else { (&*singular, &*plural) };
+    let action = BulkAction { verb, participle, nouns, effect: &effect, is_destructive: true };
     let (mut items, records) = Box::pin(load(ctx, kind)).await?;
     let mut checked = apply(ctx, ready(&items, &records), None).await;
     if !checked.as_ref().is_ok_and(is_permitted) {

@@ -92,7 +92,9 @@ pub(crate) fn disable_person_button(
         (ctl_command(&["principal", verb, principal_id, "--tenant", &ctx.tenant, "--wait"]))
     };
     let question = if is_enabled { format!("Disable {name}?") } else { format!("Enable {name}?") };
-    ctx.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, label, &question, content)
+    // Beside a key, the bare verb would seem to mean the key.
+    let label = if ctx.path == "keys" { format!("{label} owner") } else { label.to_owned() };
+    ctx.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, &label, &question, content)
 }
 
 fn waiting(ctx: &Context, if_revision: Option<u64>) -> Option<pb::WriteOptions> {

@@ -118,7 +118,7 @@ await admin.getByLabel('Key ID').fill(keyId);
 await button(admin, 'Apply').click();
 await admin.waitForURL(/key=/);
 await check(admin, 'keys');
-for (const [action, notice, works] of [['Disable', 'disabled', false], ['Enable', 'enabled', true], ['Revoke', 'revoked', false]]) {
+for (const [action, notice, works] of [['Disable owner', 'disabled', false], ['Enable owner', 'enabled', true], ['Revoke', 'revoked', false]]) {
   await button(admin, action).click();
   await button(admin.getByRole('dialog'), action).click();
   await admin.getByText(`is ${notice}. It is in effect on all nodes`).waitFor();
