@@ -88,7 +88,7 @@ async fn spend(cluster: &Cluster, node: usize) -> i128 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn destroyed_cluster_is_restored_from_its_backup() {
+async fn extended_destroyed_cluster_is_restored_from_its_backup() {
     let mut cluster = Cluster::start(70).await;
     budget(&cluster).await;
     let directory = tempfile::tempdir().unwrap();

@@ -24,7 +24,7 @@ async fn own_cluster() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn tenants_are_provisioned_wholly_or_not_at_all() {
+async fn extended_tenants_are_provisioned_wholly_or_not_at_all() {
     let (shared, own) = tokio::join!(Cluster::start_at(13_600, &[], &[]), own_cluster());
     let mut script = Command::new(peer("identity-python"));
     script.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/provisioning.py")).arg(BINARY);

@@ -15,7 +15,7 @@ fn fields(rows: &Value, names: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn prices_keep_their_history_and_corrections_their_call() {
+async fn extended_prices_keep_their_history_and_corrections_their_call() {
     let mut site = Site::start(38).await;
     let mut steps = Steps::default();
     step!(steps, scheduling_and_canceling_leave_the_present_price(&mut site));

@@ -49,7 +49,7 @@ fn node_of(home: &str) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stdio_servers_keep_people_apart() {
+async fn extended_stdio_servers_keep_people_apart() {
     let mut cluster = Cluster::start_at(19_800, &[], &[]).await;
     let created = cluster.ctl(1, &["tenant", "create", "fresh"]).await;
     let quotas = created["quotas"].as_object().unwrap();
