@@ -231,6 +231,12 @@ async fn known_address(
     args: &ConnectArgs,
 ) -> anyhow::Result<String> {
     let tenant = args.tenant.as_deref().unwrap_or_default();
+    let caller = session.call_once(pb::WhoAmIRequest::default()).await?;
+    let own = if caller.tenant == tenant { own_address(session, args.login).await } else { None };
+    // A refused request is audited, so records are read only to check `--server`, or to explain a missing address.
+    if let Some(address) = own.as_ref().filter(|_| args.server.is_none() || caller.permissions.is_empty()) {
+        return Ok(address.clone());
+    }
     let request = pb::GetTenantRequest { consistency: session.consistency(), tenant: tenant.to_owned() };
     let record = readable(session.call_once(request).await)?;
     let catalogs = list(session, "catalogue", tenant).await?;
@@ -254,13 +260,9 @@ async fn known_address(
     );
     let of_catalog = catalogs.iter().flatten().find_map(|one| text(one, "address"));
     // A login works at its provider's address only.
-    if let Some(address) = of_provider.filter(|_| args.login).or(of_catalog).or(of_provider) {
+    let of_records = of_provider.filter(|_| args.login).or(of_catalog).or(of_provider);
+    if let Some(address) = own.as_deref().or(of_records) {
         return Ok(address.to_owned());
-    }
-    if record.is_none()
-        && let Some(address) = own_address(session, tenant, args.login).await
-    {
-        return Ok(address);
     }
     match record.and_then(|answer| answer.record?.tenant?.custom_domain) {
         Some(domain) => Ok(format!("https://{domain}")),
@@ -269,12 +271,11 @@ async fn known_address(
 }
 
 /// Returns the address that any member of the tenant may know.
-async fn own_address(session: &Session, tenant: &str, login: bool) -> Option<String> {
-    let caller = session.call_once(pb::WhoAmIRequest::default()).await.ok()?;
+async fn own_address(session: &Session, login: bool) -> Option<String> {
     let request = pb::GetOwnEndpointsRequest { consistency: session.consistency() };
     let known = session.call_once(request).await.ok()?;
     let address = if login { known.login_address } else { known.address };
-    (caller.tenant == tenant && !address.is_empty()).then_some(address)
+    (!address.is_empty()).then_some(address)
 }
 
 async fn node_address(connection: &Connection, session: &Session) -> anyhow::Result<String> {

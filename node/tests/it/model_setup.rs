@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
 
-use crate::cluster::{Cluster, run};
+use crate::cluster::{Cluster, eventually, run};
 use crate::http;
 
 /// Also the port of the demo server.
@@ -59,6 +59,24 @@ async fn extended_provider_is_added_tested_priced_and_used() {
     assert_eq!(chat(&cluster, "viewer", "demo-model__echo").await.status, 403);
     discovery_finds_prices_and_limits(&cluster).await;
     printed_steps_allow_a_call(&cluster).await;
+    member_finds_the_address_without_a_refused_request(&cluster).await;
+}
+
+async fn member_finds_the_address_without_a_refused_request(cluster: &Cluster) {
+    let key = cluster.key("developer");
+    for line in ["connect codex --model demo-model__echo", "connect cursor --login", "run -- true"] {
+        cluster.try_ctl(1, &key, &line.split(' ').collect::<Vec<_>>()).await.unwrap();
+    }
+    // This refusal is recorded after any of theirs.
+    cluster.try_ctl(1, &key, &["cluster", "status"]).await.unwrap_err();
+    let query = "audit query --where actor=developer --where kind=AccessDenied";
+    let refused = async || {
+        let events = ctl(cluster, query).await.unwrap();
+        let actions = events.as_array().unwrap().iter().filter_map(|event| event["action"].as_str());
+        actions.filter(|action| action.starts_with("admin.")).map(str::to_owned).collect::<Vec<_>>()
+    };
+    eventually("the refusal is recorded", async || !refused().await.is_empty()).await;
+    assert_eq!(refused().await, ["admin.Cluster/Status"]);
 }
 
 async fn discovery_finds_prices_and_limits(cluster: &Cluster) {
@@ -122,7 +140,8 @@ async fn printed_steps_allow_a_call(cluster: &Cluster) {
     assert_eq!(chat(cluster, "developer", "smart").await.status, 403);
     for step in added["next"].as_array().unwrap() {
         let step = step.as_str().unwrap().strip_prefix("only1mcp ctl ").unwrap();
-        ctl(cluster, &step.replace('\'', "").replace("PRINCIPAL", "developer --wait")).await.unwrap();
+        let step = step.replace('\'', "").replace("GROUP", "engineering --add-member developer --wait");
+        ctl(cluster, &step).await.unwrap();
     }
     assert_eq!(chat(cluster, "developer", "smart").await.status, 200);
     ctl(cluster, "model alias delete smart").await.unwrap();
