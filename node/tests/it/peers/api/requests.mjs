@@ -118,6 +118,8 @@ export async function sendExamples(example, call) {
   await example('Tools/PlanToolChange', { tools: ['demo__echo'], giveAccess: { group: { name: 'support' } } });
   await example('Tools/PlanToolChange', { tools: ['demo__echo'], removeAccess: { role: 'viewer' } });
   await example('Tools/PlanToolChange', { editRole: { role: 'viewer', name: 'Support' } });
+  await example('Tools/PlanToolChange', { editGroup: { group: { name: 'support' }, addRoles: ['viewer'] } });
+  await example('Tools/PlanToolChange', { tools: ['demo-model__echo'], setTokenPrices: { input: '1', output: '2' } });
 
   await example('Tenants/CreateTenant UpdateTenant', { tenant: { id, name: 'Example' } });
   await example('Tenants/SetTenantStatus', { tenant: id, status: 'TENANT_STATUS_ACTIVE' });
