@@ -73,7 +73,7 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
         let id = send(Method::POST, "Users", json!({"userName": name})).await;
         send(Method::DELETE, &format!("Users/{id}"), json!({})).await;
         office.connect("sso").await;
-        has(be(office, name).await, &["is disabled"]);
+        has(be(office, name).await, &["has disabled your access"]);
     }
     // The next holder of her account name logs in as a new principal.
     let newcomer = send(Method::POST, "Users", json!({"userName": "carol"})).await;
