@@ -166,7 +166,7 @@ async fn only_people_with_data_need_their_node(cluster: &mut Cluster, ann: &str)
     }
     let neighbor = neighbor.unwrap();
     process_without_data_leaves_a_draining_node(cluster, (lost, other), ann, &neighbor).await;
-    cluster.kill(lost);
+    killed_node_fails_the_calls_of_its_processes(cluster, (lost, other), ann).await;
     assert_eq!(ask(cluster, other, &neighbor, "notes__recall", "").await, "nothing");
     let refused = cluster.client(other, ann).await.call("notes__recall", json!({})).await;
     assert_eq!(refused.refusal(), Some("upstream_home_unavailable"), "{}", refused.answer);
@@ -202,6 +202,25 @@ async fn process_without_data_leaves_a_draining_node(
     assert_eq!(tokio::join!(say(&mut reader, "notes__read", &pipe), moves).0, "still running");
     cluster.wait_ended(draining).await;
     cluster.restart(draining).await;
+}
+
+/// The caller gets the same error as when the session's own node is killed.
+async fn killed_node_fails_the_calls_of_its_processes(
+    cluster: &mut Cluster,
+    (lost, other): (usize, usize),
+    ann: &str,
+) {
+    let mut client = cluster.client(other, ann).await;
+    let pipe = say(&mut client, "notes__home", "").await + "/unwritten";
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let kills = async {
+        // This returns once the call runs. The call cannot end while the pipe is open.
+        let writer = tokio::fs::File::options().write(true).open(&pipe).await.unwrap();
+        cluster.kill(lost);
+        writer
+    };
+    let (failed, _writer) = tokio::join!(client.call("notes__read", json!({"text": pipe})), kills);
+    assert_eq!(failed.refusal(), Some("node_lost"), "{}", failed.answer);
 }
 
 async fn draining_node_waits_for_the_call_after_a_handshake(cluster: &mut Cluster, bob: &str) {

@@ -26,7 +26,7 @@ use crate::pool::{ActiveCall, Slot};
 use crate::ports::{CallInspection, CallerInfo, Refused};
 use crate::protocol::Method;
 use crate::session::{EndReason, EventLog, Flight, Session};
-use crate::upstream::{Connection, Received, UpstreamError};
+use crate::upstream::{Connection, NODE_LOST, Received, UpstreamError};
 use crate::waiting::{Client, with_approval};
 
 /// The largest arguments that are kept with a stream or result, to decide on a later read.
@@ -358,6 +358,7 @@ pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: O
         UpstreamError::LoginRequired { url } => {
             return crate::catalog::ask_to_log_in(upstream, url, session);
         }
+        UpstreamError::Ended { how } if how == NODE_LOST => return RpcError::node_lost(),
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
         UpstreamError::HomeUnavailable { .. } => (code::UPSTREAM, "upstream_home_unavailable"),

@@ -52,7 +52,7 @@ pub(crate) use error::UpstreamError;
 use exchange::{Exchange, Inbound};
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};
 pub(crate) use held::Received;
-pub(crate) use homes::{HomeRequest, HostedProcesses};
+pub(crate) use homes::{HomeRequest, HostedProcesses, NODE_LOST};
 pub(crate) use ids::{is_same_id, number_of};
 pub(crate) use metadata_cache::{Audience, MetadataCache};
 pub(crate) use state::UpstreamState;

@@ -12,3 +12,4 @@ mod remote;
 pub(super) use guard::HomeGuard;
 pub(crate) use hosted::HostedProcesses;
 pub(crate) use place::HomeRequest;
+pub(crate) use remote::NODE_LOST;

@@ -22,7 +22,7 @@ use crate::upstream::lines::Lines;
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-const NODE_LOST: &str = "the node that ran its process was stopped or lost";
+pub(crate) const NODE_LOST: &str = "the node that ran its process was stopped or lost";
 
 struct Remote {
     nodes: Arc<dyn HomeNodes>,
