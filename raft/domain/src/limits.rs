@@ -281,7 +281,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 36;
+pub const FEATURE_LEVEL_MAX: u32 = 37;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -384,6 +384,8 @@ pub const FEATURE_LEVEL_GROUP_ROLES: u32 = 34;
 pub const FEATURE_LEVEL_HELD_CALLS: u32 = 35;
 /// The level from which stdio upstreams keep people apart, and a new cluster gives tenants no quotas.
 pub const FEATURE_LEVEL_TRANSPARENCY: u32 = 36;
+/// The level from which groups are records, rights from an identity provider are a lease, and stops last (P12).
+pub const FEATURE_LEVEL_DEFAULTS: u32 = 37;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
