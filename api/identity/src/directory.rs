@@ -1,8 +1,12 @@
 //! Authenticates and looks up users in an LDAP directory.
 
-use only1mcp_domain::model::Provider;
+use std::collections::BTreeSet;
+
+use only1mcp_domain::State;
+use only1mcp_domain::lookup::of_tenant;
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_ldap::{AMBIGUOUS_NAME, Directory, LdapError};
+use only1mcp_ldap::{AMBIGUOUS_NAME, Account, Directory, LdapError};
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
 
@@ -42,6 +46,18 @@ pub(crate) fn of(provider: &Provider) -> Directory<'_> {
         group_search_filter: &provider.group_search_filter,
         attributes,
     }
+}
+
+/// Returns the provider's groups that a directory reported in another spelling, such as another case.
+pub fn spelled_as_known(state: &State, provider: &Provider, reported: &[String]) -> Vec<String> {
+    if provider.protocol() != Protocol::Ldap {
+        return Vec::new();
+    }
+    let account = Account { id: String::new(), attributes: Default::default(), groups: reported.to_vec() };
+    let groups = of_tenant(&state.plain.groups, &provider.tenant);
+    let names =
+        groups.filter(|one| one.provider.as_ref() == Some(&provider.id)).flat_map(|one| &one.reported_as);
+    names.filter(|name| account.is_member_of(name)).cloned().collect()
 }
 
 impl Directories {
@@ -84,8 +100,8 @@ impl Directories {
             Err(LdapError::Refused(why)) => return Err(ProviderError::Refused(why)),
             Err(LdapError::Unusable(why)) => return Err(ProviderError::Unusable(why)),
         };
-        let named = provider.roles.keys().chain(provider.projects.keys());
-        let groups: Value = named.filter(|named| account.is_member_of(named)).cloned().collect();
+        let named = provider.mapped_names().filter(|named| account.is_member_of(named));
+        let groups: Value = Vec::from_iter(BTreeSet::from_iter(named.chain(&account.groups).cloned())).into();
         let reported = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
         let mut claims: Map<String, Value> = reported.map(|(name, values)| (name, values.into())).collect();
         claims.insert("groups".to_owned(), groups);

@@ -39,6 +39,7 @@ use only1mcp_domain::time::TimestampMs;
 
 pub use self::assertion::IdentityAssertion;
 pub use self::diagnosis::{Diagnosis, try_provider};
+pub use self::directory::spelled_as_known;
 pub use self::error::{ProviderError, reported};
 use self::issuers::Issuers;
 pub use self::issuers::{Fetch, for_tenant, same_issuer};

@@ -24,6 +24,7 @@ mod fields;
 mod flow;
 mod form;
 mod framework;
+mod group;
 mod homes;
 mod ledger;
 mod login;

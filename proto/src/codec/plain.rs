@@ -213,6 +213,7 @@ impl model::PlainRecord {
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)
                 | Kind::ScimGroup(_)
+                | Kind::Group(_)
                 | Kind::Schedule(_)
                 | Kind::ScheduleState(_)
                 | Kind::Dashboard(_)

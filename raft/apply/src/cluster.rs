@@ -143,7 +143,9 @@ pub(super) fn set_settings(
     change.put_cluster(Cluster { settings, ..cluster });
     change.effect(Effect::SettingsChanged);
     clock_redating::catch_up(change, level_before);
-    leftovers::end_all(change, level_before, report)
+    let report = leftovers::end_all(change, level_before, report)?;
+    crate::people::group_records::migrate(change, level_before);
+    Ok(report)
 }
 
 fn check_settings(settings: &ClusterSettings, old: Option<&ClusterSettings>) -> Result<(), Rejection> {

@@ -19,6 +19,7 @@ pub mod data_access;
 pub mod decide;
 pub mod erasable;
 pub mod free_text;
+pub mod groups;
 pub mod hash;
 pub mod hex;
 pub mod ids;

@@ -107,6 +107,8 @@ pub const RUN_AS_MS_MAX: u64 = 4 * 3_600_000;
 pub const DOCUMENT_BYTES_MAX: usize = 40 << 10;
 /// SCIM groups of one user.
 pub const SCIM_GROUPS_PER_PERSON_MAX: usize = 1_000;
+/// Groups in one tenant: one for each SCIM group, and as many others.
+pub const GROUPS_PER_TENANT_MAX: usize = 200_000;
 /// How long a login's id is kept at least, even after it ends. This makes a provider's assertion single-use, so
 /// assertions must expire sooner.
 pub const ASSERTION_MS_MAX: u64 = 10 * 60_000;

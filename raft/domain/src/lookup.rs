@@ -83,6 +83,8 @@ pub struct Lookup {
     pub(crate) overrides_by_subject: OrdSet<(TenantId, String, RecordId)>,
     /// (tenant, name or pattern of a group, budget or attribution that depends on it).
     pub(crate) groups_in_use: OrdSet<(TenantId, String, String)>,
+    /// Groups by their names, roles and so on, see `groups/index.rs`.
+    pub(crate) groups: OrdSet<(TenantId, String, RecordId)>,
     /// SCIM groups that have former names, by each of those and by their current one.
     pub renamed_groups: OrdSet<(TenantId, String, RecordId)>,
     /// SCIM groups by their names in lower case.

@@ -1,13 +1,13 @@
-//! Lists groups. There is no record for a group that a provider reports only at login, so the list joins the SCIM
-//! groups with the names in the providers' mappings.
+//! Lists groups, with what they give.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use imbl::OrdMap;
-use only1mcp_domain::ids::{PrincipalId, RecordId, RoleId, TenantId};
-use only1mcp_domain::model::{Provider, ScimGroup};
-use only1mcp_domain::state::State;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::lookup::of_tenant;
+use only1mcp_domain::model::Group;
+use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 
 use crate::call::AdminCall;
@@ -17,73 +17,51 @@ use crate::page::Listing;
 use crate::search::Search;
 use crate::wire;
 
-#[derive(Clone, Copy)]
-struct Group<'s> {
-    provider: &'s Provider,
-    name: &'s str,
-    scim: Option<&'s ScimGroup>,
-}
-
-impl Group<'_> {
-    fn id(&self) -> &str {
-        self.scim.map_or("", |group| group.id.as_str())
-    }
-
-    fn mapped(&self, mapping: &BTreeMap<String, String>) -> Vec<String> {
-        let names = [self.name]
+fn to_wire(state: &State, group: &Group, with_added: bool) -> pb::GroupInfo {
+    let keys = state.mapping_keys_of(group);
+    let projects = keys.iter().filter_map(|key| state.provider_of(group)?.projects.get(key));
+    let provisioned = state.scim_groups_of(group);
+    let members = provisioned.iter().flat_map(|one| state.lookup.members(&one.tenant, &one.id));
+    let added = if with_added { state.added_members(group) } else { Vec::new() };
+    let references = BTreeSet::from_iter(group.references_to_it().filter(|text| !text.contains('*')));
+    pb::GroupInfo {
+        provider: group.provider.as_ref().map(ToString::to_string).unwrap_or_default(),
+        id: group.id.to_string(),
+        name: group.name.clone(),
+        roles: state.roles_of_group(group).iter().map(ToString::to_string).collect(),
+        projects: BTreeSet::from_iter(projects).into_iter().cloned().collect(),
+        members: BTreeSet::from_iter(members).len() as u64,
+        added_members: added.iter().map(|grant| grant.principal.to_string()).collect(),
+        former_names: references
             .into_iter()
-            .chain(self.scim.into_iter().flat_map(ScimGroup::names).map(String::as_str));
-        names.filter_map(|name| mapping.get(name)).collect::<BTreeSet<_>>().into_iter().cloned().collect()
+            .filter(|text| *text != group.id.as_str())
+            .map(str::to_owned)
+            .collect(),
+        scim_id: provisioned.first().map(|one| one.id.to_string()).unwrap_or_default(),
+        own_role: group.role.as_ref().map(ToString::to_string).unwrap_or_default(),
     }
+}
 
-    /// Page tokens hold this text, so its format must not change.
-    fn position(&self) -> String {
-        format!("{}\n{}\n{}\n{}", self.name.to_lowercase(), self.provider.id, self.name, self.id())
-    }
-
-    fn to_wire(self, state: &State) -> pb::GroupInfo {
-        pb::GroupInfo {
-            provider: self.provider.id.to_string(),
-            id: self.id().to_owned(),
-            name: self.name.to_owned(),
-            roles: self.mapped(&self.provider.roles),
-            projects: self.mapped(&self.provider.projects),
-            members: self.scim.map_or(0, |group| state.lookup.members(&group.tenant, &group.id).len() as u64),
-            added_members: Vec::new(),
-            former_names: self.scim.map(|group| group.former_names.clone()).unwrap_or_default(),
+/// Returns the ids of the members of the group with this id or name, ascending. Logins may have reported a group that has
+/// no record yet.
+pub(crate) fn members(stored: &State, tenant: &TenantId, text: &str) -> Vec<PrincipalId> {
+    let mut state = stored.with_group_records(tenant);
+    if state.groups_meant(tenant, text).is_empty() {
+        for provider in stored.providers_reporting(tenant, text) {
+            if let Some(value) = state.new_group(tenant, Some(&provider.id), text) {
+                state.set(Versioned { revision: 0, value });
+            }
         }
     }
-}
-
-fn groups_of<'s>(state: &'s State, provider: &'s Provider) -> Vec<Group<'s>> {
-    let mut unmatched: BTreeSet<&String> = provider.roles.keys().chain(provider.projects.keys()).collect();
-    let mut groups = Vec::new();
-    for group in state.scim_groups(provider) {
-        for name in group.names() {
-            unmatched.remove(name);
-        }
-        groups.push(Group { provider, name: &group.name, scim: Some(group) });
-    }
-    groups.extend(unmatched.into_iter().map(|name| Group { provider, name, scim: None }));
-    groups
-}
-
-/// Returns the ids of the members of the groups with this name, ascending.
-pub(crate) fn members<'s>(state: &'s State, tenant: &'s TenantId, name: &'s str) -> Vec<&'s PrincipalId> {
-    let (all, wanted) = (state.principals_of(tenant).map(|one| &one.id), BTreeSet::from([name]));
-    all.filter(|id| state.groups_among(tenant, id, &wanted).contains(name)).collect()
-}
-
-fn added_members(state: &State, tenant: &TenantId, roles: &[String]) -> Vec<String> {
-    let roles: Vec<RoleId> = roles.iter().filter_map(|id| RoleId::new(id).ok()).collect();
-    let ids = roles.iter().flat_map(|role| state.lookup.grants_to(tenant, role));
-    let grants = ids.filter_map(|id| Some(&state.grants.get(&(tenant.clone(), id.clone()))?.value));
-    grants.filter(|grant| state.adds_member(grant)).map(|grant| grant.principal.to_string()).collect()
-}
-
-fn providers<'s>(state: &'s State, tenant: &TenantId) -> Result<Vec<&'s Provider>, AdminError> {
-    let from = state.plain.providers.range((wire::start::<RecordId>(tenant, None)?, Bound::Unbounded));
-    Ok(from.take_while(|((of, _), _)| of == tenant).map(|(_, record)| &record.value).collect())
+    let groups = match state.group(tenant, text) {
+        Some(group) if stored.groups_referred_to(tenant, text).len() == 1 => vec![group],
+        _ => [state.groups_referred_to(tenant, text), state.groups_named(tenant, text)].concat(),
+    };
+    let is_member = |id: &&PrincipalId| {
+        let own = state.group_ids_of(tenant, id);
+        groups.iter().any(|group| own.contains(&group.id))
+    };
+    state.principals_of(tenant).map(|one| &one.id).filter(is_member).cloned().collect()
 }
 
 pub(crate) async fn list(
@@ -98,31 +76,34 @@ pub(crate) async fn list(
     let mut filters = vec![tenant.as_str(), &message.search, &message.principal, &message.id, &message.role];
     filters.extend(Some(message.name.as_str()).filter(|name| !name.is_empty()));
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let state = &list.view.state;
-    let all: Vec<_> =
-        providers(state, &tenant)?.into_iter().flat_map(|provider| groups_of(state, provider)).collect();
-    let names = || all.iter().map(|group| group.name).collect();
-    let own = person.as_ref().map(|person| state.groups_among(&tenant, person, &names()));
-    let chosen = all.iter().copied().filter(|group| {
-        (message.id.is_empty() || group.id() == message.id)
-            && (message.name.is_empty() || group.name == message.name)
-            && own.as_ref().is_none_or(|own| own.contains(group.name))
-            && (message.role.is_empty() || group.mapped(&group.provider.roles).contains(&message.role))
-            && search.matches(&[group.name])
+    let state = &list.view.state.with_group_records(&tenant);
+    let own = person.as_ref().map(|person| state.group_ids_of(&tenant, person));
+    let has_id = |group: &Group| {
+        group.id.as_str() == message.id
+            || state.scim_groups_of(group).iter().any(|one| one.id.as_str() == message.id)
+    };
+    let has_name = |group: &Group| {
+        [group.id.as_str(), &group.name].contains(&&*message.name) || group.is_reported_as(&message.name)
+    };
+    let chosen = of_tenant(&state.plain.groups, &tenant).filter(|group| {
+        (message.id.is_empty() || has_id(group))
+            && (message.name.is_empty() || has_name(group))
+            && own.as_ref().is_none_or(|own| own.contains(&group.id))
+            && (message.role.is_empty() || state.roles_of_group(group).contains(message.role.as_str()))
+            && search.matches(&[&group.name])
     });
+    // Page tokens hold this text.
+    let position = |group: &Group| format!("{}\n{}", group.name.to_lowercase(), group.id);
     let key = |position: String| (only1mcp_text::sort_key(&position), position);
-    let chosen: OrdMap<(String, String), Group<'_>> =
-        chosen.map(|group| (key(group.position()), group)).collect();
+    let chosen: OrdMap<(String, String), &Group> =
+        chosen.map(|group| (key(position(group)), group)).collect();
     let start = list.after.clone().map(key).map_or(Bound::Unbounded, Bound::Excluded);
     let (rows, next_page_token) =
         list.take(&core.pins, &chosen, start, |_| true, |_| true, |(_, position)| position.clone());
-    let mut groups: Vec<_> = rows.into_iter().map(|group| group.to_wire(state)).collect();
-    for group in groups.iter_mut().filter(|_| !message.name.is_empty()) {
-        group.added_members = added_members(state, &tenant, &group.roles);
-    }
+    let with_added = !message.name.is_empty() || !message.id.is_empty();
     Ok(pb::ListGroupsResponse {
         read: core.read_info(&list.view),
-        groups,
+        groups: rows.into_iter().map(|group| to_wire(state, group, with_added)).collect(),
         next_page_token,
         total: chosen.len() as u64,
     })

@@ -143,9 +143,11 @@ fn selected_ids(
         in_force.map(|grant| grant.value.principal.clone()).collect::<BTreeSet<_>>()
     });
     let group = wire::optional_id::<RecordId>("group", &message.group)?;
-    let members = group.map(|group| BTreeSet::from_iter(state.lookup.members(tenant, &group)));
+    let members = group.map(|id| match state.group(tenant, id.as_str()) {
+        Some(_) => BTreeSet::from_iter(super::groups::members(state, tenant, id.as_str())),
+        None => BTreeSet::from_iter(state.lookup.members(tenant, &id)),
+    });
     let by_name = Some(&message.group_name).filter(|name| !name.is_empty());
-    let by_name =
-        by_name.map(|name| super::groups::members(state, tenant, name).into_iter().cloned().collect());
+    let by_name = by_name.map(|name| super::groups::members(state, tenant, name).into_iter().collect());
     Ok([holders, members, by_name].into_iter().flatten().reduce(|one, other| &one & &other))
 }

@@ -1,5 +1,7 @@
 //! Compares wanted records with the stored ones, and makes all changes that are needed as one.
 
+mod groups;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -21,6 +23,7 @@ use pb::record_difference::Action;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout_at;
 
+use self::groups::WantedGroup;
 use super::access::needed_to_read;
 use super::defaults::RecordContext;
 use super::order::{CreationOrder, as_role};
@@ -223,6 +226,7 @@ impl Applier {
         let context = RecordContext { core, call, view };
         let mut plan = Plan::default();
         let mut named: BTreeMap<RecordName, u32> = BTreeMap::new();
+        let mut groups = Vec::new();
         let is_supported = view.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
         if !is_supported && !message.optional_records.is_empty() {
             let level = limits::FEATURE_LEVEL_ANALYTICS;
@@ -249,13 +253,16 @@ impl Applier {
             let stays = stays || !(is_edit || context.follow_directory(&mut built.0, &mut plan.warnings));
             let person =
                 if let AnyRecord::Principal(person) = &built.0 { Some(person.clone()) } else { None };
-            let (needed, differs) = self.compare(name, position, built)?;
+            groups.extend(WantedGroup::of(position, &built.0, wanted).filter(|_| !stays));
+            let (needed, differs) =
+                self.compare(name, position, self.expected_revision(position as usize), built)?;
             self.add(&mut plan, needed, differs && !stays)?;
             if let Some(person) = person.filter(|_| differs && !stays && !message.dry_run) {
                 context.check_address(&person).map_err(at_position)?;
             }
         }
         self.plan_deletions(&named, &mut plan)?;
+        self.plan_groups(&groups, &named, &mut plan)?;
         for needed in &plan.needed {
             if let RecordWrite::Put { record, .. } = &needed.write {
                 plan.warnings.extend(retention::sink_shortening(&view.state, record));
@@ -333,6 +340,7 @@ impl Applier {
         &self,
         name: RecordName,
         position: u32,
+        expected: Option<u64>,
         (record, new_secret): (AnyRecord, Option<String>),
     ) -> Result<(PlannedChange, bool), AdminError> {
         let stored = self.view.state.record(&name);
@@ -345,7 +353,7 @@ impl Applier {
             && (would_sweep(&self.view.state, &record) || retention::is_in_force(&self.view.state, &record));
         let revision = stored.map_or(0, |stored| stored.revision);
         // A failed condition counts as a change, so that `apply` refuses it.
-        let expected = self.expected_revision(position as usize).unwrap_or(revision);
+        let expected = expected.unwrap_or(revision);
         let write = RecordWrite::Put { record: Box::new(record), if_revision: Some(expected) };
         let needed =
             PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
@@ -637,6 +645,7 @@ fn name_in_message(record: &pb::Record) -> (String, String) {
         Some(Kind::Plain(PlainRecord { kind: Some(plain) })) => match plain {
             plain_record::Kind::Schedule(r) => ("schedule", r.id.clone()),
             plain_record::Kind::Provider(r) => ("provider", r.id.clone()),
+            plain_record::Kind::Group(r) => ("group", r.id.clone()),
             plain_record::Kind::Sender(r) => ("sender", r.id.clone()),
             plain_record::Kind::Sink(r) => ("sink", r.id.clone()),
             plain_record::Kind::Checker(r) => ("checker", r.id.clone()),

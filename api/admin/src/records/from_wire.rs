@@ -102,6 +102,9 @@ impl RecordContext<'_> {
         if let Some(m::plain_record::Kind::Sink(sink)) = &mut message.kind {
             super::sink_defaults::fill(sink, &self.view.state);
         }
+        if let Some(m::plain_record::Kind::Group(group)) = &mut message.kind {
+            super::group_parts::complete(&self.view.state, group)?;
+        }
         if let Some(m::plain_record::Kind::Attribution(attribution)) = &mut message.kind {
             if let Some(name) = attribution.id.strip_prefix("group/").filter(|_| attribution.group.is_empty())
             {

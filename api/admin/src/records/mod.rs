@@ -7,6 +7,7 @@ mod defaults;
 mod directory;
 mod exemption;
 mod from_wire;
+mod group_parts;
 pub(crate) mod handlers;
 pub(crate) mod kinds;
 mod order;

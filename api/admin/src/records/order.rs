@@ -7,8 +7,18 @@ use only1mcp_domain::limits::ROLE_DEPTH_MAX;
 use only1mcp_domain::model::{AnyRecord, RecordName, Role};
 
 /// Kinds that refer to others, after those. No kind refers to the remaining ones.
-const ORDER: [&str; 9] =
-    ["tenant", "principal", "role", "exchange_rate", "restriction", "grant", "sink", "dashboard", "checker"];
+const ORDER: [&str; 10] = [
+    "tenant",
+    "principal",
+    "role",
+    "group",
+    "exchange_rate",
+    "restriction",
+    "grant",
+    "sink",
+    "dashboard",
+    "checker",
+];
 
 fn rank(kind: &str) -> usize {
     match ORDER.iter().position(|known| *known == kind) {

@@ -30,9 +30,15 @@ pub(super) fn known(
     record: &Versioned<AnyRecord>,
 ) -> pb::KnownRecord {
     let writer = RecordPresenter { core, call, view, secrets: Secrets::Hidden };
+    let mut shown = writer.show(state, &record.value);
+    if let (AnyRecord::Group(group), Some(message)) =
+        (&record.value, super::group_parts::message_in(&mut shown))
+    {
+        super::group_parts::show(state, group, message);
+    }
     pb::KnownRecord {
         name: Some(name_message(name)),
-        record: Some(writer.show(state, &record.value)),
+        record: Some(shown),
         revision: record.revision,
         source: state.sources.get(name).map(|source| shown_source(call, source)).unwrap_or_default(),
     }

@@ -81,7 +81,8 @@ impl Owner<'_> {
             && scope.project.as_ref().is_none_or(|id| self.projects.contains(id))
             && scope.team.as_ref().is_none_or(|team| *team == self.payer.team)
             && scope.cost_center.as_ref().is_none_or(|center| *center == self.payer.cost_center)
-            && (scope.group.is_none() || self.groups.iter().any(|name| scope.covers_group(name)))
+            && (scope.group.is_none()
+                || self.groups.iter().any(|name| self.view.state.covers_group(self.tenant, scope, name)))
     }
 
     fn read_budget(&self, budget: &Budget, counted: &str) -> Option<(pb::OwnLimit, bool)> {
@@ -138,7 +139,8 @@ impl Owner<'_> {
             None => vec![""],
             Some(Dimension::Group) if self.groups.is_empty() => vec![""],
             Some(Dimension::Group) => {
-                let groups = self.groups.iter().filter(|name| scope.covers_group(name));
+                let groups =
+                    self.groups.iter().filter(|name| self.view.state.covers_group(self.tenant, scope, name));
                 let accounts = groups.map(|name| self.view.state.group_account(self.tenant, name));
                 Vec::from_iter(BTreeSet::from_iter(accounts))
             }

@@ -31,6 +31,7 @@ mod exemptions;
 mod frameworks;
 mod gate;
 mod generated_trail;
+mod groups;
 mod json;
 mod keys;
 mod leaks;

@@ -16,7 +16,7 @@ const GROUPS: &str = "
 roles: [{id: staff, permissions: ['ToolExecute(files__list)']}]
 providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'https://gw.example', roles: {a: staff, b: staff}}]";
 
-async fn world(records: &str) -> World {
+pub async fn world(records: &str) -> World {
     let world = World::new().await;
     set_level(&world, FEATURE_LEVEL_MAX);
     let text =
@@ -48,7 +48,11 @@ fn group(name: &str) -> pb::Grantee {
 }
 
 /// Plans a change and applies it.
-async fn change(world: &World, names: &str, change: Change) -> Result<pb::PlanToolChangeResponse, Status> {
+pub async fn change(
+    world: &World,
+    names: &str,
+    change: Change,
+) -> Result<pb::PlanToolChangeResponse, Status> {
     change_as(world, "acme/admin", names, change).await
 }
 
@@ -109,7 +113,7 @@ async fn a_group_gains_and_loses_tools_alone() {
     assert_eq!(groups(&world).await, ["ab", "a", ""]);
     let again = change(&world, "write", Change::GiveAccess(group("a"))).await.unwrap();
     assert_eq!((again.writes.len(), again.notes.concat()), (1, "It applies at once.".to_owned()));
-    // Only `b` is mapped to `staff` now, but `a` still inherits from it.
+    // A role that the provider maps is not the group's own.
     let shared = change(&world, "list", Change::RemoveAccess(group("b"))).await.unwrap();
     assert!(shared.writes.is_empty() && shared.obstacles["files__list"].contains("role staff"), "{shared:?}");
     change(&world, "read", Change::RemoveAccess(group("a"))).await.unwrap();

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::cost::matches_group;
 use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
-use only1mcp_domain::limits::LABEL_BYTES_MAX;
+use only1mcp_domain::limits::{LABEL_BYTES_MAX, long_list_max};
 use only1mcp_domain::model::{ApiKey, Glob, Login, NewLogin, Principal, Protocol, Provider};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
@@ -259,21 +260,22 @@ impl LoginStore {
     }
 }
 
-/// Entra ID puts at most so many groups into a token.
-const RECORDED_GROUPS: usize = 200;
-
-/// Returns the groups that a login records: first all that a mapping, budget or attribution names, and then others up
-/// to [`RECORDED_GROUPS`], so that a budget which is created later finds its members.
+/// Returns the groups that a login records: all, so that a group or budget which is created later finds its members. If
+/// they are too many, those that a record selects come first.
 pub(crate) fn recorded_groups(state: &State, provider: &Provider, groups: &[String]) -> Vec<String> {
-    let in_use = state.groups_in_use(&provider.tenant);
-    let (mut named, others): (Vec<_>, Vec<_>) = BTreeSet::from_iter(groups).into_iter().partition(|group| {
-        provider.roles.contains_key(*group)
-            || provider.projects.contains_key(*group)
-            || in_use.contains(group.as_str())
-    });
-    let room = RECORDED_GROUPS.saturating_sub(named.len());
-    named.extend(others.into_iter().filter(|group| group.len() <= LABEL_BYTES_MAX).take(room));
-    named.into_iter().cloned().collect()
+    let mut patterns = state.groups_in_use(&provider.tenant);
+    let spelled = only1mcp_identity::spelled_as_known(state, provider, groups);
+    let is_known =
+        |name: &String| provider.maps_group(name) || !state.groups_named(&provider.tenant, name).is_empty();
+    let (mut known, mut others): (Vec<_>, Vec<_>) = BTreeSet::from_iter(groups.iter().chain(&spelled))
+        .into_iter()
+        .partition(|name| is_known(name) || patterns.contains(name.as_str()));
+    patterns.retain(|text| text.contains('*') && *text != "*");
+    others.retain(|name| name.len() <= LABEL_BYTES_MAX);
+    others.sort_by_cached_key(|name| !patterns.iter().any(|pattern| matches_group(pattern, name)));
+    others.truncate(long_list_max(state.feature_level()).saturating_sub(known.len()));
+    known.append(&mut others);
+    known.into_iter().cloned().collect()
 }
 
 #[cfg(test)]
@@ -286,7 +288,7 @@ mod tests {
     fn mapped_groups_come_first_and_others_fill_the_bound() {
         let mut provider = Provider::new(TenantId::system(), RecordId::new("sso").unwrap());
         provider.roles.insert("staff".to_owned(), "viewer".to_owned());
-        for (others, recorded) in [(199, 200), (200, 200), (1, 2)] {
+        for (others, recorded) in [(255, 256), (256, 256), (1, 2)] {
             let groups: Vec<_> = (0..others).map(|n| format!("g{n}")).chain(["staff".to_owned()]).collect();
             let found = recorded_groups(&State::default(), &provider, &groups);
             assert_eq!((found[0].as_str(), found.len()), ("staff", recorded));

@@ -82,7 +82,9 @@ impl ForeignTokens {
         let (state, _) = self.port.state();
         let roles: Vec<RoleId> = provider.roles_of(&state, &person.groups).into_iter().collect();
         if roles.is_empty() {
-            return Err(TokenError::Scope(provider.roles.keys().cloned().collect::<Vec<_>>().join(" ")));
+            return Err(TokenError::Scope(
+                Vec::from_iter(state.role_mappings(provider).map(|(scope, _)| scope.as_str())).join(" "),
+            ));
         }
         let owner = people::linked(&state, provider, &person.subject);
         let owner = owner.and_then(|id| state.principals.get(&(provider.tenant.clone(), id.clone())));

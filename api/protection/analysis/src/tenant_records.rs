@@ -64,7 +64,7 @@ pub(crate) fn holders<'s>(
 pub(crate) fn is_mapped(state: &State, tenant: &TenantId, roles: &[RoleId]) -> bool {
     let ids: BTreeSet<&str> = with_heirs(state, tenant, roles).into_iter().map(RoleId::as_str).collect();
     let providers = of_tenant(&state.plain.providers, tenant).filter(|provider| provider.enabled);
-    providers.flat_map(|provider| provider.roles.values()).any(|role| ids.contains(role.as_str()))
+    providers.flat_map(|provider| state.role_mappings(provider)).any(|(_, role)| ids.contains(role))
 }
 
 /// Whether people can get one of the roles by logging in or by requesting it.

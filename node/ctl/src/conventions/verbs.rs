@@ -26,7 +26,7 @@ const VERBS: [(&str, Option<&str>); 6] = [
 ];
 
 /// Each group that manages a kind of record: its path, the kind, and the verbs that it takes from [`Verb`].
-const GROUPS: [(&str, &str, &[&str]); 30] = [
+const GROUPS: [(&str, &str, &[&str]); 31] = [
     ("alert", "alert", &["create", "edit", "delete"]),
     ("budget", "budget", &["edit"]),
     ("budget override", "budget_override", &["show", "edit"]),
@@ -39,6 +39,7 @@ const GROUPS: [(&str, &str, &[&str]); 30] = [
     ("deny", "deny", &["show", "edit"]),
     ("flow label", "tool_label", &["show", "edit"]),
     ("grant", "grant", &["show", "edit"]),
+    ("group", "group", &["edit"]),
     ("inspection", "inspection_rule", &["show", "edit"]),
     ("inspection exemption", "inspection_exemption", &["show", "edit", "delete"]),
     ("key", "api_key", &["show"]),

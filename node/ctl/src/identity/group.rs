@@ -6,51 +6,95 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
-use crate::client::write::WriteArgs;
+use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::output::warn;
+use crate::record::RecordArgs;
+use crate::records::{self, Verb};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
+    /// Creates a group. Fails if it exists.
+    #[command(
+        after_help = "Example:\n  only1mcp ctl group create contractors --no-provider --allow 'wiki__*' --add-member sam@example.com"
+    )]
+    Create {
+        #[command(flatten)]
+        group: GroupArgs,
+        /// All its members are added by hand, although the tenant has an identity provider.
+        #[arg(long, conflicts_with = "provider")]
+        no_provider: bool,
+    },
+    /// Lists the tenant's groups, with the roles and projects that they give.
     ///
     /// It counts only the members that SCIM reports. `ctl principal list --members-of GROUP` lists all.
     List(ListArgs),
-    /// Changes a group's tools, models, roles or members, and keeps the rest. For its budget, see `ctl budget --help`.
+    /// Shows a group with its tools, models, roles and added members.
+    Show(NameArgs),
+    /// Changes a group's tools, models, roles, members or name, and keeps the rest. It creates the group if needed.
+    ///
+    /// For its budget, see `ctl budget --help`.
     #[command(
         after_help = "Example:\n  only1mcp ctl group update engineering --allow 'github__*' --allow openai__gpt-5"
     )]
-    Update(UpdateArgs),
+    Update {
+        #[command(flatten)]
+        group: GroupArgs,
+        #[command(flatten)]
+        changes: ChangeArgs,
+    },
+    /// Deletes a group with its access, its budgets and its attribution.
+    Delete {
+        #[command(flatten)]
+        group: NameArgs,
+        #[command(flatten)]
+        write: ConditionalArgs,
+    },
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct UpdateArgs {
-    /// The group, as the identity provider spells it. It need not be known yet.
+pub(crate) struct NameArgs {
+    /// The id or name of the group.
     name: String,
     #[arg(long, default_value = "")]
     tenant: String,
-    /// The identity provider, if the tenant has several.
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct GroupArgs {
+    /// The id or name of the group. For a new one, the name as its identity provider spells it.
+    name: String,
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// The identity provider that reports its members; by default the tenant's only one.
     #[arg(long, value_name = "ID")]
     provider: Option<String>,
     /// A tool or model to allow, or `UPSTREAM__*` for all of an upstream or model provider. May be repeated.
     #[arg(long, value_name = "NAME")]
     allow: Vec<String>,
-    /// A tool or model to take away, as it was allowed. May be repeated.
-    #[arg(long, value_name = "NAME")]
-    disallow: Vec<String>,
     /// A role that the members get. May be repeated.
     #[arg(long, value_name = "ID")]
     add_role: Vec<String>,
-    /// A role that they lose. May be repeated.
-    #[arg(long, value_name = "ID")]
-    remove_role: Vec<String>,
     /// A person or service account that becomes a member, whatever the identity provider reports. May be repeated.
     #[arg(long, value_name = "PRINCIPAL")]
     add_member: Vec<String>,
-    /// A member that was added this way. May be repeated.
-    #[arg(long, value_name = "PRINCIPAL")]
-    remove_member: Vec<String>,
     #[command(flatten)]
     write: WriteArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ChangeArgs {
+    /// A tool or model to take away, as it was allowed. May be repeated.
+    #[arg(long, value_name = "NAME")]
+    disallow: Vec<String>,
+    /// A role that the members lose. May be repeated.
+    #[arg(long, value_name = "ID")]
+    remove_role: Vec<String>,
+    /// A member that was added by hand. May be repeated.
+    #[arg(long, value_name = "PRINCIPAL")]
+    remove_member: Vec<String>,
+    /// A new name. Its members, access and budgets stay.
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    rename: Option<String>,
 }
 
 #[derive(Args, Debug)]
@@ -71,22 +115,56 @@ pub(crate) struct ListArgs {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::List(args) => list(session, args).await,
-        Command::Update(args) => Box::pin(update(session, args)).await,
+        Command::Create { group, no_provider } => {
+            let edit = pb::GroupEdit { create: true, without_provider: no_provider, ..Default::default() };
+            Box::pin(change(session, group, edit)).await
+        }
+        Command::Update { group, changes } => {
+            let edit = pb::GroupEdit {
+                remove_tools: changes.disallow,
+                remove_roles: changes.remove_role,
+                remove_members: changes.remove_member,
+                rename: changes.rename.unwrap_or_default(),
+                ..Default::default()
+            };
+            Box::pin(change(session, group, edit)).await
+        }
+        Command::Show(group) => {
+            let verb = Verb::Show(find(session, group).await?);
+            Box::pin(records::run(session, verb.for_kind("group"))).await
+        }
+        Command::Delete { group, write } => {
+            let verb = Verb::Delete { record: find(session, group).await?, write };
+            Box::pin(records::run(session, verb.for_kind("group"))).await
+        }
     }
 }
 
-async fn update(session: &Session, args: UpdateArgs) -> anyhow::Result<()> {
+/// Finds a group's record by its id, or else by its name.
+async fn find(session: &Session, NameArgs { name, tenant }: NameArgs) -> anyhow::Result<RecordArgs> {
+    let request = pb::ListGroupsRequest {
+        consistency: session.consistency(),
+        tenant: tenant.clone(),
+        name: name.clone(),
+        ..Default::default()
+    };
+    let mut ids: Vec<String> = session.list_all(request).await?.into_iter().map(|group| group.id).collect();
+    if ids.contains(&name) {
+        ids.clear();
+    }
+    anyhow::ensure!(ids.len() < 2, "several groups have the name {name}: use one of {}", ids.join(", "));
+    Ok(RecordArgs { id: ids.pop().unwrap_or(name), tenant })
+}
+
+async fn change(session: &Session, args: GroupArgs, edit: pb::GroupEdit) -> anyhow::Result<()> {
+    let done = if edit.create { "created" } else { "changed" };
+    let (provider, name) = (args.provider.unwrap_or_default(), args.name.clone());
     let change = pb::plan_tool_change_request::Change::EditGroup(pb::GroupEdit {
-        group: Some(pb::ProviderGroup {
-            provider: args.provider.unwrap_or_default(),
-            name: args.name.clone(),
-        }),
+        group: Some(pb::ProviderGroup { provider, name, ..Default::default() }),
         add_tools: args.allow,
-        remove_tools: args.disallow,
         add_roles: args.add_role,
-        remove_roles: args.remove_role,
         add_members: args.add_member,
-        remove_members: args.remove_member,
+        ..edit
     });
     let request = pb::PlanToolChangeRequest { tenant: args.tenant, tools: Vec::new(), change: Some(change) };
     let plan = session.call(request).await?;
@@ -112,7 +190,7 @@ async fn update(session: &Session, args: UpdateArgs) -> anyhow::Result<()> {
     };
     let applied = session.send(request).await?;
     warn(&applied.warnings);
-    session.report_write(&format!("group {} is changed", args.name), applied.result, record)
+    session.report_write(&format!("group {} is {done}", args.name), applied.result, record)
 }
 
 pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
@@ -138,13 +216,14 @@ pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
 }
 
 fn to_json(group: &pb::GroupInfo) -> Value {
-    let is_scim = !group.id.is_empty();
+    let is_scim = !group.scim_id.is_empty();
     json!({
         "name": group.name,
-        "provider": group.provider,
+        "provider": Some(&group.provider).filter(|id| !id.is_empty()),
         "roles": group.roles,
         "projects": group.projects,
         "members": is_scim.then_some(group.members),
-        "id": is_scim.then_some(&group.id),
+        "id": group.id,
+        "scim_id": is_scim.then_some(&group.scim_id),
     })
 }

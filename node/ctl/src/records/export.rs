@@ -48,6 +48,7 @@ pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Resul
         }
     }
     records.retain(|record| !is_derived(record));
+    super::export_groups::fold(&mut records);
     let text = to_yaml(&records, SecretPlaceholder::Variables)?;
     let source = args.source.map(|source| format!("source: {source}\n")).unwrap_or_default();
     line(&format!("{source}{}", text.trim_end()))

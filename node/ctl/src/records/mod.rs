@@ -7,6 +7,7 @@ mod create;
 mod differences;
 mod edit;
 mod export;
+mod export_groups;
 mod files;
 pub(crate) mod roster;
 mod single;

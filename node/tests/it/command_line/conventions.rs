@@ -56,6 +56,7 @@ async fn verbs(shell: &Shell<'_>) {
     let (decoy, alert) = (format!("-f {decoy}"), format!("-f {alert}"));
     for (group, args) in [
         ("role", "x --permission ServerView"),
+        ("group", "x"),
         ("deny", "x --tools a__* --everyone"),
         ("restriction", "x --tools a__*"),
         ("inspection", "x --action refuse --pattern a"),

@@ -12,6 +12,7 @@ prices: [{id: large, model: {provider: MARK, model: MARK}, lines: [{meter: outpu
 meterings: [{id: llm, tools: llm__*, provider: MARK, model: MARK, usage: [{meter: output, pointer: /MARK}]}]
 discounts: [{id: committed, commitment: 0.8}]
 webhooks: [{id: ops, url: RECEIVER/MARK, description: MARK, secret: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=}]
+groups: [{id: crew, name: MARK, reported_as: [MARK]}]
 notes: [{id: contact, title: MARK, description: MARK}]
 providers: [{id: own, type: password, address: RECEIVER, title: MARK}]
 login_policies: [{idle: 1h}]

@@ -6,8 +6,8 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
-    AnyRecord, ApiKey, Environment, Grant, LoginPolicy, Permission, Principal, Provider, Role, Schedule,
-    Sender,
+    AnyRecord, ApiKey, Environment, Grant, Group, LoginPolicy, Permission, Principal, Provider, Role,
+    Schedule, Sender,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::holdings::reachable_roles;
@@ -55,7 +55,9 @@ fn check_limits(change: &Change<'_>, tenant: &TenantId, record: &AnyRecord) -> C
             let holders = [one, before(change, one).unwrap_or(one)].map(|grant| &grant.principal);
             own_rules::check(change, tenant, Some(&holders))
         }
-        R::Role(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => own_rules::check(change, tenant, None),
+        R::Role(_) | R::Group(_) | R::Deny(_) | R::Mask(_) | R::InspectionRule(_) => {
+            own_rules::check(change, tenant, None)
+        }
         R::AccessOffer(_) if checks_own_gains(change.state) => own_rules::check(change, tenant, None),
         R::Principal(one) if checks_own_gains(change.state) => {
             own_rules::check(change, tenant, Some(&[&one.id]))
@@ -120,6 +122,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         R::Role(new) => role(change, new),
         R::Principal(new) => principal(change, new),
         R::Provider(new) => provider(change, new),
+        R::Group(new) => group(change, new),
         R::LoginPolicy(new) => login_policy(change, &new.tenant),
         R::Link(new) => credentials::check_login(change, &new.tenant, &new.principal),
         R::Sender(new) => sender(change, new),
@@ -234,7 +237,8 @@ fn longest_use<'s>(rights: Rights<'s>, role: &Role) -> Result<Option<Terms<'s>>,
     let Rights { state, tenant, steps } = rights;
     let offered = of_tenant(&state.plain.access_offers, tenant).flat_map(|offer| &offer.roles);
     let mapped = of_tenant(&state.plain.providers, tenant).flat_map(|provider| provider.roles.values());
-    let mut is_permanent = state.lookup.heirs(tenant, &role.id).next().is_some();
+    let mut is_permanent = state.lookup.heirs(tenant, &role.id).next().is_some()
+        || state.group_owning(tenant, &role.id).is_some_and(|group| group.provider.is_some());
     for id in offered.map(|id| id.as_str()).chain(mapped.map(String::as_str)) {
         steps.take(1)?;
         is_permanent |= id == role.id.as_str();
@@ -307,6 +311,17 @@ fn provider(change: &Change<'_>, new: &Provider) -> Check {
     } else {
         everything(change, &new.tenant, "a provider decides who has which role")
     }
+}
+
+/// The provider of a group decides who gets its role, and whom its budgets limit. The role and the grants of added members
+/// are checked as records of their own.
+fn group(change: &Change<'_>, new: &Group) -> Check {
+    let old = before(change, new);
+    let is_same = old.is_some_and(|old| old.has_members_of(new) && old.role == new.role);
+    if is_same || old.into_iter().chain([new]).all(|group| group.provider.is_none()) {
+        return Ok(());
+    }
+    everything(change, &new.tenant, "a group's provider decides who has its role")
 }
 
 /// Invitations and login codes pass through a sender's server and account. A new password changes neither.

@@ -2,16 +2,18 @@
 
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, Attribution, AttributionTarget, Permission};
+use only1mcp_domain::model::{ApiKey, Attribution, AttributionTarget, Group, Permission};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::state::State;
 
+use crate::audit::Report;
 use crate::authority::Required;
 use crate::change::Change;
 use crate::json::Object;
 use crate::kinds::tenant::not_found;
 use crate::kinds::{attribution_authority, principal};
+use crate::people::group_records;
 use crate::records::{Kind, WriteMode};
 use crate::validate::{Check, ensure, filled, invalid, text};
 
@@ -129,9 +131,44 @@ impl Kind for Attribution {
         ensure(!one.is_empty() || !other.is_empty(), first, &format!("or {second} must be set"))?;
         check_target(self, state, target)
     }
+
+    fn after_put(
+        &self,
+        change: &mut Change<'_>,
+        old: Option<&Self>,
+        (): &(),
+        report: Report,
+    ) -> Result<Report, Rejection> {
+        if old.is_none() && !self.group.is_empty() {
+            group_records::bind(change, &self.tenant, &self.group)?;
+            check_is_only_one(change.state, self)?;
+        }
+        Ok(report)
+    }
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        group_records::unbind(change, &self.tenant, &self.group);
+        report
+    }
 }
 
-/// Deletes the attribution of a principal or key that is being deleted.
+/// A second attribution under another name of the group would silently lose or win.
+fn check_is_only_one(state: &State, Attribution { tenant, group, .. }: &Attribution) -> Check {
+    let has_one = |text: &&str| {
+        AttributionTarget::Group(text)
+            .key(tenant)
+            .is_some_and(|key| state.plain.attributions.contains_key(&key))
+    };
+    let texts = state.groups_referred_to(tenant, group).into_iter().flat_map(Group::references_to_it);
+    match texts.filter(|text| text != group).find(has_one) {
+        Some(text) => {
+            Err(invalid("group", format!("already has the attribution group/{text}: change that one")))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Deletes the attribution of a principal, group or key that is being deleted.
 pub(super) fn forget(change: &mut Change<'_>, tenant: &TenantId, target: AttributionTarget<'_>) {
     if let Some(key) = target.key(tenant) {
         change.remove::<Attribution>(&key);

@@ -11,6 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::audit::Report;
 use crate::change::Change;
 use crate::json::Object;
+use crate::people::group_records;
 use crate::records::Kind;
 use crate::validate::{Check, description, ensure, filled, invalid, zone};
 
@@ -105,11 +106,15 @@ impl Kind for Budget {
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
+        if let Some(text) = &self.scope.group {
+            group_records::bind(change, &self.tenant, text)?;
+        }
         Ok(report_reached_levels(change, self, report))
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         super::budget_override::forget_of_budget(change, self);
+        self.scope.group.iter().for_each(|text| group_records::unbind(change, &self.tenant, text));
         report
     }
 }

@@ -31,6 +31,7 @@ mod exchange_rate;
 pub(crate) mod exposure;
 mod framework;
 pub(crate) mod grant;
+mod group;
 mod incident;
 pub(crate) mod incident_holds;
 mod inspection_exemption;

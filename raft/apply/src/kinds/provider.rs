@@ -15,7 +15,7 @@ use crate::json::Object;
 use crate::kinds::provider::protocol::{check_protocol, describe_newer};
 use crate::kinds::role;
 use crate::people::groups::provisions;
-use crate::people::{ending, provision, withdrawal};
+use crate::people::{ending, group_records, provision, withdrawal};
 use crate::records::{Kind, SecretFields};
 use crate::validate::{Check, distinct, domain, ensure, filled, invalid, list, long_list, safe_url, text};
 
@@ -99,26 +99,38 @@ impl Kind for Provider {
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
-        let is_final = ending::is_supported(change.state);
         let Some(old) = old else {
-            if is_final {
+            if ending::is_supported(change.state) {
                 // Earlier feature levels kept the links of a deleted provider.
                 withdrawal::end_links(change, self, None);
             }
-            return Ok(report);
+            return group_records::follow_mappings(change, None, self).map(|()| report);
         };
-        let report = withdrawal::follow_provider(change, old, Some(self), report);
-        withdrawal::follow_scopes(change, old, self);
-        if (&old.roles, &old.projects) != (&self.roles, &self.projects)
-            || (is_final && provisions(old) != provisions(self))
-        {
-            provision::remap_groups(change, old, self)?;
-        }
-        Ok(report)
+        follow_change(change, old, self, report)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         provision::forget(change, self);
+        group_records::follow_provider_deletion(change, self);
         withdrawal::follow_provider(change, self, None, report)
     }
+}
+
+/// Applies the side effects of a stored change of a provider.
+pub(super) fn follow_change(
+    change: &mut Change<'_>,
+    old: &Provider,
+    new: &Provider,
+    report: Report,
+) -> Result<Report, Rejection> {
+    let report = withdrawal::follow_provider(change, old, Some(new), report);
+    withdrawal::follow_scopes(change, old, new);
+    let is_remapped = (&old.roles, &old.projects) != (&new.roles, &new.projects);
+    if is_remapped || (ending::is_supported(change.state) && provisions(old) != provisions(new)) {
+        provision::remap_groups(change, old, new)?;
+    }
+    if is_remapped {
+        group_records::follow_mappings(change, Some(old), new)?;
+    }
+    Ok(report)
 }

@@ -112,7 +112,8 @@ impl Kind for Role {
         let (tenant, id) = (&self.tenant, &self.id);
         let grant = state.lookup.grants_to(tenant, id).next().map(|grant| format!("grant {grant}"));
         let heir = state.lookup.heirs(tenant, id).next().map(|heir| format!("role {heir}"));
-        match grant.or(heir) {
+        let group = state.group_owning(tenant, id).map(|group| format!("group {}", group.id));
+        match group.or(grant).or(heir) {
             Some(by) => Err(Rejection::InUse { kind: "role".to_owned(), id: id.as_str().to_owned(), by }),
             None => Ok(()),
         }

@@ -210,6 +210,7 @@ impl Kind for Upstream {
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         tool_pin::forget(change, &self.tenant, &self.id);
         homes::remove_of_upstream(change, &self.tenant, &self.id);
+        crate::people::group_records::follow_upstream_deletion(change, &self.tenant, &self.id);
         upstream_login::forget(change, |state, login| {
             // A shared upstream of the same id may take its place.
             let is_own =

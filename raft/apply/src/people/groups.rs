@@ -13,8 +13,8 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::kinds::grant::sweep_surplus;
 use crate::kinds::principal;
-use crate::people::ending;
 use crate::people::person::update_subject;
+use crate::people::{ending, group_records};
 use crate::validate::{at_most, invalid, list, long_list};
 
 /// Where group memberships were reported. Each source has its own grants.
@@ -24,9 +24,9 @@ pub(super) enum GroupSource {
     ByScim,
 }
 
-pub(super) fn projects_of(provider: &Provider, groups: &[String]) -> BTreeSet<ProjectId> {
-    let projects = provider.projects.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
-    projects.filter_map(|(_, project)| ProjectId::new(project).ok()).collect()
+pub(super) fn projects_of(state: &State, provider: &Provider, groups: &[String]) -> BTreeSet<ProjectId> {
+    let keys = state.mapping_keys(provider, groups);
+    keys.iter().filter_map(|key| ProjectId::new(provider.projects.get(key)?).ok()).collect()
 }
 
 /// Whether its directory can report changes by SCIM.
@@ -74,6 +74,7 @@ pub(super) fn follow_login(
     groups: &[String],
 ) -> Result<MembershipChanges, Rejection> {
     long_list(change.state, "groups", groups.len())?;
+    group_records::follow_login(change, provider, groups)?;
     let mut roles = provider.roles_of(change.state, groups);
     if provider.protocol() == Protocol::Tokens {
         // The caller's other tokens have other scopes. Each login uses only its own roles.
@@ -82,16 +83,11 @@ pub(super) fn follow_login(
         roles.extend(held);
     }
     let changes = give_roles(change, provider, person, &roles, GroupSource::AtLogin)?;
-    let all: Vec<String> = provider.projects.keys().cloned().collect();
+    let all = provider.projects.values().filter_map(|project| ProjectId::new(project).ok()).collect();
     let by_scim = current_scim_groups(change.state, provider, person)
         .filter(|_| !change.state.is_match_unconfirmed(provider, person));
-    let own = [groups, &by_scim.unwrap_or_default()].concat();
-    let projects = move_projects(
-        change,
-        provider,
-        person,
-        (&projects_of(provider, &all), &projects_of(provider, &own)),
-    )?;
+    let own = projects_of(change.state, provider, &[groups, &by_scim.unwrap_or_default()].concat());
+    let projects = move_projects(change, provider, person, (&all, &own))?;
     let reported = groups.iter().map(|group| provider.group_fingerprint(group)).collect();
     update_subject(change, (&provider.tenant, person), |subject| subject.login_groups = reported);
     Ok(MembershipChanges { projects, ..changes })
@@ -101,12 +97,16 @@ pub(super) fn follow_login(
 pub(super) fn was_reported(state: &State, provider: &Provider, person: &PrincipalId, group: &str) -> bool {
     let subject = state.subjects.get(&(provider.tenant.clone(), person.clone()));
     subject.is_some_and(|subject| subject.login_groups.contains(&provider.group_fingerprint(group)))
+        && state.is_current_name(provider, group)
 }
 
 /// All names of the groups that SCIM has the user in.
 pub(super) fn scim_groups(state: &State, provider: &Provider, person: &PrincipalId) -> Vec<String> {
     let ids = state.scim_user(provider, person).into_iter().flat_map(|user| &user.value.groups);
     let groups = ids.filter_map(|id| state.scim_group(provider, id)).map(|group| &group.value);
+    if state.has_group_records() {
+        return groups.flat_map(ScimGroup::current_names).cloned().collect();
+    }
     groups.flat_map(ScimGroup::names).cloned().collect()
 }
 
@@ -126,8 +126,8 @@ pub(super) fn current_scim_groups(
 pub(super) fn scim_projects(state: &State, provider: &Provider, person: &PrincipalId) -> BTreeSet<ProjectId> {
     let stored =
         state.plain.providers.get(&(provider.tenant.clone(), provider.id.clone())).map(|one| &one.value);
-    let given =
-        stored.and_then(|stored| Some(projects_of(stored, &current_scim_groups(state, stored, person)?)));
+    let given = stored
+        .and_then(|stored| Some(projects_of(state, stored, &current_scim_groups(state, stored, person)?)));
     given.unwrap_or_default()
 }
 

@@ -4,6 +4,8 @@ pub(super) mod administrators;
 pub(super) mod ending;
 pub(crate) mod expiry;
 mod extended_roles;
+pub(crate) mod group_members;
+pub(crate) mod group_records;
 pub(crate) mod groups;
 pub(super) mod leak;
 pub(super) mod leftovers;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::ids::{PrincipalId, ProjectId, RecordId};
 use only1mcp_domain::model::{
-    Confidential, Grant, Link, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup,
+    Confidential, Grant, Group, Link, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup,
     ScimUser,
 };
 use only1mcp_domain::outcome::Rejection;
@@ -16,7 +16,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::kinds::tenant::{already_exists, not_found};
 use crate::people::groups::{self, GroupSource, projects_of, provisions};
-use crate::people::{ending, login, person, withdrawal};
+use crate::people::{ending, group_records, login, person, withdrawal};
 use crate::records::{self, Kind as _, WriteConditions, WriteMode, fits_row};
 use crate::validate::{Check, at_most, ensure, filled, invalid, revision, text};
 
@@ -146,6 +146,12 @@ fn put_group(
 ) -> Result<Report, Rejection> {
     filled("displayName", name, limits::LABEL_BYTES_MAX)?;
     text("externalId", external_id, limits::LABEL_BYTES_MAX)?;
+    let is_everybody = [name, external_id].iter().any(|text| *text == Group::EVERYBODY);
+    ensure(
+        !(is_everybody && change.state.has_group_records()),
+        "displayName",
+        "is *, which stands for everybody",
+    )?;
     at_most(joined.len() + left.len(), limits::CHANGES_MAX, "members that change at once")?;
     let stored = change.state.plain.scim_groups.get(&(request.tenant.clone(), request.id.clone())).cloned();
     revision(Some(request.revision), stored.as_ref().map_or(0, |stored| stored.revision))?;
@@ -169,7 +175,10 @@ fn put_group(
         external_id: external_id.clone(),
         created_at_ms: old.as_ref().map_or(change.now().0, |old| old.created_at_ms),
         updated_at_ms: change.now().0,
-        former_names: old.as_ref().map(|old| former_names(change.state, old, name)).unwrap_or_default(),
+        former_names: old
+            .as_ref()
+            .map(|old| former_names(change.state, provider, old, name))
+            .unwrap_or_default(),
     };
     let is_renamed = old.as_ref().is_some_and(|old| (&old.name, &old.external_id) != (name, external_id));
     let staying =
@@ -177,9 +186,14 @@ fn put_group(
     let moves = staying.iter().chain(joined).map(|id| (id, true)).chain(left.iter().map(|id| (id, false)));
     let moves: Vec<_> = moves.map(|(id, is_in)| (id, is_in, projects(change.state, provider, id))).collect();
     let level = change.state.feature_level();
-    let report = Report::changed(old.map(|old| old.describe(level)), Some(new.describe(level)));
-    take_name(change, provider, &new)?;
-    change.put(new);
+    let report = Report::changed(old.as_ref().map(|old| old.describe(level)), Some(new.describe(level)));
+    if change.state.has_group_records() {
+        change.put(new.clone());
+        group_records::follow_scim(change, provider, old.as_ref(), &new)?;
+    } else {
+        take_name(change, provider, &new)?;
+        change.put(new);
+    }
     for (id, is_in, mut before) in moves {
         before.extend(projects(change.state, provider, id));
         set_member(change, provider, request, (id, is_in), &before)?;
@@ -187,7 +201,8 @@ fn put_group(
     Ok(with_members(with_members(report, "joined", joined), "left", left))
 }
 
-/// Takes the name of `group` from the groups that once had it, and from their members what it maps to. INVARIANT: P4
+/// Takes the name of `group` from the groups that once had it, and from their members what it maps to. Only feature level
+/// 36 does. INVARIANT: P4
 fn take_name(change: &mut Change<'_>, provider: &Provider, group: &ScimGroup) -> Check {
     let ids = lookup::of(&change.state.lookup.renamed_groups, &group.tenant, &group.name)
         .filter(|id| **id != group.id);
@@ -206,9 +221,11 @@ fn take_name(change: &mut Change<'_>, provider: &Provider, group: &ScimGroup) ->
 }
 
 /// Returns the former names of a group that is to be called `name`. INVARIANT: P1
-fn former_names(state: &State, old: &ScimGroup, name: &str) -> Vec<String> {
+fn former_names(state: &State, provider: &Provider, old: &ScimGroup, name: &str) -> Vec<String> {
     let mut former = old.former_names.clone();
+    let is_mapped = provider.maps_group(&old.name) && state.is_current_name(provider, &old.name);
     if old.name != name
+        && (is_mapped || !state.has_group_records())
         && !former.contains(&old.name)
         && state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
     {
@@ -231,6 +248,7 @@ fn delete_group(
         set_member(change, provider, request, (id, false), &before)?;
     }
     change.remove::<ScimGroup>(&old.key());
+    group_records::follow_scim_deletion(change, provider, &old)?;
     Ok(with_members(
         Report::changed(Some(old.describe(change.state.feature_level())), None),
         "left",
@@ -262,18 +280,19 @@ fn set_member(
 }
 
 fn projects(state: &State, provider: &Provider, id: &PrincipalId) -> BTreeSet<ProjectId> {
-    projects_of(provider, &groups::scim_groups(state, provider, id))
+    projects_of(state, provider, &groups::scim_groups(state, provider, id))
 }
 
 /// Grants the user what their groups currently map to. `before`: the projects that they mapped to. INVARIANT: P4
-fn follow(
+pub(super) fn follow(
     change: &mut Change<'_>,
     provider: &Provider,
     id: &PrincipalId,
     before: &BTreeSet<ProjectId>,
 ) -> Result<groups::MembershipChanges, Rejection> {
     let names = groups::current_scim_groups(change.state, provider, id);
-    let given = names.map(|names| (provider.roles_of(change.state, &names), projects_of(provider, &names)));
+    let given = names
+        .map(|names| (provider.roles_of(change.state, &names), projects_of(change.state, provider, &names)));
     let (mut roles, mut projects) = given.unwrap_or_default();
     // The record's keys may belong to an earlier holder of the address, so SCIM can only take away. INVARIANT: P10
     if change.state.is_match_unconfirmed(provider, id) {

@@ -140,7 +140,13 @@ fn keeps(
 }
 
 fn keeps_role(state: &State, transition: Transition<'_>, id: &PrincipalId, role: &RoleId) -> bool {
-    keeps(state, transition, id, |provider| &provider.roles, role.as_str())
+    let (old, kept) = transition;
+    // A changed mapping does not concern the members of a group that owns the role.
+    let group =
+        state.group_owning(&old.tenant, role).filter(|group| group.provider.as_ref() == Some(&old.id));
+    let is_mapped = || old.roles.values().any(|mapped| mapped == role.as_str());
+    (kept.is_some() && group.is_some_and(|group| !is_mapped() || state.is_reported_by_login(group, id)))
+        || keeps(state, transition, id, |provider| &provider.roles, role.as_str())
 }
 
 /// A changed mapping ends no token, because each is judged by its own scopes.

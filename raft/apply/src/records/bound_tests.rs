@@ -66,6 +66,7 @@ fn raised_bounds_hold_on_both_sides_at_both_levels() {
     assert_bound::<ExchangeRate>(1_000, 20_000);
     assert_bound::<AlertInstance>(72_064, 4_032_064);
     assert_bound::<Note>(1_000, 1_000);
+    assert_bound::<Group>(200_000, 200_000);
     assert_bound::<Attribution>(1_000_000, 1_000_000);
 }
 

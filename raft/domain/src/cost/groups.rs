@@ -1,7 +1,7 @@
-//! Finds the directory groups of a caller, for the budgets and attributions that depend on groups.
+//! Finds the groups of a caller below feature level 37, where a group is a name. `groups/` has the later rules.
 //!
 //! SCIM reports all groups by name. Of a login, only fingerprints are stored, so those groups are found among the names
-//! that records have. An administrator adds further members by granting them the group's own role.
+//! that records have. An administrator adds further members by granting them the role `group-…` that the group maps to.
 
 use std::collections::BTreeSet;
 
@@ -24,22 +24,9 @@ impl State {
         members_of_tenant(&self.lookup.groups_in_use, tenant).map(|(_, name, _)| name.as_str()).collect()
     }
 
-    /// Returns the names of a principal's groups, sorted. Empty if no record of its tenant depends on groups.
-    pub fn groups_of(&self, tenant: &TenantId, principal: &PrincipalId) -> Vec<String> {
-        let in_use = self.groups_in_use(tenant);
-        if in_use.is_empty() {
-            return Vec::new();
-        }
-        self.groups_among(tenant, principal, &in_use).into_iter().map(str::to_owned).collect()
-    }
-
-    /// Returns a principal's groups. Of those that only a login reported, it finds the ones that `wanted` matches.
-    pub fn groups_among<'s>(
-        &'s self,
-        tenant: &'s TenantId,
-        principal: &'s PrincipalId,
-        wanted: &BTreeSet<&'s str>,
-    ) -> BTreeSet<&'s str> {
+    /// Returns the names of a principal's groups, sorted.
+    pub(crate) fn group_names_of(&self, tenant: &TenantId, principal: &PrincipalId) -> Vec<String> {
+        let wanted = &self.groups_in_use(tenant);
         let grants = self.lookup.grants_of(tenant, principal);
         let grants = grants.filter_map(|id| Some(&self.grants.get(&(tenant.clone(), id.clone()))?.value));
         let added: Vec<&str> =
@@ -54,11 +41,11 @@ impl State {
                 all.insert(provisioned.map_or(key, |group| &group.name));
             }
         }
-        all
+        all.into_iter().map(str::to_owned).collect()
     }
 
     /// Whether an administrator has added the grant's holder to a group with it.
-    pub fn adds_member(&self, grant: &Grant) -> bool {
+    fn adds_member(&self, grant: &Grant) -> bool {
         grant.role.as_str().starts_with(Role::GROUP_PREFIX)
             && !grant.is_from_group()
             && grant.expires_at.is_none_or(|end| self.log_time < end)
@@ -98,22 +85,10 @@ impl State {
     }
 
     /// Returns the subject under which `--each group` counts a group: its first name, so that renaming changes nothing.
-    pub fn group_account<'s>(&'s self, tenant: &TenantId, name: &'s str) -> &'s str {
+    pub(crate) fn first_group_name<'s>(&'s self, tenant: &TenantId, name: &'s str) -> &'s str {
         let (renamed, owned) = (&self.lookup.renamed_groups, name.to_owned());
         let groups = lookup::of(renamed, tenant, &owned)
             .filter_map(|id| self.plain.scim_groups.get(&(tenant.clone(), id.clone())));
         groups.filter_map(|group| group.value.former_names.first()).next().map_or(name, String::as_str)
-    }
-
-    /// Whether [`Self::groups_of`] returns the same in both states. It may return false although it does.
-    pub fn has_same_groups(&self, other: &Self) -> bool {
-        let (in_use, records) = (&self.lookup.groups_in_use, &self.plain);
-        (in_use.is_empty() && other.lookup.groups_in_use.is_empty())
-            || (in_use.ptr_eq(&other.lookup.groups_in_use)
-                && self.subjects.ptr_eq(&other.subjects)
-                && self.grants.ptr_eq(&other.grants)
-                && records.providers.ptr_eq(&other.plain.providers)
-                && records.scim_users.ptr_eq(&other.plain.scim_users)
-                && records.scim_groups.ptr_eq(&other.plain.scim_groups))
     }
 }

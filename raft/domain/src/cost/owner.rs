@@ -53,7 +53,8 @@ impl CostOwner {
                 spender.project.map(|project| AttributionTarget::Project(project.as_str())),
                 Some(AttributionTarget::Principal(spender.principal.as_str())),
             ];
-            let groups = spender.groups.iter().map(|name| AttributionTarget::Group(name));
+            let groups =
+                state.references_to_groups(payer, spender.groups).into_iter().map(AttributionTarget::Group);
             for attribution in targets.into_iter().flatten().chain(groups).filter_map(find) {
                 owner.fill(&attribution.cost_center, &attribution.team);
             }

@@ -161,8 +161,11 @@ fn budgets_for<'s, P>(state: &'s State, call: &CallUse<'_, P>) -> Vec<&'s Budget
     let project = call.project.map_or("", ProjectId::as_str);
     let key = call.owner.key.as_ref().map_or("", ApiKeyId::as_str);
     let names = ["", call.principal.as_str(), project, call.upstream.as_str(), key, &call.owner.team];
-    let keys: BTreeSet<String> =
-        names.map(str::to_owned).into_iter().chain(call.groups.iter().cloned()).collect();
+    let keys: BTreeSet<String> = names
+        .into_iter()
+        .chain(state.references_to_groups(call.tenant, call.groups))
+        .map(str::to_owned)
+        .collect();
     let ids: BTreeSet<&BudgetId> =
         keys.iter().flat_map(|key| lookup::of(&state.lookup.budgets_by_scope, call.tenant, key)).collect();
     let budgets = ids.into_iter().filter_map(|id| state.budgets.get(&(call.tenant.clone(), id.clone())));
@@ -222,7 +225,8 @@ fn budget_subjects<P>(
         && scope.cost_center.as_ref().is_none_or(|center| call.owner.cost_center == *center)
         && scope.team.as_ref().is_none_or(|team| call.owner.team == *team)
         && (scope.key.is_none() || scope.key == call.owner.key)
-        && (scope.group.is_none() || call.groups.iter().any(|name| scope.covers_group(name)));
+        && (scope.group.is_none()
+            || call.groups.iter().any(|name| state.covers_group(call.tenant, scope, name)));
     if !fits {
         return Vec::new();
     }
@@ -249,7 +253,7 @@ fn budget_subjects<P>(
         },
         Some(Dimension::Group) if call.groups.is_empty() => Arc::from(""),
         Some(Dimension::Group) => {
-            let groups = call.groups.iter().filter(|name| scope.covers_group(name));
+            let groups = call.groups.iter().filter(|name| state.covers_group(call.tenant, scope, name));
             let accounts: BTreeSet<&str> =
                 groups.map(|name| state.group_account(call.tenant, name)).collect();
             return accounts.into_iter().map(subject).collect();

@@ -154,7 +154,7 @@ pub struct BudgetScope {
     pub upstream: Option<UpstreamId>,
     pub model: Option<String>,
     pub cost_center: Option<String>,
-    /// The name of a directory group, in which one `*` stands for any text. Feature level 36, like the following fields.
+    /// See [`crate::model::Group::is_selected_by`]. Feature level 36, like the following fields.
     pub group: Option<String>,
     pub team: Option<String>,
     /// Stored as [`crate::model::ApiKey::first_id`], so that it covers all successors.
@@ -171,11 +171,6 @@ impl BudgetScope {
                 model: self.model.clone(),
                 ..Self::default()
             }
-    }
-
-    /// Whether it names no group, or one that matches `name`.
-    pub fn covers_group(&self, name: &str) -> bool {
-        self.group.as_ref().is_none_or(|pattern| crate::cost::matches_group(pattern, name))
     }
 
     /// The principal, project or other name by which calls find the budget; empty if it names none. Names of different

@@ -55,7 +55,7 @@ impl State {
         found.and_then(|one| one.units(budget.measure)).unwrap_or(budget.amount)
     }
 
-    /// Returns the subject of an override as accounts have it: a key's first predecessor, or a group's first name.
+    /// Returns the subject of an override as accounts have it: a key's first predecessor, or a group's account.
     pub fn override_subject(
         &self,
         BudgetOverride { tenant, budget, subject, .. }: &BudgetOverride,

@@ -6,7 +6,7 @@ use std::fmt;
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{KindGroup, KindInfo, Protocol, ReplayImpact, Tenant};
+use crate::model::{Group, KindGroup, KindInfo, Protocol, ReplayImpact, Tenant};
 use crate::records::references::{Reference, to_principals, to_roles};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
@@ -176,15 +176,31 @@ impl Provider {
 
     /// The roles that these groups give. A role may have been deleted since it was named.
     pub fn roles_of(&self, state: &State, groups: &[String]) -> BTreeSet<RoleId> {
-        let roles = self.roles.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
-        let roles = roles.filter_map(|(_, role)| RoleId::new(role).ok());
+        let keys = state.mapping_keys(self, groups);
+        let mapped = keys.iter().filter_map(|key| RoleId::new(self.roles.get(key)?).ok());
+        let names = groups.iter().map(String::as_str).chain([Group::EVERYBODY]);
+        let records = names.flat_map(|name| state.groups_reported(self, name));
+        let roles = mapped.chain(records.filter_map(|group| group.role.clone()));
         roles.filter(|role| crate::lookup::role(state, &self.tenant, role).is_some()).collect()
     }
 
     /// Stands for a group in a subject's row, into which the names might not fit. Persisted.
     pub fn group_fingerprint(&self, group: &str) -> u64 {
-        let digest = crate::hash::Sha3::digest(format!("{} {group}", self.id));
+        Self::fingerprint_at(&self.id, group)
+    }
+
+    pub(crate) fn fingerprint_at(provider: &RecordId, group: &str) -> u64 {
+        let digest = crate::hash::Sha3::digest(format!("{provider} {group}"));
         u64::from_be_bytes(digest.0.first_chunk().copied().unwrap_or_default())
+    }
+
+    /// Returns the names of the groups that it maps to a role or project.
+    pub fn mapped_names(&self) -> impl Iterator<Item = &String> {
+        self.roles.keys().chain(self.projects.keys())
+    }
+
+    pub fn maps_group(&self, name: &str) -> bool {
+        self.roles.contains_key(name) || self.projects.contains_key(name)
     }
 
     /// Whether some group gives the project.

@@ -74,6 +74,8 @@ macro_rules! for_all_kinds {
                 Exposure(Exposure) in exposures;
                 /// The controls and reports of compliance standards.
                 Framework(Framework) in frameworks;
+                /// People who get the same tools, models and budgets.
+                Group(Group) in groups;
                 /// Security incidents, with their legal holds.
                 Incident(Incident) in incidents;
                 /// Values and findings that inspection rules ignore.

@@ -26,7 +26,7 @@ pub struct Role {
 }
 
 impl Role {
-    /// Begins the id of a group's own role. Whoever is granted that role directly is a member of the group.
+    /// Begins the id that a group's own role gets by default.
     pub const GROUP_PREFIX: &str = "group-";
     /// Begins the id of a role with the tools that were given to one principal.
     pub const PERSONAL_PREFIX: &str = "tools-of-";

@@ -17,14 +17,21 @@ pub struct ScimGroup {
     pub external_id: String,
     pub created_at_ms: u64,
     pub updated_at_ms: u64,
-    /// Its earlier names that no other group has taken since, oldest first. Feature level 36.
+    /// Its earlier names that the provider's mappings still have, oldest first. At feature level 36: all that no other
+    /// group has taken since.
     pub former_names: Vec<String>,
 }
 
 impl ScimGroup {
     /// Returns all texts by which a mapping can name it.
     pub fn names(&self) -> impl Iterator<Item = &String> {
-        [&self.name, &self.external_id].into_iter().chain(&self.former_names).filter(|name| !name.is_empty())
+        self.current_names().chain(&self.former_names)
+    }
+
+    /// Returns the texts under which its provider reports it now.
+    pub fn current_names(&self) -> impl Iterator<Item = &String> {
+        let external_id = Some(&self.external_id).filter(|id| !id.is_empty() && **id != self.name);
+        std::iter::once(&self.name).chain(external_id)
     }
 }
 

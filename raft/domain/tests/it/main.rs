@@ -52,6 +52,7 @@ mod free_text;
 mod fuzz_conditions;
 mod grant_usage;
 mod group_roles;
+mod groups;
 mod hash;
 mod held_calls;
 mod help_desk;

@@ -159,7 +159,11 @@ impl Preview {
         };
         let terms = Terms { state, view, personal: &*self.personal, zones: &*self.zones, now: trial.now };
         let mut groups = terms.groups(&call).into_owned();
-        groups.extend(trial.scope.group.clone());
+        let assumed = trial.scope.group.iter().map(|text| {
+            let group = state.groups_referred_to(&call.facts.tenant, text).pop();
+            group.map_or_else(|| text.clone(), |group| group.id.to_string())
+        });
+        groups.extend(assumed);
         let mut owner = terms.owner(&call, &groups);
         let BudgetScope { cost_center, team, key, .. } = trial.scope.clone();
         owner.cost_center = cost_center.unwrap_or(owner.cost_center);

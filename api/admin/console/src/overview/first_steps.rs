@@ -3,7 +3,6 @@
 use futures_util::future::try_join_all;
 use maud::html;
 use only1mcp_design::{Card, Tone, badge, copyable};
-use only1mcp_domain::model::Role;
 use only1mcp_files::to_complete_value;
 use only1mcp_proto::admin as pb;
 use serde_json::Value;
@@ -57,8 +56,8 @@ const STEPS: [Step; 7] = [
         text: "Nobody can call anything until one of their groups or roles allows it.",
         path: "groups",
         action: "Choose a group",
-        kind: "role",
-        is_done: |roles| roles.iter().any(is_of_group),
+        kind: "group",
+        is_done: |groups| groups.iter().any(gives_access),
     },
     Step {
         title: "Connect an agent",
@@ -107,9 +106,8 @@ fn is_model_provider(upstream: &Value) -> bool {
     upstream.get("models").is_some_and(Value::is_object)
 }
 
-fn is_of_group(role: &Value) -> bool {
-    text(role, "id").starts_with(Role::GROUP_PREFIX)
-        && list(role, "permissions").chain(list(role, "inherits_from")).next().is_some()
+fn gives_access(group: &Value) -> bool {
+    ["tools", "models", "roles"].into_iter().any(|field| list(group, field).next().is_some())
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {

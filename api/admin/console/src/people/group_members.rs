@@ -27,7 +27,7 @@ pub(super) async fn card(
     }
     let request = pb::ListPrincipalsRequest {
         tenant: ctx.tenant.clone(),
-        group_name: group.name.clone(),
+        group_name: if group.id.is_empty() { &group.name } else { &group.id }.clone(),
         order_by: "name".to_owned(),
         page_size: ctx.page_rows(),
         page_token: ctx.query.get(PAGE_PARAM).to_owned(),

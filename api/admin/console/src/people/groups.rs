@@ -26,7 +26,7 @@ pub(super) fn links(ctx: &Context, found: &pb::ListGroupsResponse) -> Markup {
     let more = found.total.saturating_sub(found.groups.len() as u64);
     html! {
         @for (position, one) in found.groups.iter().enumerate() {
-            @if position > 0 { ", " } (group::link(ctx, &one.provider, &one.name))
+            @if position > 0 { ", " } (group::link(ctx, &group::reference(one)))
         }
         @if more > 0 { " and " (format::count(more)) " more" }
     }
@@ -35,16 +35,17 @@ pub(super) fn links(ctx: &Context, found: &pb::ListGroupsResponse) -> Markup {
 /// Opens the page of a group, which is stored when something is saved there.
 async fn add_form(ctx: &Context) -> Result<Markup, ConsoleError> {
     let mut providers = crate::sso::providers(ctx).await?;
-    if !crate::tools::may_change_access(ctx) || providers.is_empty() {
+    if !crate::tools::may_change_access(ctx) {
         return Ok(Markup::default());
     }
-    providers.sort_by_key(|(one, _)| !crate::sso::is_single_sign_on(one));
+    providers.retain(|(one, _)| crate::sso::is_single_sign_on(one));
     let choices = providers.iter().map(|(one, _)| (one.id.clone(), crate::sso::title(one)));
+    let choices = choices.chain([(group::NO_PROVIDER.to_owned(), "None: add members by hand".to_owned())]);
     let hint = "As your identity provider spells it. The name * stands for everybody who logs in.";
     let form = html! {
         form.filters method="get" action=(ctx.url(group::PATH)) {
             (Field::text("name", "Name of the group").hint(hint).required())
-            @if providers.len() > 1 { (Field::select("provider", "Identity provider", choices)) }
+            @if !providers.is_empty() { (Field::select("provider", "Identity provider", choices)) }
             button.button.primary { "Add group" }
         }
     };
@@ -76,8 +77,8 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .empty(empty);
     for one in &found.groups {
         table.push([
-            group::link(ctx, &one.provider, &one.name),
-            html! { (one.provider) },
+            group::link(ctx, &group::reference(one)),
+            html! { @if one.provider.is_empty() { span.muted { "None" } } (one.provider) },
             html! { @if one.roles.is_empty() { span.muted { "None" } } (roles::links(ctx, &one.roles)) },
             html! { (one.projects.join(", ")) },
         ]);

@@ -52,7 +52,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .guard(|ctx, _| crate::tools::may_change_access(ctx)),
         Route::post(group::DELETE_PATH, |ctx| Box::pin(group::delete(ctx)))
             .needs(&rpc::LIST_GROUPS)
-            .guard(|ctx, _| crate::tools::may_change_access(ctx)),
+            .guard(|ctx, _| ctx.has(&only1mcp_domain::model::Permission::GlobalAdmin)),
         Route::post(grants::PATH, |ctx| Box::pin(grants::create(ctx))).guard(|ctx, _| ctx.may_write("grant")),
         Route::get("roles", |ctx| Box::pin(roles::show(ctx))).needs(&roles_methods::LIST_ROLES),
         Route::get("roles/{id}", |ctx| Box::pin(role::show(ctx))).needs(&roles_methods::GET_ROLE),

@@ -83,8 +83,12 @@ async fn attribution(
     if !ctx.has(&Permission::CostView) {
         return Ok(Default::default());
     }
-    let groups: BTreeSet<String> =
-        groups.groups.iter().map(|group| format!("group/{}", group.name)).collect();
+    let groups: BTreeSet<String> = groups
+        .groups
+        .iter()
+        .flat_map(|group| group.former_names.iter().chain([&group.id]))
+        .map(|text| format!("group/{text}"))
+        .collect();
     let ids = [format!("principal/{}", principal.id)].into_iter().chain(groups).chain(["tenant".to_owned()]);
     let mut found: [String; 2] = Default::default();
     for id in ids {

@@ -19,10 +19,9 @@ pub(super) const FIELD: &str = "mapping";
 /// With more groups than this, those without the role are folded.
 const UNFOLDED_GROUPS: usize = 24;
 
-/// Reads the value of a checkbox. A provider's id has no spaces.
-pub(super) fn parse(value: &str) -> pb::ProviderGroup {
-    let (provider, name) = value.split_once(' ').unwrap_or_default();
-    pb::ProviderGroup { provider: provider.to_owned(), name: name.to_owned() }
+/// Reads the value of a checkbox.
+pub(super) fn parse(id: &str) -> pb::ProviderGroup {
+    pb::ProviderGroup { id: id.to_owned(), ..Default::default() }
 }
 
 pub(super) async fn card(ctx: &Context, role: &str, rejection: &Rejection) -> Result<Card, ConsoleError> {
@@ -32,11 +31,12 @@ pub(super) async fn card(ctx: &Context, role: &str, rejection: &Rejection) -> Re
     )?;
     let heirs = found.records.iter().filter_map(|record| record.role.as_ref());
     let heirs = heirs.filter(|heir| {
-        heir.id.starts_with(Role::GROUP_PREFIX) && heir.inherits_from.iter().any(|id| id == role)
+        heir.inherits_from.iter().any(|id| id == role)
+            && choices.groups.iter().any(|group| group.own_role == heir.id)
     });
     let giving: BTreeSet<&str> = heirs.map(|heir| heir.id.as_str()).chain([role]).collect();
     let groups: BTreeMap<String, &pb::GroupInfo> =
-        choices.groups.iter().map(|group| (format!("{} {}", group.provider, group.name), group)).collect();
+        choices.groups.iter().map(|group| (group.id.clone(), group)).collect();
     let (with, without): (Vec<_>, Vec<_>) =
         groups.iter().partition(|(_, group)| group.roles.iter().any(|id| giving.contains(id.as_str())));
     let card = Card::new("Groups").note("Their members get this role, in addition to their other roles.");

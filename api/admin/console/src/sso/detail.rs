@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use only1mcp_design::{Card, Table, Tone, badge, callout, facts};
-use only1mcp_proto::model as m;
+use only1mcp_proto::{admin as pb, model as m};
 use only1mcp_text::visible;
 
 use super::providers::{load, path, title, type_name};
 use super::{addresses, test_login};
 use crate::context::Context;
+use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::people::group_link;
 use crate::reply::Outcome;
+use crate::tools::GroupChoices;
 
 pub(super) fn status(provider: &m::Provider) -> Markup {
     if provider.enabled { badge(Tone::Success, "Enabled") } else { badge(Tone::Neutral, "Disabled") }
@@ -43,22 +45,29 @@ pub(super) fn settings(ctx: &Context, provider: &m::Provider) -> Card {
 }
 
 /// `reported` are the groups of a test login.
-fn groups(ctx: &Context, provider: &m::Provider, reported: &[String]) -> Card {
+async fn groups(ctx: &Context, provider: &m::Provider, reported: &[String]) -> Result<Card, ConsoleError> {
+    let mut known = GroupChoices::load(ctx).await?.groups;
+    known.retain(|group| group.provider == provider.id && !group.roles.is_empty());
     let mut seen = BTreeSet::new();
-    let names = reported.iter().chain(provider.roles.keys()).map(String::as_str).chain(["*"]);
+    let names = reported.iter().chain(known.iter().map(|group| &group.name)).map(String::as_str).chain(["*"]);
     let mut table = Table::new("Groups").column("Group").column("Status");
     for name in names.filter(|name| seen.insert(*name)) {
-        let status = if provider.roles.contains_key(name) {
-            badge(Tone::Success, "Set up")
-        } else {
-            html! { span.muted { "Not set up" } }
+        let id = known.iter().find(|group| group.name == name).map(|group| group.id.clone());
+        let status = match id {
+            Some(_) => badge(Tone::Success, "Set up"),
+            None => html! { span.muted { "Not set up" } },
         };
-        table.push([group_link(ctx, &provider.id, name), status]);
+        let group = pb::ProviderGroup {
+            provider: provider.id.clone(),
+            name: name.to_owned(),
+            id: id.unwrap_or_default(),
+        };
+        table.push([group_link(ctx, &group), status]);
     }
-    Card::new("Groups")
+    Ok(Card::new("Groups")
         .note("Open a group to choose its tools, models and budget. A test login lists the groups of one person.")
         .action(ctx.link_button("groups", "small", "Add a group"))
-        .flush(ctx.list(table).nouns("group", "groups"))
+        .flush(ctx.list(table).nouns("group", "groups")))
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
@@ -73,9 +82,10 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         ),
     };
     let reported = report.map(|report| report.groups).unwrap_or_default();
+    let groups = Box::pin(groups(ctx, &provider, &reported)).await?;
     let content = html! {
         div.with-aside {
-            div.stack { (result) (groups(ctx, &provider, &reported)) }
+            div.stack { (result) (groups) }
             (settings(ctx, &provider))
         }
     };

@@ -1,7 +1,7 @@
 //! The tenant's identity providers, and the products to add one from.
 
 use maud::html;
-use only1mcp_design::{Card, Empty, Table, format, icons};
+use only1mcp_design::{Card, Empty, Table, icons};
 
 use super::presets::PRODUCTS;
 use super::providers::{path, providers, title, type_name};
@@ -18,7 +18,6 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         .column("Name")
         .column("Type")
         .column("Status")
-        .number("Mapped groups")
         .actions()
         .empty(empty);
     for (provider, _) in &all {
@@ -26,7 +25,6 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             ctx.anchor(&path(&provider.id), html! { bdi { (title(provider)) } }),
             html! { (type_name(provider)) },
             detail::status(provider),
-            html! { (format::count(provider.roles.len())) },
             test_login::button(ctx, provider, "small"),
         ]);
     }

@@ -55,9 +55,7 @@ pub(super) fn status(ctx: &Context, row: &pb::ToolSettings, tool: &pb::ListedToo
 fn caller(ctx: &Context, caller: &pb::ToolCaller, names: &Names) -> Markup {
     let role = |text: &str| ctx.anchor(&format!("roles/{}", segment(&caller.role)), html! { bdi { (text) } });
     let (noun, symbol, name) = match caller.grantee.as_ref().and_then(|grantee| grantee.kind.as_ref()) {
-        Some(Kind::Group(group)) => {
-            ("Group", icons::LuUsersRound, group_link(ctx, &group.provider, &group.name))
-        }
+        Some(Kind::Group(group)) => ("Group", icons::LuUsersRound, group_link(ctx, group)),
         Some(Kind::Principal(id)) => ("Person", icons::LuUserRound, names.link(ctx, id)),
         _ => (
             "Role",

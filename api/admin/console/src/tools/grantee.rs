@@ -51,7 +51,7 @@ impl GroupChoices {
     }
 
     pub(crate) fn fields(&self, ctx: &Context, label: &str, rejection: &Rejection) -> Markup {
-        if self.providers.is_empty() {
+        if self.providers.is_empty() && self.groups.is_empty() {
             return html! { p.muted { "Groups come from your identity provider. " (ctx.anchor("sso", "Set up single sign-on")) " to use them." } };
         }
         let names: BTreeSet<_> =
@@ -73,7 +73,11 @@ impl GroupChoices {
     pub(crate) fn entered(ctx: &Context) -> Option<pb::ProviderGroup> {
         let name = Some(ctx.form.get("group")).filter(|name| !name.is_empty())?;
         let name = if name == EVERYBODY { "*" } else { name };
-        Some(pb::ProviderGroup { provider: ctx.form.get("provider").to_owned(), name: name.to_owned() })
+        Some(pb::ProviderGroup {
+            provider: ctx.form.get("provider").to_owned(),
+            name: name.to_owned(),
+            ..Default::default()
+        })
     }
 }
 
@@ -110,7 +114,7 @@ pub(super) async fn fields(ctx: &Context, rejection: &Rejection) -> Result<Marku
         .map(|one| if one.email.is_empty() { one.id } else { one.email });
     Ok(html! {
         (groups.fields(ctx, "Group", rejection))
-        @if !groups.providers.is_empty() { p.muted { "Or, instead of a group:" } }
+        @if !groups.providers.is_empty() || !groups.groups.is_empty() { p.muted { "Or, instead of a group:" } }
         div.fields {
             (Field::select("role", "Role", roles).value(ctx.form.get("role")).error(rejection.error("role"))
                 .hint("Everyone who has it, also through another role."))

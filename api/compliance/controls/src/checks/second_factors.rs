@@ -136,8 +136,9 @@ fn granted_roles(subject: &Subject<'_>) -> Option<String> {
 }
 
 fn group_roles(subject: &Subject<'_>) -> Option<String> {
-    let roles = subject.state.browser_providers(subject.tenant).flat_map(|provider| provider.roles.values());
-    exposed(subject, roles.filter_map(|id| RoleId::new(id).ok()))
+    let providers = subject.state.browser_providers(subject.tenant);
+    let mappings = providers.flat_map(|provider| subject.state.role_mappings(provider));
+    exposed(subject, mappings.filter_map(|(_, id)| RoleId::new(id).ok()))
 }
 
 fn offered_roles(subject: &Subject<'_>) -> Option<String> {

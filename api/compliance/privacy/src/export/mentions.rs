@@ -67,8 +67,9 @@ mod tests {
     #[test]
     fn every_kind_that_names_a_principal_is_exported() {
         let here = "access_offer access_review attribution budget budget_override deny incident inspection_rule restriction schedule";
-        // Other sections have these, except that a provider names only a service account.
-        let elsewhere = "api_key approval credential exposure grant link provider scim_user upstream_login";
+        // Other sections have these (the members of a group are grants), except that a provider names only a service account.
+        let elsewhere =
+            "api_key approval credential exposure grant group link provider scim_user upstream_login";
         for kind in only1mcp_files::all_kinds() {
             let names_one = kind.references().iter().any(|(_, markers)| {
                 matches!(

@@ -36,7 +36,9 @@ impl RecordEdit {
         }
         let Some(old) = &self.old else { return kinds };
         match kind {
-            "grant" | "principal" | "role" | "provider" | "access_offer" => kinds.extend(STAFFED_KINDS),
+            "grant" | "group" | "principal" | "role" | "provider" | "access_offer" => {
+                kinds.extend(STAFFED_KINDS)
+            }
             "tool_label" => kinds.extend(["deny", "restriction"]),
             "sink" => kinds.push("alert"),
             "restriction" | "deny" if self.new.is_none() => kinds.extend(["alert", "sink"]),

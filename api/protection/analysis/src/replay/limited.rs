@@ -14,7 +14,8 @@ use crate::node::NodePort;
 use crate::warnings::follows_access;
 
 /// The kinds that these steps read.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 15] = [
+    "group",
     "budget",
     "budget_override",
     "price",

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use only1mcp_domain::decide::{Ability, Decision, Reason};
 use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
 use only1mcp_domain::limits::ROLE_PERMISSIONS_MAX;
+use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{BUILT_IN_ROLES, Constraints, Permission, Role};
 use only1mcp_proto::admin as pb;
 use pb::grantee::Kind;
@@ -12,7 +13,7 @@ use pb::grantee::Kind;
 use super::draft::Draft;
 use super::error::{SettingsError, in_field};
 use super::evaluator::{Evaluator, Simulation, grant};
-use super::groups::{Group, is_shared};
+use super::groups::GroupEditor;
 use super::safeguards::PresentAccess;
 use super::scope::Tool;
 use super::status::{ENABLED, StatusFinder};
@@ -20,7 +21,7 @@ use super::status::{ENABLED, StatusFinder};
 const AT_ONCE: &str = "It applies at once.";
 
 pub(super) enum Grantee {
-    Group(Group),
+    Group(GroupEditor),
     Role(RoleId),
     Principal(PrincipalId),
 }
@@ -29,7 +30,7 @@ impl Grantee {
     pub(super) fn find(draft: &mut Draft<'_>, wanted: &pb::Grantee) -> Result<Self, SettingsError> {
         match &wanted.kind {
             None => Err(SettingsError::invalid("group", "choose a group, a role or a person")),
-            Some(Kind::Group(group)) => Group::find(draft, group).map(Self::Group),
+            Some(Kind::Group(group)) => GroupEditor::find(draft, group).map(Self::Group),
             Some(Kind::Role(id)) => Ok(Self::Role(draft.role(&in_field("role", RoleId::new(id))?)?.id)),
             Some(Kind::Principal(id)) => draft.principal(id).map(Self::Principal),
         }
@@ -38,7 +39,7 @@ impl Grantee {
     fn evaluator<'s>(&self, draft: &Draft<'s>) -> Result<(Evaluator<'s>, PrincipalId), SettingsError> {
         let mut simulation = Simulation::of(draft.scope, &draft.state);
         let principal = match self {
-            Self::Group(group) => simulation.add_holder(&group.roles(draft)?)?,
+            Self::Group(group) => simulation.add_holder(&group.roles(draft))?,
             Self::Role(role) => simulation.add_holder(std::slice::from_ref(role))?,
             Self::Principal(id) => {
                 simulation.add_principals(&draft.state, &BTreeSet::from([id]));
@@ -69,7 +70,7 @@ impl Grantee {
                     grant.role.as_str().starts_with(Role::PERSONAL_PREFIX)
                         && grant.expires_at.is_none()
                         && state.lookup.grant_count(tenant, &grant.role) == 1
-                        && !is_shared(draft, &grant.role, 0)
+                        && !is_shared(draft, &grant.role)
                         && draft.role(&grant.role).is_ok_and(|role| fits(&role))
                 });
                 own.map(|grant| draft.role(&grant.role)).transpose()
@@ -79,7 +80,7 @@ impl Grantee {
 
     fn new_role(&self, draft: &mut Draft<'_>) -> Result<Role, SettingsError> {
         match self {
-            Self::Group(group) => group.map_to_new_role(draft),
+            Self::Group(group) => group.own_role_or_new(draft),
             Self::Role(_) => Err(SettingsError::invalid(
                 "role",
                 "a built-in role cannot be changed: choose another role, or a group",
@@ -106,7 +107,7 @@ impl Grantee {
     /// Changes the permissions of their own role, which is created if it is needed.
     fn write(&self, draft: &mut Draft<'_>, add: &[Tool], remove: &[Tool]) -> Result<(), SettingsError> {
         let present = match self {
-            Self::Group(group) => PresentAccess::of_roles(group.roles(draft)?),
+            Self::Group(group) => PresentAccess::of_roles(group.roles(draft)),
             Self::Role(id) => PresentAccess::of_roles(vec![id.clone()]),
             Self::Principal(id) => PresentAccess::of_principal(draft, id),
         };
@@ -171,7 +172,7 @@ impl Grantee {
             evaluator
                 .ability(&principal, tool)
                 .filter(lasts)
-                .map(|ability| sources.insert(source(&ability)))
+                .map(|ability| sources.insert(source(draft, &ability)))
                 .is_none()
         });
         if let Some(source) = sources.first().filter(|_| tools.is_empty()) {
@@ -185,10 +186,7 @@ impl Grantee {
 
     pub(super) fn remove(&self, draft: &mut Draft<'_>, tools: Vec<Tool>) -> Result<(), SettingsError> {
         if matches!(self, Self::Group(group) if !group.is_known) {
-            return Err(SettingsError::invalid(
-                "group",
-                "no group with this name has a role: check the spelling",
-            ));
+            return Err(SettingsError::invalid("group", "no group has this name: check the spelling"));
         }
         self.change(draft, Vec::new(), tools)
     }
@@ -216,7 +214,7 @@ impl Grantee {
         }
         for tool in &remove {
             if let Some(ability) = evaluator.ability(&principal, tool) {
-                let source = source(&ability);
+                let source = source(draft, &ability);
                 draft.obstruct(
                     tool,
                     format!("They would still have access {source}, possibly by a permission for a whole upstream. Remove that, or add a deny rule."),
@@ -230,10 +228,22 @@ impl Grantee {
     }
 }
 
-fn source(ability: &Ability) -> String {
-    let role = ability.path.roles.last().map_or("", RoleId::as_str);
-    let holder =
-        role.strip_prefix(Role::GROUP_PREFIX).map_or(format!("role {role}"), |name| format!("group {name}"));
+/// Whether a role is handed out in other ways than by grants.
+fn is_shared(draft: &Draft<'_>, role: &RoleId) -> bool {
+    let (state, tenant) = (&draft.state, &draft.scope.tenant);
+    state.group_owning(tenant, role).is_some()
+        || of_tenant(&state.plain.providers, tenant)
+            .any(|one| one.roles.values().any(|id| id == role.as_str()))
+        || state.lookup.heirs(tenant, role).next().is_some()
+        || of_tenant(&state.plain.access_offers, tenant).any(|offer| offer.roles.contains(role))
+}
+
+fn source(draft: &Draft<'_>, ability: &Ability) -> String {
+    let role = ability.path.roles.last();
+    let holder = match role.and_then(|role| draft.state.group_owning(&draft.scope.tenant, role)) {
+        Some(group) => format!("group {}", group.name),
+        None => format!("role {}", role.map_or("", RoleId::as_str)),
+    };
     match ability.conditions.is_empty() {
         true => format!("through the {holder}"),
         false => format!("through the {holder} ({})", ability.conditions.join("; ")),

@@ -93,8 +93,8 @@ fn check_approvers(draft: &mut Draft<'_>, chosen: Option<&RoleId>) -> Result<(),
         holders.filter(|holder| holder.value.enabled).map(|holder| &holder.value.id).collect();
     let mapped: BTreeSet<&str> = state
         .login_providers(tenant)
-        .flat_map(|provider| provider.roles.values())
-        .map(String::as_str)
+        .flat_map(|provider| state.role_mappings(provider))
+        .map(|(_, role)| role)
         .collect();
     match approvers.len() {
         0 if roles.iter().any(|role| mapped.contains(role.id.as_str())) => {

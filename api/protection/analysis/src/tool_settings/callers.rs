@@ -117,24 +117,24 @@ fn candidates<'s>(
     simulation: &mut Simulation<'_>,
 ) -> Result<Vec<Candidate<'s>>, SettingsError> {
     let (state, tenant) = (&scope.view.state, &scope.tenant);
-    let mut mapped: BTreeMap<&str, Vec<Kind>> = BTreeMap::new();
-    for provider in state.login_providers(tenant) {
-        let names: BTreeMap<_, _> = state
-            .scim_groups(provider)
-            .flat_map(|group| group.names().map(|name| (name, &group.name)))
-            .collect();
-        for (key, role) in &provider.roles {
-            let name = names.get(key).copied().unwrap_or(key).clone();
-            mapped
-                .entry(role)
-                .or_default()
-                .push(Kind::Group(pb::ProviderGroup { provider: provider.id.to_string(), name }));
+    let mut mapped: BTreeMap<RoleId, Vec<Kind>> = BTreeMap::new();
+    let records = state.with_group_records(tenant);
+    for group in lookup::of_tenant(&records.plain.groups, tenant) {
+        let is_reported = state.provider_of(group).is_some_and(|provider| provider.enabled);
+        let roles =
+            if is_reported { records.roles_of_group(group) } else { group.role.iter().cloned().collect() };
+        for role in roles {
+            mapped.entry(role).or_default().push(Kind::Group(pb::ProviderGroup {
+                provider: group.provider.as_ref().map(ToString::to_string).unwrap_or_default(),
+                name: group.name.clone(),
+                id: group.id.to_string(),
+            }));
         }
     }
     let (mut groups, mut people, mut roles) = (Vec::new(), Vec::new(), Vec::new());
     for role in all_roles(state, tenant) {
         let (id, principal) = (role.id.as_str(), simulation.add_holder(std::slice::from_ref(&role.id))?);
-        let is_of_group = id.starts_with(Role::GROUP_PREFIX) && mapped.contains_key(id);
+        let is_of_group = records.group_owning(tenant, &role.id).is_some();
         let of_role = mapped.remove(id).into_iter().flatten();
         groups.extend(of_role.map(|grantee| Candidate { grantee, role, principal: principal.clone() }));
         let mut direct = grants_to(scope, &role.id)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::groups::slug;
 use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::model::{AnyRecord, BUILT_IN_ROLES, Constraints, RecordName, Role};
 use only1mcp_domain::state::State;
@@ -11,9 +12,6 @@ use only1mcp_proto::admin as pb;
 use super::error::{SettingsError, in_field};
 use super::evaluator::unversioned;
 use super::scope::{Scope, Tool};
-
-/// How much of a name goes into a derived id.
-const ID_CHARS: usize = 80;
 
 /// The records that make a change, and what to tell its author.
 pub struct Plan {
@@ -26,7 +24,7 @@ pub struct Plan {
 #[derive(Clone)]
 pub(super) struct Draft<'s> {
     pub(super) scope: &'s Scope,
-    /// Its lookup tables are those of the stored state.
+    /// Its lookup tables are those of the stored state, except for groups.
     pub(super) state: State,
     writes: BTreeMap<RecordName, Option<AnyRecord>>,
     pub(super) response: pb::PlanToolChangeResponse,
@@ -51,6 +49,7 @@ impl<'s> Draft<'s> {
             AnyRecord::Provider(one) => {
                 drop(state.plain.providers.insert((tenant, one.id.clone()), unversioned(one)))
             }
+            AnyRecord::Group(one) => state.set(unversioned(one)),
             // No plan reads the other kinds back.
             _ => {}
         }
@@ -67,10 +66,7 @@ impl<'s> Draft<'s> {
 
     /// Derives an unused id from a name in any script.
     pub(super) fn free_id(&self, kind: &str, prefix: &str, name: &str) -> String {
-        let words =
-            name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        let slug: String =
-            words.collect::<Vec<_>>().join("-").to_ascii_lowercase().chars().take(ID_CHARS).collect();
+        let slug = slug(name);
         let base = format!("{prefix}{}", if slug.is_empty() { kind } else { &slug });
         let is_free = |id: &String| {
             let name = self.name(kind, id);

@@ -11,7 +11,7 @@ use pb::plan_tool_change_request::Change;
 use super::access::Grantee;
 use super::draft::{Draft, Plan};
 use super::error::{SettingsError, in_field};
-use super::groups::Group;
+use super::groups::GroupEditor;
 use super::scope::{Scope, Tool};
 use super::{approval, price};
 
@@ -100,10 +100,10 @@ fn edit_role(
     };
     edit_tools(draft, known, &Grantee::Role(role.id.clone()), &edit.add_tools, &edit.remove_tools)?;
     for group in &edit.remove_groups {
-        Group::find(draft, group)?.remove_role(draft, &role.id)?;
+        GroupEditor::find(draft, group)?.remove_role(draft, &role.id)?;
     }
     for group in &edit.add_groups {
-        Group::find(draft, group)?.add_role(draft, &role.id)?;
+        GroupEditor::find(draft, group)?.add_role(draft, &role.id)?;
     }
     draft.response.role = role.id.to_string();
     Ok(())
@@ -114,9 +114,20 @@ fn edit_group(
     known: &BTreeMap<String, Tool>,
     edit: &pb::GroupEdit,
 ) -> Result<(), SettingsError> {
-    let group = Group::find(draft, &edit.group.clone().unwrap_or_default())?;
-    if !group.is_known {
-        group.group_role_or_new(draft)?;
+    let wanted = edit.group.clone().unwrap_or_default();
+    let group = GroupEditor::find_or_new(draft, &wanted, !edit.without_provider)?;
+    let only_takes =
+        !(edit.remove_tools.is_empty() && edit.remove_roles.is_empty() && edit.remove_members.is_empty())
+            && (edit.add_tools.is_empty() && edit.add_roles.is_empty() && edit.add_members.is_empty());
+    if group.is_known && edit.create {
+        return Err(SettingsError::invalid("group", format!("{} already exists", wanted.name)));
+    } else if !group.is_known && (only_takes || !edit.rename.is_empty()) {
+        return Err(SettingsError::NotFound { kind: "group", id: wanted.name });
+    } else if !group.is_known {
+        group.own_role_or_new(draft)?;
+    }
+    if !edit.rename.is_empty() {
+        group.rename(draft, &edit.rename);
     }
     for id in &edit.remove_roles {
         group.remove_role(draft, &in_field("role", RoleId::new(id))?)?;

@@ -97,12 +97,8 @@ impl Review {
         }
         for new in after.login_providers(tenant).filter(|_| is_remapped || !roles.is_empty()) {
             let Some(old) = before.plain.providers.get(&(tenant.clone(), new.id.clone())) else { continue };
-            for group in new
-                .roles
-                .keys()
-                .chain(old.value.roles.keys())
-                .map(std::slice::from_ref)
-                .take_while(|_| self.has_time())
+            let mappings = after.role_mappings(new).chain(before.role_mappings(&old.value));
+            for group in mappings.map(|(name, _)| std::slice::from_ref(name)).take_while(|_| self.has_time())
             {
                 found.insert([old.value.roles_of(before, group), new.roles_of(after, group)]);
             }

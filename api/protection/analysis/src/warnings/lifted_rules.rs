@@ -157,7 +157,8 @@ impl Review {
         }
         for provider in after.login_providers(tenant) {
             let old = before.plain.providers.get(&(tenant.clone(), provider.id.clone()));
-            for group in provider.roles.keys().map(std::slice::from_ref).take_while(|_| self.has_time()) {
+            let groups = after.role_mappings(provider).map(|(name, _)| std::slice::from_ref(name));
+            for group in groups.take_while(|_| self.has_time()) {
                 let new = provider.roles_of(after, group);
                 let is_member = with_inherited(after, tenant, &new).into_keys().any(|id| roles.contains(id));
                 if is_member {

@@ -7,7 +7,7 @@ use only1mcp_domain::limits::CALL_ACCOUNTS_MAX;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{
     AnyRecord, Attribution, AttributionTarget, Budget, BudgetOverride, BudgetScope, Dimension, Measure,
-    Principal, Protocol,
+    Principal,
 };
 use only1mcp_text::visible;
 
@@ -68,48 +68,39 @@ impl Review {
     fn group_gap(&self, tenant: &TenantId, pattern: &str) -> Option<String> {
         let (state, shown) = (&*self.after, visible(pattern));
         let scope = BudgetScope { group: Some(pattern.to_owned()), ..BudgetScope::default() };
-        let has_member = state
-            .principals_of(tenant)
-            .any(|one| state.groups_of(tenant, &one.id).iter().any(|name| scope.covers_group(name)));
-        let mut at_login = of_tenant(&state.plain.providers, tenant)
-            .filter(|provider| provider.protocol() != Protocol::Password)
-            .filter(|provider| state.scim_groups(provider).next().is_none());
+        let has_member = state.principals_of(tenant).any(|one| {
+            state.groups_of(tenant, &one.id).iter().any(|name| state.covers_group(tenant, &scope, name))
+        });
+        let meant = state.groups_referred_to(tenant, pattern);
         // A group is usually set up before its first member logs in.
-        let is_mapped = of_tenant(&state.plain.providers, tenant).any(|one| one.roles.contains_key(pattern));
-        if !has_member && !is_mapped {
+        let is_set_up = meant.iter().any(|group| !state.roles_of_group(group).is_empty());
+        if !has_member && !is_set_up {
             let which = if pattern == "*" { "any group".to_owned() } else { format!("the group {shown}") };
             return Some(format!(
                 "nobody is known to be in {which}, so no call counts for it yet. Names are case-sensitive. Members come from \
                  SCIM at once, and from single sign-on at their next login"
             ));
         }
-        if pattern.contains('*') {
-            return at_login.next().map(|provider| {
-                format!("without SCIM, {shown} only matches the groups that the identity provider {} maps to a role or project", provider.id)
-            });
-        }
-        at_login
-            .find(|provider| {
-                !provider.roles.contains_key(pattern) && !provider.projects.contains_key(pattern)
-            })
-            .map(|provider| {
-                format!(
-                    "members of {shown} at the identity provider {} count from their next login",
-                    provider.id
-                )
-            })
+        let namesake =
+            state.groups_named(tenant, pattern).into_iter().find(|group| !meant.contains(group))?;
+        Some(format!(
+            "{shown} refers to the group {}, and not to {}, which has that name too",
+            meant.first()?.id,
+            namesake.id
+        ))
     }
 
     /// Finds somebody whose groups have conflicting attributions, one of which `is_affected`.
     fn overlap(&self, tenant: &TenantId, is_affected: impl Fn(&Attribution) -> bool) -> Option<String> {
         let state = &*self.after;
-        let of_group = |name: &String| {
+        let of_group = |name: &str| {
             Some(&state.plain.attributions.get(&AttributionTarget::Group(name).key(tenant)?)?.value)
         };
         let differs = |one: &str, other: &str| !one.is_empty() && !other.is_empty() && one != other;
         of_tenant(&state.plain.attributions, tenant).find(|one| !one.group.is_empty() && is_affected(one))?;
         state.principals_of(tenant).find_map(|person| {
-            let all: Vec<&Attribution> = state.groups_of(tenant, &person.id).iter().filter_map(of_group).collect();
+            let groups = state.groups_of(tenant, &person.id);
+            let all: Vec<&Attribution> = state.references_to_groups(tenant, &groups).into_iter().filter_map(of_group).collect();
             let mut pairs = all.iter().enumerate().flat_map(|(at, later)| all.iter().take(at).map(move |first| (first, later)));
             let (first, later) = pairs.find(|(first, later)| {
                 (differs(&first.team, &later.team) || differs(&first.cost_center, &later.cost_center))
@@ -123,8 +114,13 @@ impl Review {
     fn crowded_groups(&self, budget: &Budget) -> Option<String> {
         let (state, tenant) = (&*self.after, &budget.tenant);
         let mut people = state.principals_of(tenant).take_while(|_| budget.per == Some(Dimension::Group));
-        let groups =
-            |id| state.groups_of(tenant, id).iter().filter(|name| budget.scope.covers_group(name)).count();
+        let groups = |id| {
+            state
+                .groups_of(tenant, id)
+                .iter()
+                .filter(|name| state.covers_group(tenant, &budget.scope, name))
+                .count()
+        };
         people.any(|one| groups(&one.id) > CALL_ACCOUNTS_MAX * 3 / 4).then(|| {
             format!(
                 "some people are in so many groups that their calls may be refused, because a call counts on at most \
@@ -141,7 +137,10 @@ impl Review {
         let gap = if key.is_some_and(|key| key.value.principal != principal.id) {
             "does not own the key"
         } else if scope.group.is_some()
-            && !state.groups_of(tenant, &principal.id).iter().any(|name| scope.covers_group(name))
+            && !state
+                .groups_of(tenant, &principal.id)
+                .iter()
+                .any(|name| state.covers_group(tenant, scope, name))
         {
             "is not in the group"
         } else if scope.team.as_ref().is_some_and(|team| *team != state.team_of(principal)) {

@@ -57,6 +57,7 @@ export const plain = {
     { id, issuer: url, clientId: 'a', address: url },
     { id, type: 'tokens', issuer: url, audience: 'a', roles: { read: 'viewer' }, address: url },
   ],
+  group: [{ id }],
   link: [{ id, provider: 'stored', principal: 'developer' }],
   loginPolicy: [{ id: 'default' }],
   sender: [

@@ -204,3 +204,6 @@ model_aliases:
   - { id: smart, description: With a fallback, targets: [llm__large, llm__small] }
 budget_overrides:
   - { id: month/ann, budget: month, subject: ann, amount: 1500.5, expires_at: 2099-01-01T00:00:00Z }
+groups:
+  - { id: finance, name: Finance, provider: company, reported_as: [FIN], tools: [crm__*], models: [], roles: [night], members: [ada] }
+  - { id: sales, role: group-sales, account: Sales EMEA, aliases: [Sales] }

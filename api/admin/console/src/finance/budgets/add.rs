@@ -44,7 +44,7 @@ const IS_SOFT: &Choices<bool> =
     &[("", "Refuse further calls (hard)", false), ("soft", "Only report it (soft)", true)];
 /// The fields of the scope that have suggestions, with their labels and hints.
 const PICKERS: [(&str, &str, &str); 6] = [
-    ("group", "Group", "A group of your identity provider."),
+    ("group", "Group", "The id or name of a group."),
     ("team", "Team", ""),
     ("cost_center", "Cost center", ""),
     ("upstream", "Upstream or model provider", ""),

@@ -36,14 +36,7 @@ fn scope(group: &str) -> Option<BudgetScope> {
 }
 
 impl GroupBudgets {
-    async fn stored(ctx: &Context, group: &str) -> Result<Self, ConsoleError> {
-        let request = pb::ListGroupsRequest {
-            tenant: ctx.tenant.clone(),
-            name: group.to_owned(),
-            ..Default::default()
-        };
-        let groups = ctx.admin.call_once(request).await?.groups;
-        let former: Vec<String> = groups.into_iter().flat_map(|one| one.former_names).collect();
+    async fn stored(ctx: &Context, group: &pb::GroupInfo) -> Result<Self, ConsoleError> {
         let mut found = Self::default();
         let request = pb::ListBudgetsRequest {
             tenant: ctx.tenant.clone(),
@@ -54,7 +47,10 @@ impl GroupBudgets {
             let Some(budget) = record.budget else { continue };
             let is_monthly = (budget.measure(), budget.period()) == (Measure::Cost, PeriodKind::Month);
             let named = budget.scope.as_ref().and_then(|scope| scope.group.as_ref());
-            let Some(named) = named.filter(|name| *name == group || former.contains(name)) else { continue };
+            let Some(named) = named.filter(|name| **name == group.id || group.former_names.contains(name))
+            else {
+                continue;
+            };
             if is_monthly && budget.per.is_none() && budget.scope == scope(named) && found.monthly.is_none() {
                 found.monthly = Some((budget, record.revision));
             } else {
@@ -65,8 +61,8 @@ impl GroupBudgets {
     }
 
     /// Empty for a caller who may not see costs, and for the group of everybody.
-    pub(crate) async fn load(ctx: &Context, group: &str) -> Result<Self, ConsoleError> {
-        if !ctx.may(&pb::budgets_methods::LIST_BUDGETS) || group == "*" {
+    pub(crate) async fn load(ctx: &Context, group: &pb::GroupInfo) -> Result<Self, ConsoleError> {
+        if !ctx.may(&pb::budgets_methods::LIST_BUDGETS) || group.name == "*" {
             return Ok(Self::default());
         }
         let mut found = Self::stored(ctx, group).await?;
@@ -79,7 +75,7 @@ impl GroupBudgets {
             period: "this-month".to_owned(),
             by: pb::CostDimension::Principal.into(),
             groups_max: WINDOW_ROWS,
-            group_name: group.to_owned(),
+            group_name: if group.id.is_empty() { &group.name } else { &group.id }.clone(),
             ..Default::default()
         };
         found.spend = ctx.admin.call(request).await.ok().filter(|report| !report.too_many_groups);
@@ -138,22 +134,10 @@ impl GroupBudgets {
         html! { @if self.spend.is_some() || self.monthly.is_some() { (Card::new("Budget").body(html! { (field) (task::suffix_field()) (others) })) } }
     }
 
-    /// Adds the deletion of the monthly budget to a task.
-    pub(crate) async fn delete(
-        ctx: &Context,
-        group: &str,
-        task: &mut task::Task<'_>,
-    ) -> Result<(), ConsoleError> {
-        if let Some((budget, revision)) = Self::load(ctx, group).await?.monthly {
-            task.delete("budget", &budget.id, revision);
-        }
-        Ok(())
-    }
-
     /// Returns the write of the monthly budget, if the form has changed its amount.
     pub(crate) async fn entered(
         ctx: &Context,
-        group: &str,
+        group: &pb::GroupInfo,
     ) -> Result<Result<Option<Write>, Rejection>, ConsoleError> {
         let typed = ctx.form.get(FIELD);
         if typed == ctx.form.get(SHOWN_FIELD) {
@@ -165,15 +149,15 @@ impl GroupBudgets {
         };
         let (budget, if_revision) = Self::stored(ctx, group).await?.monthly.unwrap_or_else(|| {
             // Usage outlives a deleted budget, and a new one with the same id would inherit it.
-            let id = format!("{}-{}", task::slug(group, "group"), task::suffix(ctx));
+            let id = format!("{}-{}", task::slug(&group.name, "group"), task::suffix(ctx));
             let (measure, period) = (Measure::Cost.into(), PeriodKind::Month.into());
-            let (tenant, description) = (ctx.tenant.clone(), group.to_owned());
+            let (tenant, description) = (ctx.tenant.clone(), group.name.clone());
             (
                 pb::Budget {
                     tenant,
                     id,
                     description,
-                    scope: scope(group),
+                    scope: scope(&group.id),
                     measure,
                     period,
                     ..Default::default()

@@ -1,0 +1,103 @@
+//! Groups in files, and their edits by `PlanToolChange`.
+
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_proto::{admin as pb, model as m};
+use pb::plan_tool_change_request::Change;
+use tonic::Status;
+
+use crate::records::Nothing;
+use crate::tool_settings::{change, world};
+use crate::world::World;
+
+const BASE: &str = "principals: [{id: sam}, {id: kim}]
+providers: [{id: sso, issuer: 'https://idp.example', client_id: c, address: 'https://gw.example', roles: {builders: developer}}]";
+const FINANCE: &str =
+    "groups: [{id: finance, provider: sso, tools: [files__read], roles: [viewer], members: [sam, kim]}]";
+
+/// Applies a file with pruning, and returns the number of changes.
+async fn apply(world: &World, text: &str) -> Result<usize, Status> {
+    let request = only1mcp_files::read("f.yaml", text, "acme", &Nothing).unwrap().request();
+    let request = pb::ApplyRequest { source: "repo".into(), prune: true, ..request };
+    Ok(world.records(world.key("acme/admin")).apply(request).await?.into_inner().differences.len())
+}
+
+async fn show(world: &World, id: &str) -> m::Group {
+    let name = Some(pb::RecordName { kind: "group".into(), tenant: "acme".into(), name: id.into() });
+    let found =
+        world.records(&world.root_key).get_record(pb::GetRecordRequest { name, ..Default::default() }).await;
+    match found.unwrap().into_inner().record.unwrap().record.unwrap().kind.unwrap() {
+        pb::record::Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Group(group)) }) => group,
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Returns the tools, roles and members.
+async fn parts(world: &World, id: &str) -> [String; 3] {
+    let group = show(world, id).await;
+    [group.tools, group.roles, group.members].map(|list| list.unwrap().items.join(" "))
+}
+
+fn groups_of(world: &World, id: &str) -> Vec<String> {
+    let state = world.memory.state();
+    let ids = state.group_ids_of(&TenantId::new("acme").unwrap(), &PrincipalId::new(id).unwrap());
+    ids.into_iter().map(ToString::to_string).collect()
+}
+
+async fn edit(world: &World, name: &str, edit: pb::GroupEdit) -> Result<pb::PlanToolChangeResponse, Status> {
+    let group = Some(pb::ProviderGroup { name: name.into(), ..Default::default() });
+    change(world, "", Change::EditGroup(pb::GroupEdit { group, ..edit })).await
+}
+
+#[tokio::test]
+async fn file_describes_a_group_and_keeps_what_it_omits() {
+    let world = world(BASE).await;
+    assert_eq!([apply(&world, FINANCE).await.unwrap(), apply(&world, FINANCE).await.unwrap()], [4, 0]);
+    assert_eq!(parts(&world, "finance").await, ["files__read", "viewer", "kim sam"]);
+
+    apply(&world, "groups: [{id: finance, name: Money, members: [kim]}]").await.unwrap();
+    assert_eq!(parts(&world, "finance").await, ["files__read", "viewer", "kim"]);
+    let group = show(&world, "finance").await;
+    assert_eq!((group.provider.as_deref(), group.reported_as), (Some("sso"), vec!["finance".to_owned()]));
+    assert_eq!([groups_of(&world, "kim").len(), groups_of(&world, "sam").len()], [1, 0]);
+
+    let twice = apply(&world, &format!("{FINANCE}\nroles: [{{id: group-finance}}]")).await.unwrap_err();
+    assert!(twice.message().contains("described twice"), "{twice}");
+    apply(&world, "notes: [{id: n, title: Empty}]").await.unwrap();
+    let state = world.memory.state();
+    assert!(
+        groups_of(&world, "kim").is_empty()
+            && state.roles.keys().all(|(_, id)| id.as_str() != "group-finance")
+    );
+}
+
+#[tokio::test]
+async fn edits_stay_in_one_role_and_survive_the_file_of_the_provider() {
+    let world = world(BASE).await;
+    let tool = |name: &str| pb::GroupEdit { add_tools: vec![name.into()], ..Default::default() };
+    edit(&world, "builders", pb::GroupEdit { add_members: vec!["sam".into()], ..tool("files__read") })
+        .await
+        .unwrap();
+    let offer = "access_offers: [{id: o, roles: [group-builders], approvers: {roles: [admin]}, for_max: 8h}]";
+    apply(&world, &format!("{}\n{offer}", BASE.replace("client_id: c", "client_id: d"))).await.unwrap();
+    edit(&world, "builders", pb::GroupEdit { rename: "Makers".into(), ..tool("files__write") })
+        .await
+        .unwrap();
+    assert_eq!(parts(&world, "builders").await, ["files__read files__write", "developer", "sam"]);
+
+    let removal = pb::GroupEdit { remove_members: vec!["sam".into()], ..Default::default() };
+    edit(&world, "Makers", removal.clone()).await.unwrap();
+    assert!(groups_of(&world, "sam").is_empty());
+    assert_eq!(edit(&world, "Makres", removal).await.unwrap_err().code(), tonic::Code::NotFound);
+    let again = edit(&world, "Makers", pb::GroupEdit { create: true, ..Default::default() }).await;
+    assert!(again.unwrap_err().message().contains("already exists"));
+}
+
+#[tokio::test]
+async fn member_with_an_earlier_role_is_not_reported_as_unchanged() {
+    let earlier = "roles: [{id: group-a}, {id: group-a-2, inherits_from: [group-a]}]
+grants: [{id: old, principal: sam, role: group-a}]";
+    let world = world(&format!("{}\n{earlier}", BASE.replace("builders: developer", "a: group-a-2"))).await;
+    let removal = pb::GroupEdit { remove_members: vec!["sam".into()], ..Default::default() };
+    let refused = edit(&world, "a", removal).await.unwrap_err();
+    assert!(refused.message().contains("ctl grant revoke old"), "{refused}");
+}
