@@ -44,6 +44,7 @@ async fn extended_conventions_hold_on_a_cluster() {
     let cluster = Cluster::start_at(19_200, &["--nodes", "1"], &[]).await;
     let shell = Shell { cluster: &cluster, tenant: "acme", editor: "true" };
     Box::pin(verbs(&shell)).await;
+    Box::pin(groups_in_files(&shell)).await;
     Box::pin(default_tenant(&shell)).await;
     Box::pin(unintended_records(&shell)).await;
     Box::pin(time_flags(&shell)).await;
@@ -85,6 +86,27 @@ async fn verbs(shell: &Shell<'_>) {
     shell.ok("approval get --help").await;
     assert!(shell.run("export --kind role", true).await.1.contains("always prints YAML"));
     assert_eq!(shell.ok("get alert-instances").await, shell.ok("get matters").await);
+}
+
+async fn groups_in_files(shell: &Shell<'_>) {
+    shell.ok("group create Crew --no-provider --allow demo__echo --add-member viewer").await;
+    shell.ok("group update crew --rename Staff").await;
+    let endpoint = admin(shell.cluster, 1);
+    let args = ["export", "--tenant", "acme", "--kind", "group", "--kind", "role", "--kind", "grant"];
+    let exported = text(&typed(shell.cluster, &args, &[("ONLY1MCP_ENDPOINT", &*endpoint)]).await.stdout);
+    assert_eq!(
+        exported.matches("group-crew").count(),
+        1,
+        "the role and its grant are part of the group: {exported}"
+    );
+    let before = shell.ok("group show Staff").await["record"].clone();
+    assert_eq!((&before["tools"][0], &before["members"][0]), (&"demo__echo".into(), &"viewer".into()));
+
+    shell.ok("group delete Staff --tenant acme").await;
+    shell.fails("role show group-crew", "group-crew").await;
+    shell.ok(&format!("apply --yes -f {}", shell.file("groups.yaml", &exported))).await;
+    assert_eq!(shell.ok("group show crew").await["record"], before);
+    shell.ok("group delete crew --tenant acme").await;
 }
 
 async fn default_tenant(shell: &Shell<'_>) {

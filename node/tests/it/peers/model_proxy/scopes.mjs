@@ -42,6 +42,7 @@ await until(async () => (await mine(cy.key))[0][2] === '0');
 assert.deepEqual([await mine(cy.key), await mine(ann)], [[['budget/search', '', '0', '3', true]], []]);
 await scim('PUT', `Groups/${search.id}`, group('Discovery', cy, di));
 await allows(di.key, 0);
+await assert.rejects(own(`group update Discovery --remove-member ${di.id}`), /remove them there/);
 await scim('PUT', `Groups/${search.id}`, group('Search & Ads', cy));
 await ok(chat({}, { key: di.key }));
 await remove('search');
