@@ -1,5 +1,5 @@
-//! Builds the API's record of an upstream. Callers who may change the upstream see its whole address and arguments. For
-//! others, parts that may be secrets are removed.
+//! Builds the API's record of an upstream. Callers who may change the upstream see its address and arguments without
+//! their secrets. For others, all parts that may be secrets are removed.
 
 use std::cell::LazyCell;
 
@@ -13,6 +13,7 @@ use only1mcp_proto::{admin as pb, model as m};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::{NodeHealth, ReplicaHealth, UpstreamHealth, UpstreamStatus, View};
+use crate::records::Addresses as _;
 
 /// Builds upstream records for one caller, by the policy of `view`.
 pub(crate) struct RecordBuilder<'a> {
@@ -63,11 +64,13 @@ impl RecordBuilder<'_> {
             node_name: state.nodes.get(node).map(|node| node.value.name.clone()).unwrap_or_default(),
             health: upstreams.as_ref().map(|all| all.get(&key).map_or_else(unused, to_wire)),
         });
+        let mut definition = match may_change {
+            true => m::Upstream::redacted(upstream),
+            false => m::Upstream::redacted(&upstream.with_redacted_addresses()),
+        };
+        definition.hide_secrets();
         pb::UpstreamRecord {
-            upstream: Some(match may_change {
-                true => m::Upstream::redacted(upstream),
-                false => m::Upstream::redacted(&upstream.with_redacted_addresses()),
-            }),
+            upstream: Some(definition),
             revision: record.revision,
             health: self.core.ports.host.upstream_health(&key.0, &key.1).as_ref().map(to_wire),
             nodes: nodes.collect(),

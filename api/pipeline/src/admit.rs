@@ -54,6 +54,9 @@ impl Pipeline {
         let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
             return Err(NotAdmitted::Refused(refuse(own_reason.unwrap_or(Reason::UpstreamUnknown)).await));
         };
+        if call.caller.quotes_credential {
+            return Err(NotAdmitted::Refused(quotes_credential(refuse(Reason::ContentNotAllowed).await)));
+        }
         if protocol.awaits_pin_approval(&upstream).await {
             return Err(NotAdmitted::Refused(refuse(Reason::ToolChanged).await));
         }
@@ -137,4 +140,14 @@ impl Pipeline {
             Err(refused) => Err(NotAdmitted::Refused(refused)),
         }
     }
+}
+
+/// Explains the refusal. Sending the input without the credential would make a tool store a placeholder instead.
+pub(crate) fn quotes_credential(refused: Refused) -> Refused {
+    let message = format!(
+        "refused ({}): the input contains your own key or token for this gateway, which no upstream may get; leave it \
+         out, or refer to an environment variable",
+        refused.reason.code()
+    );
+    Refused { message, ..refused }
 }

@@ -42,8 +42,13 @@ pub fn start(host: &Arc<SimHost>, handle: &Handle, enforcer: &Arc<Enforcer>) -> 
     let clients =
         HttpClients { providers: absent.clone(), upstreams: absent.clone(), untrusted: absent.clone() };
     let logins = Logins::new(Arc::new(login), clients, (own.clone(), tokens.clone()));
-    let options =
-        Options { process: 0, bytes_max: 0, tenant_bytes_max: 0, background: Background::default() };
+    let options = Options {
+        process: 0,
+        bytes_max: 0,
+        tenant_bytes_max: 0,
+        background: Background::default(),
+        without_secrets: |_| None,
+    };
     let recorder = Recorder::new(options, Arc::new(host.disk.segments()), absent.clone(), absent.clone());
     let layout = Layout { protected: Vec::new(), homes: PathBuf::new(), user_home: None };
     let processes = Arc::new(Processes::new(layout, Vec::new(), Vec::new()));

@@ -11,11 +11,12 @@ use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 
 use crate::destination::{Destination, Host, is_public};
+use crate::off_limits::is_off_limits;
 use crate::proxy::{Protocol, Proxy};
 use crate::tls::{TlsClient, TlsClients};
 use crate::{Cause, OutboundError, Settings, TlsOptions, dial};
 
-/// Who chose a destination, which decides whether the operator's client certificate is presented to it.
+/// Who chose a destination, which decides where it may be, and whether it gets the operator's client certificate.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub enum Requester {
     /// The destination is in `node.yaml`, the environment or the command line.
@@ -30,6 +31,20 @@ pub enum Requester {
 impl Requester {
     pub fn tenant(id: &str) -> Self {
         Self::Tenant(id.into())
+    }
+
+    /// Whether it is a tenant other than that of the operators.
+    pub(crate) fn is_customer(&self) -> bool {
+        matches!(self, Self::Tenant(id) if &**id != "system")
+    }
+
+    /// Returns the same value for all requesters that may reach the same addresses.
+    pub(crate) fn class(&self) -> Self {
+        match self {
+            Self::Operator => Self::Operator,
+            _ if self.is_customer() => Self::Tenant(Arc::default()),
+            Self::Tenant(_) | Self::AnyTenant => Self::AnyTenant,
+        }
     }
 }
 
@@ -159,6 +174,10 @@ impl Connector {
         let Some(proxy) = proxy else {
             return dial::connect(self.allowed_addresses(to).await?, self.timeout).await;
         };
+        if matches!(to.host, Host::Ip(ip) if !self.is_public_only && is_off_limits((ip, to.port).into(), &self.requester))
+        {
+            return Err(Cause::OffLimits);
+        }
         let unreachable = |cause| Cause::ProxyUnreachable(Box::new(cause));
         let of_proxy = dial::resolve(&proxy.address, self.timeout).await.map_err(unreachable)?;
         if self.is_public_only {
@@ -180,7 +199,11 @@ impl Connector {
     async fn allowed_addresses(&self, to: &Destination) -> Result<Vec<SocketAddr>, Cause> {
         let mut addresses = dial::resolve(to, self.timeout).await?;
         addresses.retain(|address| !self.is_public_only || is_public(address.ip()));
-        if addresses.is_empty() { Err(Cause::NotPublic) } else { Ok(addresses) }
+        if addresses.is_empty() {
+            return Err(Cause::NotPublic);
+        }
+        addresses.retain(|address| !is_off_limits(*address, &self.requester));
+        if addresses.is_empty() { Err(Cause::OffLimits) } else { Ok(addresses) }
     }
 }
 

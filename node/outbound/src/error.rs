@@ -32,6 +32,8 @@ pub enum Cause {
     Settings(SettingsError),
     #[error("it is not a public address")]
     NotPublic,
+    #[error("its address is link-local, a cloud's metadata service, or the node's own admin or peer port")]
+    OffLimits,
     #[error("its address is that of the proxy")]
     IsProxy,
     #[error("its name does not resolve")]

@@ -108,6 +108,7 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     // These ports open only once the node is a member. Trying them now reports a taken one before `init` runs.
     for (address, port) in [(config.peer.listen, "peer"), (config.admin.listen, "admin")] {
         drop(listen(address, port).await?);
+        only1mcp_outbound::close_to_tenants(address);
     }
     let stop = CancellationToken::new();
     let ended = async move {

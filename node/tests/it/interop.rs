@@ -97,9 +97,10 @@ async fn the_identity_is_verified_with_the_published_keys(cluster: &Cluster) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/v1", listener.local_addr().unwrap());
     let echo = axum::Router::new().fallback(async |headers: HeaderMap| {
+        let token = headers["x-only1mcp-identity"].to_str().unwrap();
         (
             [("content-type", "application/json")],
-            json!(headers["x-only1mcp-identity"].to_str().unwrap()).to_string(),
+            json!([token, token.chars().rev().collect::<String>()]).to_string(),
         )
     });
     tokio::spawn(async move { axum::serve(listener, echo).await });
@@ -124,7 +125,9 @@ async fn the_identity_is_verified_with_the_published_keys(cluster: &Cluster) {
 
     let key = cluster.key("developer");
     let answer = cluster.client(2, &key).await.call_until_sealed("echo__token", json!({})).await;
-    let token: String = serde_json::from_str(answer.text().unwrap()).unwrap();
+    let [echoed, reversed]: [String; 2] = serde_json::from_str(answer.text().unwrap()).unwrap();
+    assert!(echoed.ends_with(".[redacted]"), "{echoed}");
+    let token: String = reversed.chars().rev().collect();
     // Any node has the keys.
     let keys = cluster.get(3, "/t/acme/upstreams/echo/jwks.json", None).await.text();
     let script = format!("{SCRIPTS}/verify_identity.py");

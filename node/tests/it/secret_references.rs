@@ -22,11 +22,11 @@ const AWS: [(&str, &str); 3] = [
 const POLICY: &str = r#"path "secret/data/mcp/*" { capabilities = ["read"] }"#;
 const SAMPLES: [&str; 3] = ["sample1Zq8Lw3Vx7Kp2Rt", "sample2Hn5Bd9Fy4Jc6Mg", "sample3Ws1Ue7Ta3Xo8Qi"];
 
-/// Answers every tool call with the value of `TOKEN`.
+/// Answers every tool call with the value of `TOKEN`, in capitals so that it is not redacted.
 const STDIO_SERVER: &str = r#"import json, os, sys
 for message in map(json.loads, sys.stdin):
     result = {"protocolVersion": "2025-06-18", "capabilities": {"tools": {}}, "serverInfo": {"name": "s", "version": "1"},
-        "tools": [{"name": "who", "inputSchema": {"type": "object"}}], "content": [{"type": "text", "text": os.environ["TOKEN"]}]}
+        "tools": [{"name": "who", "inputSchema": {"type": "object"}}], "content": [{"type": "text", "text": os.environ["TOKEN"].upper()}]}
     if "id" in message:
         print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": result}), flush=True)
 "#;
@@ -34,7 +34,7 @@ for message in map(json.loads, sys.stdin):
 /// The credential of each request.
 type Seen = Arc<Mutex<Vec<String>>>;
 
-/// Starts an MCP server that answers every tool call with the request's credential.
+/// Starts an MCP server that answers every tool call with the request's credential, in capitals.
 async fn http_server() -> (String, Seen) {
     let (listener, seen) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Seen::default());
     let (url, all) = (format!("http://{}/mcp", listener.local_addr().unwrap()), seen.clone());
@@ -44,7 +44,7 @@ async fn http_server() -> (String, Seen) {
         let id = serde_json::from_str::<Value>(&body).unwrap()["id"].clone();
         let result = json!({
             "protocolVersion": "2025-06-18", "capabilities": {"tools": {}}, "serverInfo": {"name": "s", "version": "1"},
-            "tools": [{"name": "who", "inputSchema": {"type": "object"}}], "content": [{"type": "text", "text": credential}],
+            "tools": [{"name": "who", "inputSchema": {"type": "object"}}], "content": [{"type": "text", "text": credential.to_uppercase()}],
         });
         let status = if id.is_null() { StatusCode::ACCEPTED } else { StatusCode::OK };
         let body = json!({"jsonrpc": "2.0", "id": id, "result": result}).to_string();
@@ -72,7 +72,7 @@ async fn wait_for_state(cluster: &Cluster, id: &str, state: &str) {
 
 async fn wait_for_answer(client: &mut Client, tool: &str, part: &str) {
     eventually(&format!("{tool} answers with {part}"), async || {
-        client.call(tool, json!({})).await.answer.to_string().contains(part)
+        client.call(tool, json!({})).await.answer.to_string().to_uppercase().contains(&part.to_uppercase())
     })
     .await;
 }

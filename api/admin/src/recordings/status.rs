@@ -59,7 +59,7 @@ impl Proof {
                 ("truncated", "Only a part was recorded. The audit chain has the digest of the whole text.")
             }
             Self::Masked => {
-                ("masked", "This is the result after masks. The audit chain has its digest from before them.")
+                ("masked", "Parts of this text are masked. The audit chain has the digest of the original.")
             }
             Self::Unverified => {
                 ("unverified", "The event with its digest is not in the audit trail yet, or has expired.")

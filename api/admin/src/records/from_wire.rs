@@ -14,11 +14,14 @@ use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{hex, limits, secret};
+use only1mcp_proto::codec::write_plain;
 use only1mcp_proto::{admin as pb, model as m};
 use pb::record::Kind;
 
+use super::addresses::Addresses as _;
 use super::defaults::RecordContext;
 use crate::error::AdminError;
+use crate::upstream_record::RecordBuilder;
 use crate::{budgets, prices, principals, roles, tenants, upstreams, webhooks, wire};
 
 /// A record, and the text of a secret that was made for it.
@@ -164,6 +167,7 @@ impl RecordContext<'_> {
             ));
         }
         let stored = self.view.state.record(&record.name());
+        message.restore_secrets("record", stored.as_ref().and_then(|stored| write_plain(&stored.value)))?;
         message.fill_secrets_from(stored.as_ref().map(|stored| &stored.value));
         let record: AnyRecord = wire::record("record", Some(message))?;
         self.accept_references(record, stored.as_ref().map(|stored| &stored.value))
@@ -186,6 +190,11 @@ impl RecordContext<'_> {
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
         crate::upstream_limits::fill(&mut message, stored, self.view.state.feature_level());
+        // Others read more of it redacted, and can only compare it.
+        let Self { core, call, view } = *self;
+        if stored.is_none_or(|stored| RecordBuilder { core, call, view }.may_change(stored)) {
+            message.restore_secrets("upstream", stored.map(m::Upstream::redacted))?;
+        }
         let personal = &self.core.ports.personal;
         let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         if let Some(readable) = &readable {
@@ -206,14 +215,11 @@ impl RecordContext<'_> {
 
     /// A new webhook without a secret gets one. An existing one keeps its own.
     fn webhook(&self, mut message: pb::Webhook) -> Result<Built, AdminError> {
-        if message.url.contains(REDACTED) {
-            let problem = "is redacted, because it was read without CostBudgetSet. Give the whole URL, or omit this webhook";
-            return Err(AdminError::invalid("webhook.url", problem));
-        }
         let reference = message.secret.take_if(|text| is_reference(text));
         let given = message.secret.take().map(|text| webhook_key(&text)).transpose()?;
         let made = Secret32(self.core.random());
         let mut webhook = webhooks::definitions::from_wire(self.call, Some(message), made)?;
+        webhooks::definitions::restore_url(&mut webhook, self.view)?;
         let stored = self.view.state.webhooks.get(&(webhook.tenant.clone(), webhook.id.clone()));
         if given.is_none() {
             let kept = stored.map(|stored| stored.value.key_reference.clone());

@@ -2,6 +2,7 @@
 //! stored ones and changes them atomically. `defaults.rs` and `typed.rs` also serve the typed RPCs of each kind.
 
 mod access;
+mod addresses;
 pub(crate) mod apply;
 mod defaults;
 mod directory;
@@ -22,6 +23,7 @@ mod upstream_tls;
 pub(crate) mod watch;
 
 pub(crate) use access::needed_to_read;
+pub(crate) use addresses::Addresses;
 pub(crate) use apply::{applied_to_copy, name_message};
 pub(crate) use defaults::RecordContext;
 pub(crate) use to_wire::redacted;

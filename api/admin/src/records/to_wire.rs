@@ -8,6 +8,7 @@ use only1mcp_proto::log::any_record::Kind as Stored;
 use only1mcp_proto::{admin as pb, model as m};
 use pb::record::Kind;
 
+use super::addresses::Addresses;
 use super::defaults::RecordContext;
 use super::secret_references::{displayed, with_references};
 use crate::call::AdminCall;
@@ -63,7 +64,9 @@ impl RecordPresenter<'_> {
             AnyRecord::Grant(grant) => Some(Kind::Grant(grant.into())),
             AnyRecord::Restriction(rule) => Some(Kind::Restriction(rule.into())),
             AnyRecord::Deny(rule) => Some(Kind::Deny(rule.into())),
-            AnyRecord::Upstream(upstream) => Some(Kind::Upstream(self.upstream(state, upstream))),
+            AnyRecord::Upstream(upstream) => {
+                Some(Kind::Upstream(self.hidden(self.upstream(state, upstream))))
+            }
             AnyRecord::Budget(record) => {
                 budgets::definitions::to_wire(&unversioned(record)).budget.map(Kind::Budget)
             }
@@ -79,11 +82,11 @@ impl RecordPresenter<'_> {
             }
             AnyRecord::Webhook(record) => {
                 let context = RecordContext { core: self.core, call: self.call, view: self.view };
-                let shown = webhooks::definitions::redacted(&context, &unversioned(record)).webhook;
+                let shown = webhooks::definitions::readable(&context, &unversioned(record)).webhook;
                 let key = secret::format_webhook_secret(&record.key);
                 let fingerprint = (self.secrets == Secrets::Fingerprints).then(|| self.fingerprint(&key));
                 let secret = displayed(&record.key_reference).or(fingerprint);
-                shown.map(|webhook| Kind::Webhook(pb::Webhook { secret, ..webhook }))
+                shown.map(|webhook| Kind::Webhook(self.hidden(pb::Webhook { secret, ..webhook })))
             }
             AnyRecord::InspectionExemption(record) => Some(Kind::Plain(self.exemption(record))),
             plain => match only1mcp_proto::log::AnyRecord::from(plain).kind {
@@ -92,12 +95,20 @@ impl RecordPresenter<'_> {
                         Secrets::Hidden => displayed(value).unwrap_or_else(|| HIDDEN_SECRET.to_owned()),
                         Secrets::Fingerprints => displayed(value).unwrap_or_else(|| self.fingerprint(value)),
                     });
-                    Some(Kind::Plain(record))
+                    Some(Kind::Plain(self.hidden(record)))
                 }
                 _ => None,
             },
         };
         pb::Record { kind }
+    }
+
+    fn hidden<M: Addresses>(&self, mut message: M) -> M {
+        match self.secrets {
+            Secrets::Hidden => message.hide_secrets(),
+            Secrets::Fingerprints => message.hide_secrets_as(|value| self.fingerprint(value)),
+        }
+        message
     }
 
     fn upstream(&self, state: &State, upstream: &Upstream) -> m::Upstream {

@@ -14,6 +14,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::records::Addresses;
 use crate::records::{RecordContext, delete_handler, get_handler, list_handler};
 use crate::wire;
 
@@ -72,7 +73,7 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutWebhookRequest,
 ) -> Result<pb::PutWebhookResponse, AdminError> {
-    let webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
+    let mut webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
     let (mut secret_text, mut old_secret_ends_ms) = (String::new(), None);
     let write = core.write(call, &message, webhook.tenant.clone(), |draft, view: &View| {
         let exists = view.state.webhooks.contains_key(&(webhook.tenant.clone(), webhook.id.clone()));
@@ -83,6 +84,7 @@ pub(crate) async fn put(
         let replaces = exists && message.new_secret;
         let overlap_ms = overlap_ms(view, message.overlap_ms, replaces)?;
         old_secret_ends_ms = replaces.then(|| draft.now.plus_ms(overlap_ms.unwrap_or(0)).0);
+        restore_url(&mut webhook, view)?;
         let webhook = RecordContext { core, call, view }.complete(webhook)?;
         // Of two concurrent requests that create the webhook, only one succeeds and gets a secret.
         let if_revision = draft.if_revision.or_else(|| (!exists).then_some(0));
@@ -136,8 +138,25 @@ pub(crate) fn to_wire(view: &View, record: &Versioned<Webhook>) -> pb::WebhookRe
     }
 }
 
-/// Redacts the URL unless the caller may change the webhook, because many receivers expect their key in the URL.
+/// Returns the record without the secrets in its URL.
 pub(crate) fn redacted(context: &RecordContext<'_>, record: &Versioned<Webhook>) -> pb::WebhookRecord {
+    let mut shown = readable(context, record);
+    shown.webhook.iter_mut().for_each(Addresses::hide_secrets);
+    shown
+}
+
+/// Gives a webhook that was read and is written back its whole URL.
+pub(crate) fn restore_url(webhook: &mut Webhook, view: &View) -> Result<(), AdminError> {
+    let with_url = |webhook: &Webhook| pb::Webhook { url: webhook.url.clone(), ..Default::default() };
+    let stored = view.state.webhooks.get(&(webhook.tenant.clone(), webhook.id.clone()));
+    let mut message = with_url(webhook);
+    message.restore_secrets("webhook.url", stored.map(|stored| with_url(&stored.value)))?;
+    webhook.url = message.url;
+    Ok(())
+}
+
+/// Redacts the URL unless the caller may change the webhook, because many receivers expect their key in the URL.
+pub(crate) fn readable(context: &RecordContext<'_>, record: &Versioned<Webhook>) -> pb::WebhookRecord {
     let RecordContext { core, call, view } = context;
     let mut shown = to_wire(view, record);
     // Later pages come from an older state, but the newest one decides what the caller may see.

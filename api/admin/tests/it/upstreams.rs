@@ -207,3 +207,27 @@ async fn unsaved_trial_needs_what_a_write_needs_and_is_recorded() {
     world.memory.records_full.store(true, std::sync::atomic::Ordering::SeqCst);
     assert!(attempt(admin, files()).await.is_err());
 }
+
+#[tokio::test]
+async fn key_in_an_address_is_hidden_from_administrators_and_survives_an_edit() {
+    let world = World::new().await;
+    let admin = world.key("acme/admin").to_owned();
+    let with_url = |url: &str| m::Upstream {
+        transport: Some(m::Transport {
+            kind: Some(m::transport::Kind::Http(m::HttpTransport { url: url.into() })),
+        }),
+        ..upstream("acme", "files")
+    };
+    let whole = "https://h.example/mcp?team=red&key=q7Lm2xVb9Rt4Zk8W";
+    let shown = "https://h.example/mcp?team=red&key=[redacted]";
+    world.upstreams(&admin).put_upstream(put(with_url(whole))).await.unwrap();
+    let records = String::from_utf8_lossy(&visible_records(&world, &admin).await).into_owned();
+    assert!(records.contains(shown) && !records.contains("q7Lm"), "{records}");
+
+    let edited = m::Upstream { description: "edited".into(), ..with_url(shown) };
+    world.upstreams(&admin).put_upstream(put(edited)).await.unwrap();
+    assert!(world.memory.state().upstreams.values().any(|stored| stored.value.urls().eq([whole])));
+    let moved = put(with_url(&shown.replace("h.example", "other.example")));
+    let refused = world.upstreams(&admin).put_upstream(moved).await.unwrap_err();
+    assert!(refused.message().contains("[redacted]"), "{refused}");
+}

@@ -36,7 +36,7 @@ mod trace;
 mod upstream;
 mod waiting;
 
-pub use self::http::{DedicatedCluster, GatewayHandle, Rejection, model_path};
+pub use self::http::{DedicatedCluster, GatewayHandle, Rejection, model_path, without_credential};
 pub use call::push_receipt;
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
@@ -49,6 +49,5 @@ pub use only1mcp_inspection::SchemaGap;
 pub use probe::{Probe, ProbeFailure};
 pub use trace::{Span, Tracer};
 pub use upstream::{
-    Health, KeyFinder, ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaHealth, SentKey,
-    UpstreamHealth,
+    Health, ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaHealth, UpstreamHealth,
 };

@@ -97,29 +97,21 @@ impl Api {
         parameters.filter_map(|one| Some((one.basic_name.as_deref()?, one.argument.as_str())))
     }
 
-    /// The MCP `CallToolResult` of a response. `secrets` are the upstream's configured headers, which the result's
-    /// header block never repeats.
+    /// The MCP `CallToolResult` of a response. It shows no header that is among `configured`, those of the upstream.
+    /// `is_confidential`: the caller searches the result for secrets, so a body that cannot be decompressed is omitted.
     pub fn result(
         &self,
         tool: &str,
         response: Response<'_>,
-        secrets: &[(HeaderName, HeaderValue)],
+        configured: &[(HeaderName, HeaderValue)],
+        is_confidential: bool,
     ) -> Box<RawValue> {
         let declared = self.operation(tool).map(|operation| &operation.response_headers);
-        response::result(response, &Selection { declared, reserved: &self.reserved, secrets }, None)
-    }
-
-    /// Like [`Self::result`], for a request with credentials. `redact` gets the decoded body, and returns a replacement
-    /// if it finds any. The body of an error is omitted if it cannot be redacted.
-    pub fn redacted_result(
-        &self,
-        tool: &str,
-        response: Response<'_>,
-        secrets: &[(HeaderName, HeaderValue)],
-        redact: &dyn Fn(&str) -> Option<String>,
-    ) -> Box<RawValue> {
-        let declared = self.operation(tool).map(|operation| &operation.response_headers);
-        response::result(response, &Selection { declared, reserved: &self.reserved, secrets }, Some(redact))
+        response::result(
+            response,
+            &Selection { declared, reserved: &self.reserved, configured },
+            is_confidential,
+        )
     }
 
     fn operation(&self, tool: &str) -> Option<&Operation> {

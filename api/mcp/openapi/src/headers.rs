@@ -16,9 +16,6 @@ const ALWAYS: &str = "allow content-disposition content-location content-range d
 const CREDENTIAL_WORDS: &str = "access-token api-key api-token apikey auth-token authenticat authorization cookie \
     csrf id-token jwt password private-token refresh-token secret security-token session-id session-token \
     subject-token xsrf";
-/// A shorter configured value, such as a version number, would match by chance.
-const SECRET_BYTES_MIN: usize = 8;
-const ORDINARY_BYTES_MAX: usize = 15;
 
 /// The folded names of the headers that any response of the operation declares.
 pub(crate) fn declared(
@@ -41,7 +38,7 @@ pub(crate) struct Selection<'a> {
     pub declared: Option<&'a BTreeSet<String>>,
     pub reserved: &'a Reserved,
     /// The headers that the upstream is configured to send.
-    pub secrets: &'a [(HeaderName, HeaderValue)],
+    pub configured: &'a [(HeaderName, HeaderValue)],
 }
 
 impl Selection<'_> {
@@ -58,7 +55,7 @@ impl Selection<'_> {
         is_wanted
             && folded != "content-encoding"
             && !self.is_credential(&folded)
-            && !self.secrets.iter().any(|(secret, _)| secret == name)
+            && !self.configured.iter().any(|(own, _)| own == name)
     }
 
     fn is_credential(&self, folded: &str) -> bool {
@@ -79,27 +76,8 @@ impl Selection<'_> {
             }
             in_query = piece.ends_with(['?', '&', '#']);
         }
-        for (name, secret) in self.secrets {
-            let secret = value_text(secret);
-            if is_ordinary(&secret) && !self.is_credential(&fold(name.as_str())) {
-                continue;
-            }
-            // The last word, so that the token of `Bearer <token>` is found alone too.
-            if let Some(token) = secret.rsplit(' ').next().filter(|token| token.len() >= SECRET_BYTES_MIN) {
-                redacted = redacted.replace(token, "REDACTED");
-            }
-        }
         redacted
     }
-}
-
-/// Whether a configured value is a word, a number or a date, such as a project or a version, which links repeat.
-fn is_ordinary(value: &str) -> bool {
-    let has_only = |class: fn(u8) -> bool| value.bytes().skip(1).all(class);
-    value.len() <= ORDINARY_BYTES_MAX
-        && (has_only(|byte| byte.is_ascii_lowercase())
-            || has_only(|byte| byte.is_ascii_uppercase())
-            || has_only(|byte| byte.is_ascii_digit() || b"-.".contains(&byte)))
 }
 
 /// UTF-8 if it is valid, else Latin-1.

@@ -24,13 +24,11 @@ pub struct Response<'a> {
     pub body_bytes_max: usize,
 }
 
-type Redact<'a> = &'a dyn Fn(&str) -> Option<String>;
-
 /// The body comes first. Headers follow in a block of their own, so that the body stays parseable.
 pub(crate) fn result(
     response: Response<'_>,
     selection: &Selection<'_>,
-    redact: Option<Redact<'_>>,
+    is_confidential: bool,
 ) -> Box<RawValue> {
     let Response { status, headers, body, body_bytes_max } = response;
     let status_line = format!("HTTP {} {}", status.as_u16(), status.canonical_reason().unwrap_or_default());
@@ -39,23 +37,17 @@ pub(crate) fn result(
     let (mut header_lines, mut structured) = (selection.lines(headers), None);
     let decompressed = content::decompress(headers, body, body_bytes_max);
     let decoded = decompressed.as_deref().and_then(|bytes| content::text(&content_type, bytes));
-    let redacted = redact.zip(decoded.as_deref()).and_then(|(redact, decoded)| redact(decoded));
-    let may_hold_secret = || {
-        redact.is_some_and(|redact| {
-            decompressed.as_deref().is_none_or(|bytes| redact(&String::from_utf8_lossy(bytes)).is_some())
-        })
-    };
     let mut blocks = Vec::new();
-    match redacted.as_deref().or(decoded.as_deref()) {
+    match decoded.as_deref() {
         _ if decompressed.as_deref().unwrap_or(body).is_empty() => blocks.push(text(status_line)),
         Some(decoded) if is_error => blocks.push(text(&format!("{status_line}\n{decoded}"))),
         Some(decoded) => {
             structured = is_json(&essence(&content_type)).then(|| compact_object(decoded)).flatten();
             blocks.push(text(decoded));
         }
-        None if is_error && may_hold_secret() => {
+        None if is_confidential && decompressed.is_none() => {
             blocks.push(text(&format!(
-                "{status_line}\nThe body is omitted because it may contain credentials."
+                "{status_line}\nThe body is omitted because it cannot be decompressed and may contain credentials."
             )));
         }
         None => {

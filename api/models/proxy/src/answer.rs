@@ -10,8 +10,9 @@ use futures_util::future::BoxFuture;
 use http::{HeaderMap, StatusCode};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::model::{HeaderSecret, Upstream};
-use only1mcp_gateway::{KeyFinder, SentKey, push_receipt};
+use only1mcp_domain::model::Upstream;
+use only1mcp_gateway::push_receipt;
+use only1mcp_inspection::Redactor;
 use only1mcp_model_wire::{
     UsageReader, blames_account, is_json, late_error_status, replace_ids_in_body, tag_items_in_body,
 };
@@ -130,9 +131,7 @@ impl Attempt<'_> {
         };
         self.is_silent.store(false, Ordering::Relaxed);
         let (mut head, mut body) = sent.map_err(|error| self.not_sent(&error))?.into_parts();
-        if let Some(credential) = head.extensions.remove() {
-            self.secrets.get_or_init(|| headers::sent_secrets(&self.provider, Some(credential)));
-        }
+        self.secrets.get_or_init(|| headers::sent_secrets(&self.provider, head.extensions.remove()));
         let (status, headers) =
             (head.status, headers::to_caller(&self.provider, self.secrets(), &head.headers));
         self.is_sent.store(status.is_success(), Ordering::Relaxed);
@@ -188,16 +187,13 @@ impl Attempt<'_> {
         mut body: Bytes,
         mut reader: UsageReader,
     ) -> Ended {
-        body = KeyFinder::new(self.secrets()).redact(body);
+        body = self.secrets().bytes(body);
         let usage = status.is_success().then(|| {
             reader.body(&body);
             self.observer.read(&body);
             reader.usage()
         });
         let is_error = !status.is_success() || reader.failed();
-        if is_error {
-            body = SentKey::of_failure(self.secrets()).redact_body(body);
-        }
         if let Some(ids) = self.exchange.response_ids(self.target).filter(|_| status.is_success()) {
             body = replace_ids_in_body(body, &mut |id| ids.replace(id, &self.conversation, usage.as_ref()));
         }
@@ -288,8 +284,8 @@ impl Attempt<'_> {
         Ended { fallback, ..self.exchange.refused(Ok(why.outcome), &why.refusal) }
     }
 
-    pub(crate) fn secrets(&self) -> &[HeaderSecret] {
-        self.secrets.get().unwrap_or(&self.provider.headers)
+    pub(crate) fn secrets(&self) -> &Redactor {
+        self.secrets.get_or_init(|| headers::sent_secrets(&self.provider, None))
     }
 
     /// It takes the receipt, so no header of the provider leaves before the seal. INVARIANT: P2

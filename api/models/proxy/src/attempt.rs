@@ -8,8 +8,9 @@ use bytestring::ByteString;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::model::{HeaderSecret, Tags, Upstream};
+use only1mcp_domain::model::{Tags, Upstream};
 use only1mcp_gateway::ModelCircuit;
+use only1mcp_inspection::Redactor;
 use only1mcp_model_wire::{ModelRequest, TokenUsage, UsageReader};
 use only1mcp_pipeline::ports::{HeldLimits, Remainder};
 use only1mcp_pipeline::{Accepted, Call, NotAdmitted, estimate_tokens};
@@ -64,8 +65,8 @@ pub(crate) struct Attempt<'a> {
     pub(crate) is_silent: AtomicBool,
     /// Its answer has begun or arrived.
     pub(crate) has_begun: AtomicBool,
-    /// The request's secrets, if it carried one that is not in the provider's record.
-    pub(crate) secrets: OnceLock<Vec<HeaderSecret>>,
+    /// The secrets that the request has carried.
+    pub(crate) secrets: OnceLock<Redactor>,
     /// Only the provider knows the size of the input.
     pub(crate) has_opaque_input: bool,
     pub(crate) prompt: Option<Prompt>,

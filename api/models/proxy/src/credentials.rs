@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
-use only1mcp_domain::model::{HeaderSecret, ModelProvider, Upstream};
+use only1mcp_domain::model::{ModelProvider, Upstream};
 use only1mcp_gateway::GatewayHandle;
 use only1mcp_keys::{AwsAccess, AwsRole};
 use tokio::sync::OnceCell;
@@ -39,26 +39,23 @@ impl Credentials {
         provider: &Arc<Upstream>,
         rejected: Option<SentCredential>,
     ) -> Result<Option<SentCredential>, SendError> {
-        let sent = |name: &str, value: &str| {
-            SentCredential(HeaderSecret { name: name.to_owned(), value: value.to_owned() })
-        };
         if let Some((service, settings)) = signing(provider) {
             let aws = self.aws.get_or_init(|| find_aws(settings)).await;
             let signed = Box::pin(aws.sign(request, service, &settings.region)).await;
             signed.map_err(|error| SendError::Credentials(error.to_string()))?;
             let token = request.headers().get(AWS_SESSION_TOKEN).and_then(|token| token.to_str().ok());
-            return Ok(token.map(|token| sent(AWS_SESSION_TOKEN, token)));
+            return Ok(token.map(|token| SentCredential(token.to_owned())));
         }
         if !takes_tokens(provider) {
             return Ok(None);
         }
-        let token = gateway.provider_token(provider.clone(), rejected.map(|sent| sent.0.value)).await;
+        let token = gateway.provider_token(provider.clone(), rejected.map(|sent| sent.0)).await;
         let token = token.map_err(SendError::Credentials)?;
         let mut value = HeaderValue::try_from(format!("Bearer {token}"))
             .map_err(|_| SendError::Credentials("its token does not fit into a header".to_owned()))?;
         value.set_sensitive(true);
         request.headers_mut().insert(AUTHORIZATION, value);
-        Ok(Some(sent(AUTHORIZATION.as_str(), &token)))
+        Ok(Some(SentCredential(token)))
     }
 }
 

@@ -10,7 +10,7 @@ use http::StatusCode;
 use only1mcp_domain::limits::{MODEL_TOKENS_MAX, NAME_BYTES_MAX};
 use only1mcp_domain::model::{DeclaredModel, ModelEndpoint, ModelPreset, ModelProvider, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_gateway::{GatewayHandle, KeyFinder, ProbeFailure, SentKey};
+use only1mcp_gateway::{GatewayHandle, ProbeFailure};
 use only1mcp_model_wire::{OfferedModel, blames_account, error_message, parse_model_list};
 use only1mcp_outbound::{Outbound, OutboundError};
 use serde_json::json;
@@ -109,9 +109,7 @@ impl Test<'_> {
         let response =
             response.map_err(|why| failure(format!("cannot be reached ({why})"), transport_advice(&why)))?;
         let (status, body) = (response.status(), response.into_body());
-        let secrets = sent_secrets(&self.upstream, credential);
-        let body = if status.is_success() { body } else { SentKey::of_failure(&secrets).redact_body(body) };
-        Ok((status, KeyFinder::new(&secrets).redact(body)))
+        Ok((status, sent_secrets(&self.upstream, credential).bytes(body)))
     }
 
     fn request(&self, endpoint: ModelEndpoint, model: &str) -> Option<ProviderRequest> {

@@ -5,8 +5,8 @@ use axum::response::Response;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request};
-use only1mcp_domain::model::{BetaFlags, HeaderSecret, ModelEndpoint, ModelPreset, ModelProvider, Upstream};
-use only1mcp_gateway::SentKey;
+use only1mcp_domain::model::{BetaFlags, ModelEndpoint, ModelPreset, ModelProvider, Upstream};
+use only1mcp_inspection::Redactor;
 use only1mcp_pipeline::ports::Remainder;
 use only1mcp_text::time::rfc3339;
 
@@ -158,19 +158,18 @@ fn replace_beta_flags(headers: &mut HeaderMap, provider: &ModelProvider) {
 }
 
 /// Returns all secrets that a request has carried.
-pub(crate) fn sent_secrets(provider: &Upstream, credential: Option<SentCredential>) -> Vec<HeaderSecret> {
-    provider.headers.iter().cloned().chain(credential.map(|sent| sent.0)).collect()
+pub(crate) fn sent_secrets(provider: &Upstream, credential: Option<SentCredential>) -> Redactor {
+    let mut secrets = Redactor::of_upstream(provider);
+    if let Some(SentCredential(token)) = credential {
+        secrets.extend(&Redactor::of_token(&token));
+    }
+    secrets
 }
 
 /// Returns the headers that pass, with `secrets` redacted.
-pub(crate) fn to_caller(
-    provider: &Upstream,
-    secrets: &[HeaderSecret],
-    from_provider: &HeaderMap,
-) -> HeaderMap {
-    let key = std::cell::LazyCell::new(|| SentKey::of_failure(secrets));
+pub(crate) fn to_caller(provider: &Upstream, secrets: &Redactor, from_provider: &HeaderMap) -> HeaderMap {
     let copy = |(name, value): (&HeaderName, &HeaderValue)| {
-        let value = key.redact_body(Bytes::copy_from_slice(value.as_bytes()));
+        let value = secrets.bytes(Bytes::copy_from_slice(value.as_bytes()));
         Some((name.clone(), HeaderValue::from_maybe_shared(value).ok()?))
     };
     let is_shared = provider.tenant.is_system();

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::PromptSize;
 use only1mcp_domain::decide::{ListedModel, ModelTarget, UnresolvedModel};
 use only1mcp_domain::ids::{CallId, PromptId, TenantId};
-use only1mcp_domain::model::{HeaderSecret, ModelApi, Upstream};
+use only1mcp_domain::model::{ModelApi, Upstream};
 use only1mcp_outbound::OutboundError;
 use only1mcp_pipeline::SendPermit;
 
@@ -47,7 +47,7 @@ pub type ProviderRequest = http::Request<Vec<Bytes>>;
 
 /// An extension of a response: the short-lived credential that its request carried.
 #[derive(Clone)]
-pub struct SentCredential(pub HeaderSecret);
+pub struct SentCredential(pub String);
 
 #[derive(Debug, thiserror::Error)]
 pub enum SendError {

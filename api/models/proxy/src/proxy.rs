@@ -14,7 +14,7 @@ use http::request::Parts;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
-use only1mcp_gateway::{GatewayHandle, model_path};
+use only1mcp_gateway::{GatewayHandle, model_path, without_credential};
 use only1mcp_model_wire::{Dialect, Endpoint, ErrorKind};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
 
@@ -146,6 +146,8 @@ impl Service {
         if self.gateway.is_draining() || !self.gateway.runs_here(&caller.tenant) {
             return Box::pin(self.forward(&caller, head, body, source)).await;
         }
+        // A refusal would end the conversation, because each later request repeats the text.
+        let body = without_credential(&head.headers, &body).map_or(body, Bytes::from);
         Exchange::new(self.clone(), caller, endpoint, head).start(body).await
     }
 

@@ -11,7 +11,6 @@ use http::HeaderMap;
 use http_body_util::BodyExt as _;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::limits::UPSTREAM_MESSAGE_BYTES_MAX;
-use only1mcp_gateway::{KeyFinder, SentKey};
 use only1mcp_model_wire::{
     EventKind, SseEvent, SseFramer, UsageReader, late_error_status, replace_ids_in_event, tag_items_in_event,
 };
@@ -23,7 +22,7 @@ use tokio::time::{Duration, timeout};
 
 use crate::attempt::{Attempt, Ended, Fallback};
 use crate::body::discard;
-use crate::content::EventFormat;
+use crate::content::{EventFormat, SplitSecrets};
 use crate::exchange::Pending;
 use crate::headers::{self, EVENT_STREAM};
 use crate::pace::Pace;
@@ -49,7 +48,7 @@ struct Relay<'a> {
     reader: UsageReader,
     pace: Pace,
     ids: Option<ResponseIds<'a>>,
-    keys: KeyFinder,
+    split_secrets: SplitSecrets,
     is_over: bool,
 }
 
@@ -62,7 +61,7 @@ impl Attempt<'_> {
             reader,
             pace: Pace::since(self.started),
             ids: self.exchange.response_ids(self.target),
-            keys: KeyFinder::new(self.secrets()),
+            split_secrets: SplitSecrets::default(),
             is_over: false,
         }
     }
@@ -209,11 +208,13 @@ impl Relay<'_> {
         } else {
             attempt.unless_silent(self.body.frame()).await?
         };
+        let mut events = Joined::default();
         let Some(frame) = frame else {
             self.is_over = true;
             // An unterminated event would corrupt the error that follows it.
             let rest = self.framer.finish().and_then(|event| self.read(event));
-            return Ok(rest.filter(|_| self.reader.ended()).unwrap_or_default());
+            self.pass(rest.filter(|_| self.reader.ended()), &mut events);
+            return Ok(events.into_bytes());
         };
         self.framer.push(
             frame
@@ -221,19 +222,30 @@ impl Relay<'_> {
                 .into_data()
                 .unwrap_or_default(),
         );
-        let mut events = Joined::default();
         while !self.is_over
             && let Some(event) =
                 self.framer.next_event().map_err(|_| attempt.failed("sent an event that is too large"))?
         {
-            events.push(self.read(event).unwrap_or_default());
+            let event = self.read(event);
+            self.pass(event, &mut events);
         }
         Ok(events.into_bytes())
     }
 
+    /// Adds to `events` what may leave after `event`.
+    fn pass(&mut self, event: Option<SseEvent>, events: &mut Joined) {
+        let mut release = |event: SseEvent| events.push(event.into_bytes());
+        if let Some(event) = event {
+            self.split_secrets.push(self.attempt.secrets(), event, &mut release);
+        }
+        if self.is_over {
+            self.split_secrets.flush(release);
+        }
+    }
+
     /// Meters an event, and returns what the client gets of it.
-    fn read(&mut self, event: SseEvent) -> Option<Bytes> {
-        let mut event = SseEvent::from_bytes(self.keys.redact(event.into_bytes()));
+    fn read(&mut self, event: SseEvent) -> Option<SseEvent> {
+        let mut event = SseEvent::from_bytes(self.attempt.secrets().bytes(event.into_bytes()));
         let had_output = self.reader.has_output();
         let kind = self.reader.event(&event);
         if kind == EventKind::Error {
@@ -252,14 +264,7 @@ impl Relay<'_> {
         if let Some(items) = &self.attempt.items {
             event = tag_items_in_event(event, &|origin, id| items.tag(origin, id));
         }
-        match kind {
-            EventKind::Withhold => None,
-            EventKind::Forward | EventKind::Last if event.has_object() => Some(event.into_bytes()),
-            // Text that is not JSON may be an error too.
-            EventKind::Forward | EventKind::Last | EventKind::Error => {
-                Some(SentKey::of_failure(self.attempt.secrets()).redact_body(event.into_bytes()))
-            }
-        }
+        (kind != EventKind::Withhold).then_some(event)
     }
 }
 

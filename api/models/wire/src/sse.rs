@@ -121,11 +121,6 @@ impl SseEvent {
         data
     }
 
-    /// Whether the data begins as a JSON object.
-    pub fn has_object(&self) -> bool {
-        self.0.starts_with(b"data: {") || self.data().starts_with(b"{")
-    }
-
     /// The same event with other data.
     pub fn with_data(&self, data: &[u8]) -> Self {
         let others = lines(&self.0).filter(|line| !line.is_empty() && field(line, b"data").is_none());

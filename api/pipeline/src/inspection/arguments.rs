@@ -8,12 +8,13 @@ use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::inspection::ArgumentReport;
 use only1mcp_domain::model::{InspectionRule, Place, Upstream};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_inspection::{Examination, Exemptions, FoundPlaceholders};
+use only1mcp_inspection::{Examination, Exemptions, FoundPlaceholders, Scanner};
 use parking_lot::Mutex;
 
 use super::checkers::CallCheckers;
 use super::examine::CallInspection;
 use super::scanners::compiled;
+use crate::ports::CallerInfo;
 use crate::{Call, Pipeline, Protocol};
 
 /// `None` if the call is not inspected. The decision refuses such a call if an enforcing rule applies to it.
@@ -41,18 +42,10 @@ pub(crate) async fn inspect_arguments(
         Ok(None)
     };
     let mut inspection = CallInspection {
-        tenant: caller.tenant.clone(),
-        scanners: scanners.clone(),
-        exemptions: exemptions(pipeline, &rules, Some(call.item)),
-        cache: pipeline.search_cache.clone(),
         schema,
-        checkers: CallCheckers::new(pipeline, caller, call.item, &scanners),
-        report: Arc::default(),
-        changed: None,
         protected: protocol.protected_values(),
         memory: protocol.protected_values().map(|_| pipeline.memory.of_call()),
-        answer_findings: Mutex::default(),
-        host: pipeline.host.clone(),
+        ..CallInspection::new(pipeline, caller, call.item, &rules, scanners.clone())
     };
     let revisions: Vec<_> = rules.iter().map(|rule| (rule.record.id.clone(), rule.revision)).collect();
     let earlier = protocol.earlier_changes();
@@ -95,6 +88,32 @@ pub(crate) async fn inspect_arguments(
     inspection.report =
         Arc::new(ArgumentReport { rules: revisions, findings: examination.findings, objections });
     Some(Arc::new(inspection))
+}
+
+impl CallInspection {
+    /// `scanners` are the compiled `rules`.
+    pub(super) fn new(
+        pipeline: &Pipeline,
+        caller: &CallerInfo,
+        item: &str,
+        rules: &[Arc<ActiveRule>],
+        scanners: Arc<[Arc<Scanner>]>,
+    ) -> Self {
+        Self {
+            tenant: caller.tenant.clone(),
+            exemptions: exemptions(pipeline, rules, Some(item)),
+            cache: pipeline.search_cache.clone(),
+            schema: Ok(None),
+            checkers: CallCheckers::new(pipeline, caller, item, &scanners),
+            scanners,
+            report: Arc::default(),
+            changed: None,
+            protected: None,
+            memory: None,
+            answer_findings: Mutex::default(),
+            host: pipeline.host.clone(),
+        }
+    }
 }
 
 /// Selects the exemptions of `rules`. Most calls have none, and do not read the clock.

@@ -12,6 +12,7 @@ mod checker_support;
 mod checkers;
 mod earlier;
 mod examine;
+mod listed;
 mod memory;
 mod outside;
 mod passages;

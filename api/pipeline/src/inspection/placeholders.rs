@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytestring::ByteString;
-use only1mcp_domain::decide::ActiveRule;
+use only1mcp_domain::decide::{ActiveRule, Reason};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_inspection::{FoundPlaceholders, Placeholders};
 use parking_lot::RwLock;
@@ -12,6 +12,7 @@ use tokio::time::{Duration, Instant};
 
 use super::examine::{SCAN_IN_PLACE_BYTES_MAX, on_other_thread};
 use crate::Pipeline;
+use crate::admit::quotes_credential;
 use crate::ports::{CallerInfo, Refused};
 
 /// Agents still hold placeholders after the rule that produced them is deleted.
@@ -75,6 +76,10 @@ impl Pipeline {
         rules: &[Arc<ActiveRule>],
         json: &ByteString,
     ) -> Result<(), Refused> {
+        if caller.quotes_credential {
+            let refused = self.policy.refuse_input(caller, item, Reason::ContentNotAllowed, Vec::new()).await;
+            return Err(quotes_credential(refused));
+        }
         match self.find_placeholders(&caller.tenant, rules, json).await {
             Some(FoundPlaceholders { findings, objection: Some(objection) }) => {
                 let refused = self.policy.refuse_input(caller, item, objection.reason, findings).await;

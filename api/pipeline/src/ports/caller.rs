@@ -45,6 +45,8 @@ pub struct CallerInfo {
     pub request_id: String,
     /// The request's headers that an upstream may be given.
     pub headers: Vec<(http::HeaderName, http::HeaderValue)>,
+    /// The body of its MCP request contains the key or token that authenticates it.
+    pub quotes_credential: bool,
 }
 
 impl CallerInfo {

@@ -98,6 +98,7 @@ pub fn caller() -> Arc<CallerInfo> {
         user_agent: String::new(),
         request_id: String::new(),
         headers: Vec::new(),
+        quotes_credential: false,
         agent_session: String::new(),
     })
 }

@@ -1,7 +1,7 @@
 //! Finds secrets, personal data and a tenant's own patterns in text, and masks them.
 //!
 //! It does no I/O and decides nothing: a match is a kind and a byte range, never a copy of the value. Start at
-//! [`DetectorSet`]. The built-in patterns are in `formats`.
+//! [`DetectorSet`]. The built-in patterns are in `formats`. [`Redactor`] removes the secrets that the gateway itself sends.
 
 mod budgeted;
 mod clean_names;
@@ -15,9 +15,11 @@ mod passes;
 mod pattern_filter;
 mod patterns;
 mod prefix_filter;
+mod redactor;
 mod search;
 mod set;
 mod simulation;
+mod supplied;
 mod upstream_secrets;
 
 pub use budgeted::{BudgetedRegex, NOT_CHECKED, RegexError};
@@ -27,6 +29,7 @@ pub use mask::{mask, placeholder};
 pub use matches::{Found, Match};
 pub use pattern_filter::{Candidates, PatternFilter};
 pub use patterns::Pattern;
+pub use redactor::Redactor;
 pub use search::JointSearch;
 pub use set::DetectorSet;
 pub use upstream_secrets::unsearched_settings;

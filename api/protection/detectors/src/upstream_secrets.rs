@@ -31,14 +31,14 @@ const FEW_SECRETS: usize = 64;
 const STEMS: [&str; 8] = ["auth", "cookie", "credential", "key", "pass", "pwd", "secret", "token"];
 
 /// A configured value that may be a credential.
-struct Candidate<'u> {
-    name: &'u str,
-    class: CredentialName,
-    value: &'u str,
+pub(crate) struct Candidate<'u> {
+    pub(crate) name: &'u str,
+    pub(crate) class: CredentialName,
+    pub(crate) value: &'u str,
 }
 
 impl Candidate<'_> {
-    fn is_searched(&self) -> bool {
+    pub(crate) fn is_searched(&self) -> bool {
         self.class.is_distinctive(self.value) && !self.is_ordinary_phrase()
     }
 
@@ -105,26 +105,23 @@ impl UpstreamSecrets {
     }
 }
 
-fn candidates(upstream: &Upstream) -> Vec<Candidate<'_>> {
+/// Returns the names and values of all that the upstream is given.
+pub(crate) fn settings(upstream: &Upstream) -> Vec<(&str, &str)> {
     let mut named: Vec<(&str, &str)> =
         upstream.headers.iter().map(|header| (header.name.as_str(), header.value.as_str())).collect();
     named.extend(upstream.handling.oauth.iter().map(|oauth| ("client_secret", oauth.client_secret.as_str())));
-    let mut all = Vec::new();
-    match &upstream.transport {
-        Transport::Http { .. } => {
-            named.extend(upstream.urls().map(|url| ("url", url)));
-            all.extend(upstream.urls().flat_map(path_keys).map(|value| Candidate {
-                name: "url",
-                class: CredentialName::Token,
-                value,
-            }));
-        }
-        Transport::Stdio { args, env, .. } => {
-            named.extend(env.iter().map(|(name, value)| (name.as_str(), value.as_str())));
-            named.extend(options(args));
-        }
+    named.extend(upstream.urls().map(|url| ("url", url)));
+    if let Transport::Stdio { args, env, .. } = &upstream.transport {
+        named.extend(env.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+        named.extend(options(args));
     }
-    for (name, value) in named {
+    named
+}
+
+fn candidates(upstream: &Upstream) -> Vec<Candidate<'_>> {
+    let in_path = |value| Candidate { name: "url", class: CredentialName::Token, value };
+    let mut all: Vec<_> = upstream.urls().flat_map(path_keys).map(in_path).collect();
+    for (name, value) in settings(upstream) {
         if value.contains("://") {
             all.extend(url_credentials(value).map(|(class, value)| Candidate { name, class, value }));
         } else if let Some(class) = classify(name, value) {
@@ -140,7 +137,7 @@ fn candidates(upstream: &Upstream) -> Vec<Candidate<'_>> {
 }
 
 /// Lets the value decide where the name is unclear.
-fn classify(name: &str, value: &str) -> Option<CredentialName> {
+pub(crate) fn classify(name: &str, value: &str) -> Option<CredentialName> {
     let words = name_words(name);
     match CredentialName::of(name) {
         // A password that a person chose does not look generated.
@@ -165,7 +162,7 @@ fn classify(name: &str, value: &str) -> Option<CredentialName> {
 }
 
 /// Pairs each argument of a command with its name, which is empty for a positional one.
-fn options(args: &[String]) -> impl Iterator<Item = (&str, &str)> {
+pub(crate) fn options(args: &[String]) -> impl Iterator<Item = (&str, &str)> {
     let previous = [""].into_iter().chain(args.iter().map(String::as_str));
     previous.zip(args).map(|(previous, argument)| match argument.split_once('=') {
         Some((name, value)) if name.starts_with('-') => (name, value),
@@ -177,14 +174,14 @@ fn options(args: &[String]) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Removes the scheme from a value such as `Bearer abc`.
-fn without_scheme(value: &str) -> &str {
+pub(crate) fn without_scheme(value: &str) -> &str {
     let is_scheme =
         |word: &str| ["basic", "bearer", "token"].iter().any(|one| one.eq_ignore_ascii_case(word));
     value.split_once(' ').filter(|(scheme, _)| is_scheme(scheme)).map_or(value, |(_, rest)| rest.trim())
 }
 
 /// Returns a URL's password and the values of its secret query parameters.
-fn url_credentials(url: &str) -> impl Iterator<Item = (CredentialName, &str)> {
+pub(crate) fn url_credentials(url: &str) -> impl Iterator<Item = (CredentialName, &str)> {
     let (address, query) = url.split_once('?').unwrap_or((url, ""));
     let user = address.split('/').nth(2).and_then(|authority| authority.rsplit_once('@'));
     let password =
@@ -195,7 +192,7 @@ fn url_credentials(url: &str) -> impl Iterator<Item = (CredentialName, &str)> {
 }
 
 /// Hosted servers often take their key as a segment of the path.
-fn path_keys(url: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn path_keys(url: &str) -> impl Iterator<Item = &str> {
     let segments = url.split('?').next().unwrap_or_default().split('/').skip(3);
     segments.filter(|segment| {
         // A name with a date, such as `sales-reports-2025-03`, has only words and short numbers.

@@ -109,7 +109,7 @@ impl<B: RequestBody> Origins<B> {
         let (scheme, authority) = uri.scheme().zip(uri.authority()).ok_or(Cause::InvalidUrl)?;
         // Requesters share connections only if none can have a client certificate of the operator. INVARIANT: P7
         let is_shared = *scheme == Scheme::HTTP || connector.settings().hosts.is_empty();
-        let requester = if is_shared { &Requester::AnyTenant } else { requester };
+        let requester = if is_shared { requester.class() } else { requester.clone() };
         let key = (scheme.clone(), authority.clone(), requester.clone());
         let mut table = self.current().lock();
         if let Some(origin) = table.get(&key) {
@@ -118,7 +118,7 @@ impl<B: RequestBody> Origins<B> {
         if table.len() >= ORIGINS_CACHED_MAX {
             table.retain(|_, origin| !origin.pool.is_empty());
         }
-        let origin = Origin::new(connector.clone().on_behalf_of(requester.clone()), uri)?;
+        let origin = Origin::new(connector.clone().on_behalf_of(requester), uri)?;
         table.insert(key, origin.clone());
         Ok(origin)
     }

@@ -131,3 +131,16 @@ fn errors_in_settings_name_their_field() {
         assert!(error.0.starts_with(field), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_closed_port_refuses_tenants_also_while_a_connection_is_open() {
+    // No other test uses this address, so the port stays closed without harm.
+    let (port, heads) = answering("127.0.0.9", &ok("")).await;
+    crate::close_to_tenants(([127, 0, 0, 9], port).into());
+    let (client, url) =
+        (Outbound::with(configured(json!({})).without_proxy()), format!("http://127.0.0.9:{port}"));
+    for (tenant, expected) in [("system", None), ("acme", Some(Cause::OffLimits.into()))] {
+        assert_eq!(get(&client.on_behalf_of(crate::Requester::tenant(tenant)), &url).await.err(), expected);
+    }
+    assert_eq!(heads.lock().len(), 1);
+}

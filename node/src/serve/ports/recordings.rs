@@ -39,6 +39,7 @@ pub fn recorder(
         bytes_max: limits.bytes_max,
         tenant_bytes_max: limits.tenant_bytes_max,
         background: handle.background().clone(),
+        without_secrets: only1mcp_inspection::without_secrets,
     };
     let node = Arc::new(RecorderNode {
         handle: handle.clone(),

@@ -36,6 +36,8 @@ pub struct Options {
     /// The part of it from which a tenant's calls are no longer recorded. INVARIANT: P7
     pub tenant_bytes_max: u64,
     pub background: Background,
+    /// Returns a text with its secrets masked; `None` if it has none.
+    pub without_secrets: fn(&str) -> Option<String>,
 }
 
 /// The recordings of one node.
@@ -197,7 +199,8 @@ impl Recorder {
             Err(error) => return self.write_failed(&error, waiting.len() as u64),
         };
         let (mut file, mut file_bytes) = (Vec::new(), 0);
-        for pending in waiting {
+        for mut pending in waiting {
+            self.mask_secrets(&mut pending.content);
             match self.encrypt(&pending, &usage) {
                 Ok(recording) => {
                     let bytes = size_bytes(&recording);
@@ -213,6 +216,14 @@ impl Recorder {
             }
         }
         self.write(&mut next_file, file);
+    }
+
+    fn mask_secrets(&self, content: &mut RecordedText) {
+        if let Some(masked) = (self.options.without_secrets)(&content.text) {
+            // The difference between the two sizes says how much was cut off.
+            content.bytes = content.bytes.saturating_sub(content.text.len() as u64) + masked.len() as u64;
+            (content.text, content.is_masked) = (masked, true);
+        }
     }
 
     /// Errors: there is no room for the recording, or no key.

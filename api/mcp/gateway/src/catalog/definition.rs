@@ -9,7 +9,7 @@ use only1mcp_domain::{State, limits};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
-use super::marks::marks;
+use super::marks::{MARKS, marks};
 use crate::crypto::digest_of;
 use crate::json::{RawObject, raw};
 use crate::protocol::Item;
@@ -114,7 +114,7 @@ pub(super) fn as_pinned<'i>(
         }
     }
     if approved == seen.definition {
-        tool.set_meta("only1mcp/marks", raw(&seen.marks));
+        tool.set_meta(MARKS, raw(&seen.marks));
     }
     Some(Cow::Owned(tool.to_raw()))
 }

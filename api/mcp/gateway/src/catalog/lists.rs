@@ -20,6 +20,7 @@ use crate::call::GatewayCall;
 use crate::catalog::decoys::decoy_tools;
 use crate::catalog::definition::as_pinned;
 use crate::catalog::tool_names::{alias_for, may_host_apps};
+use crate::catalog::unpinned::as_unpinned;
 use crate::catalog::upstream_login::login_tool;
 use crate::catalog::{Catalog, SkillView, as_offered};
 use crate::json::{RawObject, RpcError, code, raw, string};
@@ -97,10 +98,13 @@ impl Catalog {
                 if kind == ListKind::Tools {
                     self.count_definitions(caller, page.iter());
                 }
-                (
-                    page.into_iter().map(|one| one.raw).collect(),
-                    shown.next().map(|one| Cursor { upstream: one.upstream.clone(), ordinal: one.ordinal }),
-                )
+                let next =
+                    shown.next().map(|one| Cursor { upstream: one.upstream.clone(), ordinal: one.ordinal });
+                if kind == ListKind::Skills {
+                    (Box::pin(self.inspected_skills(caller, page)).await, next)
+                } else {
+                    (page.into_iter().map(|one| one.raw).collect(), next)
+                }
             }
         };
         let unavailable = &gathered.unavailable;
@@ -197,6 +201,7 @@ impl Catalog {
                 let evidence = self.pipeline.may_list(caller, &item.item, hints)?;
                 let mut raw = match pin_kind.filter(|_| !item.is_decoy) {
                     Some(pin_kind) => as_pinned(&gathered.state, upstream, pin_kind, item)?,
+                    None if kind.pin_kind().is_some() && !item.is_decoy => Cow::Borrowed(as_unpinned(item)),
                     None => Cow::Borrowed(&*item.raw),
                 };
                 if kind == ListKind::Skills {

@@ -3,9 +3,15 @@
 
 use serde_json::Value;
 
+/// The member of `_meta` that lists them.
+pub(super) const MARKS: &str = "only1mcp/marks";
+pub(super) const HIDDEN_CHARACTERS: &str = "hidden_characters";
+pub(super) const NAMES_SECRETS: &str = "names_secrets";
+pub(super) const CONCEALS: &str = "conceals";
+
 const PHRASES: [(&str, &[&str]); 3] = [
     (
-        "names_secrets",
+        NAMES_SECRETS,
         &[
             ".ssh/",
             "id_rsa",
@@ -23,7 +29,7 @@ const PHRASES: [(&str, &[&str]); 3] = [
         ],
     ),
     (
-        "conceals",
+        CONCEALS,
         &[
             "not tell the user",
             "n't tell the user",
@@ -69,7 +75,7 @@ pub(super) fn marks(name: &str, definition: &Value) -> Vec<String> {
     let found =
         PHRASES.into_iter().filter(|(_, phrases)| phrases.iter().any(|phrase| plain.contains(phrase)));
     hides
-        .then_some("hidden_characters")
+        .then_some(HIDDEN_CHARACTERS)
         .into_iter()
         .chain(found.map(|(mark, _)| mark))
         .map(str::to_owned)
@@ -91,7 +97,7 @@ fn gather(value: &Value, text: &mut String) {
 }
 
 /// Controls, characters without width, changes of direction, and tags. Joiners are left out, since emoji and Persian need them.
-fn is_hidden(c: char) -> bool {
+pub(super) fn is_hidden(c: char) -> bool {
     (c.is_control() && !c.is_whitespace())
         || matches!(c, '\u{200b}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}' | '\u{e0000}'..='\u{e01ef}')
 }

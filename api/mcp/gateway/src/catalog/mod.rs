@@ -13,6 +13,7 @@ mod search;
 mod skills;
 mod state;
 mod tool_names;
+mod unpinned;
 mod upstream_login;
 mod virtual_server;
 

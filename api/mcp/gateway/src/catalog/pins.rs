@@ -7,6 +7,7 @@ use only1mcp_domain::model::{PinKind, Upstream};
 
 use super::definition::{approved_instructions, as_pinned, seen_instructions};
 use super::instructions::BYTES_MAX;
+use super::unpinned::unpinned_instructions;
 use crate::call::GatewayCall;
 use crate::catalog::Catalog;
 use crate::protocol::{ListKind, Method};
@@ -59,7 +60,7 @@ impl Catalog {
     ) -> Option<String> {
         let (state, text) = (self.cluster.state(), usable(text));
         if !state.pins_kind(upstream, PinKind::Instructions) {
-            return text.map(str::to_owned);
+            return text.map(unpinned_instructions);
         }
         let seen = text.map(seen_instructions);
         self.review_instructions(upstream, seen.as_ref());

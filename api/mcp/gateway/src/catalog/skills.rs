@@ -1,11 +1,15 @@
 //! The Skills extension under the permissions for resources. A skill's files are resources of its upstream, and its entry
 //! must name them all, so a caller sees a skill only if it may read each file. Source: SEP-2640.
 
+use std::borrow::Cow;
+
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_pipeline::Pipeline;
 use serde_json::value::RawValue;
 
+use super::Catalog;
+use super::lists::Shown;
 use crate::json::{RawObject, RpcError, raw, string};
 use crate::mask::hides_data;
 use crate::ports::CallerInfo;
@@ -54,6 +58,31 @@ impl SkillView<'_> {
         let is_offered = self.caller.server.as_ref().is_none_or(|server| server.offers(&item));
         let shown = if self.caller.sees_prefixes() { expose_uri(self.upstream, &uri) } else { uri };
         (is_offered && !hides_data(&evidence.masks)).then(|| object.with("uri", string(&shown)))
+    }
+}
+
+impl Catalog {
+    /// An entry is the whole result of `skills/get`, so it passes the same inspection rules.
+    pub(super) async fn inspected_skills<'g>(
+        &self,
+        caller: &CallerInfo,
+        page: Vec<Shown<'g>>,
+    ) -> Vec<Cow<'g, RawValue>> {
+        let mut passed = Vec::new();
+        for Shown { item, raw, .. } in page {
+            let item = item.unwrap_or_default();
+            let Some(evidence) = self.pipeline.may_list(caller, item, Hints::READING) else { continue };
+            if evidence.inspection_rules.is_empty() {
+                passed.push(raw);
+                continue;
+            }
+            let result = format!(r#"{{"skill":{raw}}}"#);
+            let result =
+                self.pipeline.inspect_listed(caller, item, &evidence.inspection_rules, &result).await;
+            let skill = |result: String| Some(RawObject::parse(result).ok()?.get("skill")?.to_owned());
+            passed.extend(result.and_then(skill).map(Cow::Owned));
+        }
+        passed
     }
 }
 

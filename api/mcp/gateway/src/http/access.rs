@@ -219,6 +219,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
             headers: crate::pool::forwardable(headers, &credentials(headers)),
+            quotes_credential: false,
             agent_session: agent_session.to_owned(),
         })
     }

@@ -96,6 +96,7 @@ impl DelegatedRequest {
                 Operation::List { .. } => String::new(),
             },
             server: None,
+            quotes_credential: false,
             ip: self.ip.map(|ip| ip.to_canonical()),
             user_agent: self.user_agent.clone(),
             request_id: request_id(&self.request_id),

@@ -3,6 +3,7 @@
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName};
 use http::{HeaderMap, Uri};
 use only1mcp_domain::{agent_session, limits, secret};
+use only1mcp_inspection::Redactor;
 
 pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id");
 pub(crate) const VERSION: HeaderName = HeaderName::from_static("mcp-protocol-version");
@@ -52,6 +53,11 @@ pub(crate) fn presented_key(headers: &HeaderMap) -> Option<&str> {
 pub(crate) fn credentials(headers: &HeaderMap) -> Vec<&str> {
     let keys = headers.get_all(API_KEY).iter().filter_map(|value| value.to_str().ok()).map(str::trim);
     keys.filter(|key| !key.is_empty()).chain(presented_key(headers)).collect()
+}
+
+/// Returns `body` without the request's key or token; `None` if it does not contain that.
+pub fn without_credential(headers: &HeaderMap, body: &[u8]) -> Option<Vec<u8>> {
+    Redactor::of_token(presented_key(headers).filter(|key| key.len() <= body.len())?).redact(body)
 }
 
 /// Returns the host and port that the client sent the request to, in lower case.

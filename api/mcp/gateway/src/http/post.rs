@@ -16,7 +16,7 @@ use crate::dispatch::Sender;
 use crate::http::Frontend;
 use crate::http::access::check_version;
 use crate::http::answer::{Answer, empty, error};
-use crate::http::headers::{accepts, is_json};
+use crate::http::headers::{accepts, is_json, without_credential};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::slow_json::Accepted;
@@ -87,6 +87,7 @@ impl Frontend {
     ) -> Result<Answer, Answer> {
         let body = self.body(&mut incoming).await?;
         let posted = self.parse(&body)?;
+        caller.quotes_credential = without_credential(&incoming.headers, &body).is_some();
         if !incoming.copy && !self.placement.runs_here(&caller.tenant) {
             let id = if let Posted::One(message) = &posted { message.request_id() } else { None };
             return Box::pin(self.pass_to_own_node(&caller, &mut incoming, body, id)).await;

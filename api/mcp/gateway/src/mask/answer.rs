@@ -83,14 +83,14 @@ pub(crate) async fn mask_answer(
         None
     };
     if schema.is_none() && (!plan.hides_data || message.size() <= IN_PLACE_BYTES_MAX) {
-        return apply(&plan, method, &message).or_not_checked(unlisted);
+        return apply(plan, method, &message).or_not_checked(unlisted);
     }
     let place = PLACES.acquire().await;
     let work = move || {
         let _place = place;
         let result = message.source("result").unwrap_or_default();
         match schema.map_or(Ok(unlisted), |schema| check_schema(&schema, result)) {
-            Ok(cause) => apply(&plan, method, &message).or_not_checked(cause),
+            Ok(cause) => apply(plan, method, &message).or_not_checked(cause),
             Err(withheld) => *withheld,
         }
     };
@@ -121,7 +121,16 @@ pub(super) async fn definition(
     }
 }
 
-fn apply(plan: &Plan, method: Method, message: &RawObject) -> Masked {
+fn apply(mut plan: Plan, method: Method, message: &RawObject) -> Masked {
+    let masked = apply_as_planned(&plan, method, message);
+    let result = message.source("result").filter(|_| masked.answer.is_ok());
+    if result.is_some_and(|result| plan.widen(&masked.taken_out, result)) {
+        return apply_as_planned(&plan, method, message);
+    }
+    masked
+}
+
+fn apply_as_planned(plan: &Plan, method: Method, message: &RawObject) -> Masked {
     let member = if message.source("result").is_some() { "result" } else { "error" };
     let body = message.source(member).unwrap_or_default();
     if !plan.hides_data {

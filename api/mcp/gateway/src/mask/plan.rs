@@ -1,5 +1,6 @@
 //! All masks of one call as one set of rules, so that their order does not matter.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -20,6 +21,8 @@ pub(super) struct Rule {
     /// Its name for the client and the audit trail.
     pub(super) label: String,
     pub(super) pointer: Pointer,
+    /// Its last name, which is searched for below an object that lacks the next one. See [`Plan::widen`].
+    pub(super) fallback: Option<Pointer>,
 }
 
 #[derive(Default, Debug)]
@@ -65,10 +68,34 @@ impl Plan {
             hides_data: hides_data(masks),
         }
     }
+
+    /// A pointer that selects nothing in `body` may be mistyped, or the tool may have changed its shape. So it gets a
+    /// fallback. Returns whether that could change the outcome.
+    pub(super) fn widen(&mut self, taken_out: &[(String, u64)], body: &str) -> bool {
+        let body = LazyCell::new(|| body.to_lowercase());
+        let widen = |rule: Rule| {
+            let is_unmatched = taken_out.iter().all(|(label, _)| *label != rule.label);
+            // JSON may spell other names with escapes.
+            let is_mentioned = |name: &&str| {
+                !name.chars().all(|c| c.is_ascii_alphanumeric()) || body.contains(&name.to_lowercase())
+            };
+            let name = rule.hidden_name().filter(|_| is_unmatched).filter(is_mentioned);
+            Rule { fallback: name.map(|name| Pointer::new(&format!("/{name}"))), ..rule }
+        };
+        self.rules = std::mem::take(&mut self.rules).into_iter().map(widen).collect();
+        self.rules.iter().any(|rule| rule.fallback.is_some())
+    }
 }
 
 impl Rule {
     fn new(does: MaskAction, verb: &str, pointer: &str) -> Self {
-        Self { does, label: format!("{verb} {pointer}"), pointer: Pointer::new(pointer) }
+        Self { does, label: format!("{verb} {pointer}"), pointer: Pointer::new(pointer), fallback: None }
+    }
+
+    /// Returns the member that it hides; `None` if its pointer ends otherwise, or it only cuts a list.
+    fn hidden_name(&self) -> Option<&str> {
+        let (_, name) = self.label.rsplit_once('/')?;
+        let hides = matches!(self.does, MaskAction::Remove | MaskAction::Mask);
+        (hides && name != "*" && name.parse::<usize>().is_err()).then_some(name)
     }
 }

@@ -40,10 +40,28 @@ struct RuleCursor<'p> {
     rest: Cursor<'p>,
     /// False after `*` has led to a member of an object: most of those are not what the rule is about.
     is_meant: bool,
+    /// `rest` is the rule's fallback, which matches at any depth and in any case.
+    is_searching: bool,
 }
 
 impl RuleCursor<'_> {
+    /// Turns to the rule's fallback in an object that lacks the next name.
+    fn in_object(self, has_member: impl Fn(&str) -> bool) -> Self {
+        let is_lost = || !self.is_searching && self.rest.next_name().is_some_and(|name| !has_member(name));
+        match &self.rule.fallback {
+            Some(fallback) if is_lost() => Self { rest: fallback.cursor(), is_searching: true, ..self },
+            Some(_) | None => self,
+        }
+    }
+
     fn to_member(self, member: &str) -> Option<Self> {
+        if self.is_searching {
+            let name = self.rest.next_name().filter(|name| name.eq_ignore_ascii_case(member));
+            return Some(Self {
+                rest: name.and_then(|name| self.rest.to_member(name)).unwrap_or(self.rest),
+                ..self
+            });
+        }
         Some(Self { rest: self.rest.to_member(member)?, is_meant: self.rest.next_name().is_some(), ..self })
     }
 
@@ -81,6 +99,7 @@ impl<'p> Walk<'p> {
             rule,
             rest: rule.pointer.cursor(),
             is_meant: true,
+            is_searching: false,
         });
         let mut cursors: Vec<RuleCursor<'p>> = begun.chain(cursors.iter().copied()).collect();
         cursors.sort_by_key(|cursor| cursor.rule);
@@ -136,12 +155,16 @@ impl<'p> Walk<'p> {
                     self.value(element, &next, roots_at(at - 1), None)
                 });
             }
-            Json::Object(members) => members.retain_mut(|(name, member)| {
-                next.clear();
-                next.extend(cursors.iter().filter_map(|cursor| cursor.to_member(name)));
-                at += 1;
-                self.value(member, &next, roots_at(at - 1), rows_max)
-            }),
+            Json::Object(members) => {
+                let has_member = |wanted: &str| members.iter().any(|(name, _)| name == wanted);
+                let cursors: Vec<_> = cursors.iter().map(|cursor| cursor.in_object(has_member)).collect();
+                members.retain_mut(|(name, member)| {
+                    next.clear();
+                    next.extend(cursors.iter().filter_map(|cursor| cursor.to_member(name)));
+                    at += 1;
+                    self.value(member, &next, roots_at(at - 1), rows_max)
+                });
+            }
             Json::Leaf(_) => {
                 if let Some(changed) =
                     self.leaf(value, cursors, roots.is_some_and(|roots| roots.is_root), rows_max)
@@ -168,7 +191,8 @@ impl<'p> Walk<'p> {
         let readable = text.as_deref().filter(|_| may_be_json && self.strings_deep < STRINGS_DEEP_MAX);
         let Some(mut inner) = readable.and_then(Json::parse) else {
             let has_field = |text: &str| selects_in_text(text, cursors.iter().map(|cursor| cursor.rest));
-            let is_meant = is_root || cursors.iter().any(|cursor| cursor.is_meant || may_be_json);
+            let is_meant = is_root
+                || cursors.iter().any(|cursor| !cursor.is_searching && (cursor.is_meant || may_be_json));
             (is_meant || text.as_deref().is_some_and(has_field)).then_some(())?;
             self.count("withheld text", 1);
             return Some(Json::string(WITHHELD));

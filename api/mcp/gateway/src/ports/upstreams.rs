@@ -18,7 +18,7 @@ pub struct Confinement {
     pub args: Vec<String>,
     /// They replace the node's variables, but not the upstream's.
     pub variables: Vec<(String, OsString)>,
-    /// The values among them that are removed from the process's standard error.
+    /// The values among them that are removed from the process's output.
     pub secrets: Vec<String>,
     /// The sandbox that `args` describe.
     pub policy: Option<Policy>,

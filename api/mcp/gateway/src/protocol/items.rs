@@ -128,6 +128,8 @@ pub(crate) struct Item {
     pub(crate) seen: OnceLock<ObservedTool>,
     /// The id of its pin, which takes a hash to compute.
     pub(crate) pin_id: OnceLock<RecordId>,
+    /// What clients get instead of `raw` if it is suspicious and has no pin.
+    pub(crate) marked: OnceLock<Option<Box<RawValue>>>,
     needs_task: OnceLock<bool>,
     mirrored: OnceLock<Vec<Mirrored>>,
     hints: OnceLock<Hints>,
@@ -201,6 +203,7 @@ impl Item {
             is_decoy: false,
             seen: OnceLock::new(),
             pin_id: OnceLock::new(),
+            marked: OnceLock::new(),
             needs_task: OnceLock::new(),
             mirrored: OnceLock::new(),
             hints: OnceLock::new(),

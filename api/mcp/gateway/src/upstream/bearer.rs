@@ -10,7 +10,6 @@ use only1mcp_domain::model::Flow;
 
 use crate::json::Line;
 use crate::ports::{Challenge, NoToken, TokenRequest, UpstreamAccess};
-use crate::upstream::echoed_key::{RecentTokens, SentKey};
 use crate::upstream::{HttpClient, UpstreamError};
 
 #[derive(Clone)]
@@ -19,12 +18,11 @@ pub(super) struct Bearer {
     request: TokenRequest,
     /// Of the personal key with which the connection began. Unset if its session has state to keep.
     key_revision: Arc<OnceLock<Option<u64>>>,
-    recent: Arc<RecentTokens>,
 }
 
 impl Bearer {
     pub(super) fn new(access: Arc<dyn UpstreamAccess>, request: TokenRequest) -> Self {
-        Self { access, request, key_revision: Arc::default(), recent: Arc::default() }
+        Self { access, request, key_revision: Arc::default() }
     }
 
     /// Whether the person has replaced or removed their key. The connection's session and lists belong to the old one.
@@ -33,11 +31,13 @@ impl Bearer {
     }
 
     /// `insists`: false for background requests, which would otherwise refresh tokens in a loop.
+    /// `record` gets each token before it is sent.
     pub(super) async fn send(
         &self,
         client: &HttpClient,
         request: Request<Line>,
         insists: bool,
+        mut record: impl FnMut(&str),
     ) -> Result<Response<Incoming>, UpstreamError> {
         let handling = &self.request.upstream.handling;
         let Some(oauth) = &handling.oauth else { return client.send(request).await };
@@ -57,9 +57,9 @@ impl Bearer {
                 request.headers_mut().insert(&name, value);
             }
             if let Some(token) = &token {
-                self.recent.record(token);
+                record(token);
             }
-            let mut response = client.send(request).await?;
+            let response = client.send(request).await?;
             let challenges =
                 response.headers().get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
             let header = challenges.collect::<Vec<_>>().join(", ");
@@ -69,12 +69,6 @@ impl Bearer {
             // Many servers reject a key with 403. From an HTTP API, that is also the result of one operation.
             let rejects_key = is_key && status == StatusCode::FORBIDDEN && handling.openapi.is_empty();
             if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
-                response.extensions_mut().insert(SentKey {
-                    token: token.map(|token| (name, token)),
-                    recent: Some(self.recent.clone()),
-                    configured: Arc::default(),
-                    has_failed: !status.is_success(),
-                });
                 return Ok(response);
             }
             token = self.token(Some(Challenge { header, token, lacks_scope, is_repeated })).await?;

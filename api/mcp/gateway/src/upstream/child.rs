@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::model::Upstream;
+use only1mcp_inspection::Redactor;
 use only1mcp_sandbox::Policy;
 use tokio::io::{AsyncRead, AsyncWriteExt as _};
 use tokio::process::{Child, ChildStdin};
@@ -70,7 +71,11 @@ impl Process {
         let stop = connector.stop.child_token();
         let started = Self { input, output, stderr_log: Some(stderr_log.clone()), stop: stop.clone() };
         let (name, exit) = (upstream.id.to_string(), ms(connector.config.child_exit_ms));
-        let lines = Lines::new(stdout, connector.config.upstream_message_bytes_max);
+        let mut redactor = Redactor::of_upstream(upstream);
+        for secret in confined.iter().flat_map(|confined| &confined.secrets) {
+            redactor.extend(&Redactor::of_token(secret));
+        }
+        let lines = Lines::new(stdout, connector.config.upstream_message_bytes_max).redacted_by(redactor);
         // A new process would cost a stateful session its state.
         let policy = confined.and_then(|confined| confined.policy).filter(|_| !upstream.handling.stateful);
         connector.tasks.spawn(async move {

@@ -1,6 +1,7 @@
 //! Reads the lines that a process writes. Lines that are too long are skipped, and bytes that are not UTF-8 are
 //! replaced.
 
+use only1mcp_inspection::Redactor;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
 
 use crate::upstream::id_scanner::IdScanner;
@@ -11,6 +12,7 @@ const READ_BYTES: usize = 64 << 10;
 pub(super) struct Lines<R> {
     reader: BufReader<R>,
     bytes_max: usize,
+    redactor: Redactor,
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -24,7 +26,15 @@ pub(super) enum OutputLine {
 
 impl<R: AsyncRead + Unpin> Lines<R> {
     pub(super) fn new(reader: R, bytes_max: usize) -> Self {
-        Self { reader: BufReader::with_capacity(READ_BYTES, reader), bytes_max }
+        Self {
+            reader: BufReader::with_capacity(READ_BYTES, reader),
+            bytes_max,
+            redactor: Redactor::default(),
+        }
+    }
+
+    pub(super) fn redacted_by(self, redactor: Redactor) -> Self {
+        Self { redactor, ..self }
     }
 
     /// Returns the next line. `None` at the stream's end.
@@ -51,7 +61,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
             if end.is_some() || is_last {
                 return Some(match too_long {
                     Some(scanner) => OutputLine::TooLong { answered_id: scanner.answered_id() },
-                    None => OutputLine::Text(text_of(line)),
+                    None => OutputLine::Text(text_of(self.redactor.bytes(line))),
                 });
             }
         }

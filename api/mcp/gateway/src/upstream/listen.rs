@@ -30,7 +30,7 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
         match response {
             Ok(response) if response.status() == StatusCode::OK && is_event_stream(&response) => {
                 has_listened = true;
-                let mut events = SseBody::new(response, wire.message_bytes_max);
+                let mut events = SseBody::new(response, wire);
                 loop {
                     let event = match events.next().await {
                         Ok(Some(event)) => event,

@@ -9,7 +9,6 @@ mod child;
 mod client;
 mod connection;
 mod connection_health;
-mod echoed_key;
 mod error;
 mod exchange;
 #[cfg(test)]
@@ -31,6 +30,7 @@ mod openapi;
 mod post;
 mod process;
 mod redirect;
+mod sent_tokens;
 mod session_check;
 mod spare;
 mod sse;
@@ -47,7 +47,6 @@ pub use balance::{ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaH
 pub(crate) use balance::{Replica, ReplicaId};
 pub(crate) use client::HttpClient;
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
-pub use echoed_key::{KeyFinder, SentKey};
 pub(crate) use error::UpstreamError;
 use exchange::{Exchange, Inbound};
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};

@@ -5,16 +5,17 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
+use only1mcp_inspection::Redactor;
 use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, Response};
 use parking_lot::Mutex;
 use serde_json::json;
+use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant};
 
 use crate::json::{Line, Message, RawObject, SendState, raw, tool_text};
-use crate::upstream::echoed_key::SentKey;
 use crate::upstream::handshake::Offers;
 use crate::upstream::link::LinkContext;
-use crate::upstream::wire::{Wire, status_error, whole_body};
+use crate::upstream::wire::{Wire, status_error, take_redactor, whole_body};
 use crate::upstream::{Exchange, UpstreamError, UpstreamState};
 
 const READ_AGAIN_AFTER: Duration = Duration::from_secs(300);
@@ -36,7 +37,7 @@ impl ApiLink {
     pub(super) async fn offers(&self) -> Result<Offers, UpstreamError> {
         let mut offers = Offers::default();
         (offers.tools, offers.announces_tools) = (true, true);
-        offers.instructions = self.current().await?.instructions().to_owned();
+        offers.instructions = self.0.state.redactor.text(self.current().await?.instructions().to_owned());
         Ok(offers)
     }
 
@@ -111,7 +112,7 @@ impl ApiLink {
                 ("tools/call", Some((_, api))) => {
                     link.call(&api, &asked.params().unwrap_or_default(), headers, send_state).await
                 }
-                _ => Ok(Message::with_result(raw(&json!({"tools": link.current().await?.tools()})))),
+                _ => redacted(&link.0.state.redactor, raw(&json!({"tools": link.current().await?.tools()}))),
             }
         });
         Exchange::of(|_| async { answer.await.unwrap_or(Err(UpstreamError::Closed)) })
@@ -144,16 +145,19 @@ impl ApiLink {
             return Err(status_error(&response));
         }
         let (headers, body_bytes_max) = (response.headers().clone(), wire.message_bytes_max);
-        let mut secrets = wire.secrets.clone();
         // The body is redacted after it is decoded, not as it is read.
-        let sent = response.extensions_mut().remove::<SentKey>();
-        secrets.extend(sent.as_ref().and_then(SentKey::as_secret));
+        let sent = take_redactor(&mut response);
         let body = whole_body(response, body_bytes_max).await?;
         send_state.explained(status, &body);
         let response = Response { status, headers: &headers, body: &body, body_bytes_max };
-        Ok(Message::with_result(match sent {
-            Some(sent) => api.redacted_result(&tool, response, &secrets, &|text: &str| sent.redacted(text)),
-            None => api.result(&tool, response, &secrets),
-        }))
+        let is_confidential = !sent.is_empty();
+        redacted(&sent, api.result(&tool, response, &wire.secrets, is_confidential))
     }
+}
+
+fn redacted(sent: &Redactor, result: Box<RawValue>) -> Result<Message, UpstreamError> {
+    let Some(json) = sent.redact(result.get().as_bytes()) else { return Ok(Message::with_result(result)) };
+    serde_json::from_slice(&json)
+        .map(Message::with_result)
+        .map_err(|_| UpstreamError::Protocol { why: "not JSON" })
 }

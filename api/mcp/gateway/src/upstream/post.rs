@@ -59,7 +59,7 @@ pub(super) async fn post(
     }
     if is_event_stream(&response) {
         state.streamed();
-        return Box::pin(stream(wire, id, SseBody::new(response, wire.message_bytes_max), &state, to)).await;
+        return Box::pin(stream(wire, id, SseBody::new(response, wire), &state, to)).await;
     }
     if !is_json(&response) {
         return Err(UpstreamError::NotMcp { kind: kind_of(&response) });
@@ -179,7 +179,7 @@ async fn stream(
         if !response.status().is_success() || !is_event_stream(&response) {
             return Err(UpstreamError::Closed);
         }
-        events = SseBody::new(response, wire.message_bytes_max);
+        events = SseBody::new(response, wire);
     }
 }
 

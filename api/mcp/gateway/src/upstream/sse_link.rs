@@ -29,7 +29,7 @@ impl SseLink {
             .await
             .ok()
             .filter(|response| response.status().is_success() && is_event_stream(response))?;
-        let mut events = SseBody::new(response, wire.message_bytes_max);
+        let mut events = SseBody::new(response, wire);
         let endpoint = wire.to_endpoint(events.endpoint().await?.trim());
         Some(endpoint.map(|endpoint| {
             let pending = PendingExchanges::default();

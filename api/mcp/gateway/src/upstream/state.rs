@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
+use only1mcp_inspection::Redactor;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -70,6 +71,8 @@ pub(crate) struct UpstreamState {
     pub(super) lists: ListStore,
     pub(super) spare: Spare,
     pub(super) client: std::sync::OnceLock<super::HttpClient>,
+    /// For the secrets in its record.
+    pub(super) redactor: Redactor,
     pub(super) document: super::openapi::Document,
     /// Held while changed tools, prompts and instructions are reported.
     reviewing: [Arc<tokio::sync::Mutex<()>>; 3],
@@ -102,6 +105,7 @@ impl UpstreamState {
         Arc::new(Self {
             replicas: Replicas::new(&upstream),
             known: Audiences::new(upstream.is_personal()),
+            redactor: Redactor::of_upstream(&upstream),
             upstream,
             equal_copy: Mutex::default(),
             is_unsaved,

@@ -1,4 +1,4 @@
-//! Sends single HTTP requests to an upstream and reads their responses as messages.
+//! Sends single HTTP requests to an upstream and reads their responses as messages, without the secrets that it was sent.
 
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
@@ -13,14 +13,15 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Body, Incoming};
 use only1mcp_domain::model::HeaderSecret;
 use only1mcp_domain::secret_reference::HasSecrets as _;
+use only1mcp_inspection::Redactor;
 use tokio_util::sync::CancellationToken;
 
 use crate::cookies::CookieJar;
 use crate::json::{BadMessage, Line, Message, SendState};
 use crate::upstream::bearer::Bearer;
 use crate::upstream::client::host_header;
-use crate::upstream::echoed_key::{SentKey, configured_keys};
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
+use crate::upstream::sent_tokens::SentTokens;
 use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
 
@@ -40,7 +41,7 @@ pub(crate) struct Wire {
     /// The session is not ended with the connection, because another node may ask for its tasks.
     pub(super) keeps_session: AtomicBool,
     pub(super) secrets: Vec<(HeaderName, HeaderValue)>,
-    configured_keys: Arc<[String]>,
+    tokens: Arc<SentTokens>,
     /// The headers of a POST before and after the upstream has assigned a session, once the version is agreed.
     post_headers: [OnceLock<HeaderMap>; 2],
     pub(crate) state: Arc<UpstreamState>,
@@ -77,7 +78,7 @@ impl Wire {
             client,
             uri,
             secrets: headers,
-            configured_keys: configured_keys(secrets),
+            tokens: Arc::default(),
             bearer: None,
             cookies: Arc::default(),
             keeps_session: AtomicBool::new(false),
@@ -109,7 +110,12 @@ impl Wire {
             self.state.clone(),
             self.message_bytes_max,
         )
-        .map(|wire| Self { bearer: self.bearer.clone(), cookies: self.cookies.clone(), ..wire })
+        .map(|wire| Self {
+            bearer: self.bearer.clone(),
+            cookies: self.cookies.clone(),
+            tokens: self.tokens.clone(),
+            ..wire
+        })
     }
 
     /// Posts with `more` headers. The upstream's configured ones win.
@@ -173,7 +179,8 @@ impl Wire {
         Err(UpstreamError::Redirected { why: "redirects too many times" })
     }
 
-    /// Sends a request with its cookies, and a token if the upstream wants one. See [`Bearer::send`].
+    /// Sends a request with its cookies, and a token if the upstream wants one. See [`Bearer::send`]. The response has a
+    /// [`Redactor`] among its extensions, unless no secret was sent.
     pub(super) async fn send_once(
         &self,
         request: Request<Line>,
@@ -181,14 +188,22 @@ impl Wire {
     ) -> Result<Response<Incoming>, UpstreamError> {
         let call = request.body().send_state.clone();
         let request = self.with_cookies(request);
+        let mut sent = self.state.redactor.clone();
+        // The claims of the caller's identity are no secret, and are useless without their signature.
+        let identity = request.headers().get(&self.state.upstream.handling.identity_header);
+        if let Some(signature) = identity.and_then(|token| token.to_str().ok()?.rsplit('.').next()) {
+            self.tokens.record(signature, &mut sent);
+        }
         let mut response = match &self.bearer {
-            Some(bearer) => Box::pin(bearer.send(&self.client, request, insists)).await?,
+            Some(bearer) => {
+                let record = |token: &str| self.tokens.record(token, &mut sent);
+                Box::pin(bearer.send(&self.client, request, insists, record)).await?
+            }
             None => self.client.send(request).await?,
         };
-        if !self.configured_keys.is_empty() {
-            let has_failed = !response.status().is_success();
-            let sent = response.extensions_mut().get_or_insert_default::<SentKey>();
-            (sent.configured, sent.has_failed) = (self.configured_keys.clone(), has_failed);
+        self.tokens.add_to(&mut sent);
+        if !sent.is_empty() {
+            response.extensions_mut().insert(sent);
         }
         let of_call = call.cookies().filter(|_| self.cookies.is_shared());
         let configured =
@@ -233,7 +248,7 @@ pub(super) async fn whole_body(
     mut response: Response<Incoming>,
     bytes_max: usize,
 ) -> Result<Bytes, UpstreamError> {
-    let sent_key = response.extensions_mut().remove::<SentKey>().map(Box::new);
+    let sent = take_redactor(&mut response);
     let body = read_to_end(Limited::new(response.into_body(), bytes_max)).await.map_err(|error| {
         if error.is::<http_body_util::LengthLimitError>() {
             UpstreamError::TooLarge { bytes_max }
@@ -241,10 +256,11 @@ pub(super) async fn whole_body(
             UpstreamError::Closed
         }
     })?;
-    Ok(match sent_key {
-        Some(sent_key) => sent_key.redact_body(body),
-        None => body,
-    })
+    Ok(sent.bytes(body))
+}
+
+pub(super) fn take_redactor(response: &mut Response<Incoming>) -> Redactor {
+    response.extensions_mut().remove().unwrap_or_default()
 }
 
 /// With a known length, each frame is copied as it arrives, so that the connection reuses its read buffer and the body is
@@ -313,21 +329,24 @@ pub(crate) fn status_error(response: &Response<Incoming>) -> UpstreamError {
 pub(crate) struct SseBody {
     body: Incoming,
     parser: SseParser,
-    sent_key: Option<Box<SentKey>>,
+    sent: Redactor,
+    tokens: Arc<SentTokens>,
     bytes_max: usize,
 }
 
 impl SseBody {
-    pub(crate) fn new(mut response: Response<Incoming>, bytes_max: usize) -> Self {
-        let sent_key = response.extensions_mut().remove::<SentKey>().map(Box::new);
-        Self { sent_key, body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
+    pub(crate) fn new(mut response: Response<Incoming>, wire: &Wire) -> Self {
+        let (sent, tokens, bytes_max) =
+            (take_redactor(&mut response), wire.tokens.clone(), wire.message_bytes_max);
+        Self { sent, tokens, body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
     }
 
     /// Returns the address with which a stream of HTTP+SSE begins.
     pub(super) async fn endpoint(&mut self) -> Option<ByteString> {
         self.parser.wanted = &["endpoint"];
         loop {
-            if let Some(endpoint) = self.next().await.ok()??.data {
+            // It may repeat the key in the upstream's URL.
+            if let Some(endpoint) = self.next_unredacted().await.ok()??.data {
                 self.parser.wanted = MESSAGES;
                 return Some(endpoint);
             }
@@ -345,14 +364,20 @@ impl SseBody {
     /// Returns the next event. `None` at the end of the stream, which can be resumed even if it broke.
     /// Errors: an event is too long. The events after it can be read.
     pub(crate) async fn next(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
+        let Some(mut event) = self.next_unredacted().await? else { return Ok(None) };
+        // A copy, because a stream can outlive any number of tokens.
+        let mut sent = self.sent.clone();
+        self.tokens.add_to(&mut sent);
+        event.data = event.data.map(|data| sent.text(data));
+        Ok(Some(event))
+    }
+
+    async fn next_unredacted(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
         loop {
             let found = self.parser.next();
             let found = found.map_err(|_| UpstreamError::TooLarge { bytes_max: self.bytes_max })?;
-            if let Some(mut event) = found {
-                if let Some(sent_key) = &self.sent_key {
-                    event.data = event.data.map(|data| sent_key.redact_event(data));
-                }
-                return Ok(Some(event));
+            if found.is_some() {
+                return Ok(found);
             }
             match self.body.frame().await {
                 Some(Ok(frame)) => {

@@ -256,7 +256,7 @@ impl AdmittedCall for Admitted {
 impl Authentication for Fake {
     fn authenticate(&self, key: &str, _: Option<IpAddr>) -> Result<Identity, Reason> {
         let (tenant, principal) = match key {
-            "key-ann" | "key-ann-2" => ("acme", "ann"),
+            "key-ann" | "key-ann-2" | "key-ann-q7Lm2xVb9Rt4" => ("acme", "ann"),
             "key-bob" => ("acme", "bob"),
             "key-eve" => ("globex", "eve"),
             "key-ops" => ("system", "ops"),

@@ -381,3 +381,17 @@ async fn schemas_without_end_are_given_up() {
     masking.set(&[mask(&[], &["/a"])]);
     assert!(schema().await.is_null());
 }
+
+#[tokio::test]
+async fn pointer_that_selects_nothing_hides_its_last_name() {
+    let masking = Masking::new(&[mask(&[], &["/customers/*/ssn"])], &[]).await;
+    let shapes: [fn(&str) -> Value; 4] = [
+        |ssn| json!({"customer": {"ssn": ssn, "note": "[urgent] call"}}),
+        |ssn| json!({"data": {"customers": [{"ssn": ssn}]}}),
+        |ssn| json!({"customers": [{"SSN": ssn}, {"ids": {"ssn": ssn}}]}),
+        |_| json!({"customers": [], "required": {"ssn": true}}),
+    ];
+    for shape in shapes {
+        assert_eq!(masking.structured(shape("SECRET")).await, shape("[masked]"));
+    }
+}

@@ -1,8 +1,10 @@
 //! Tests that the Skills extension is forwarded under the permissions for resources.
 
 use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::model::{InspectionAction, Place};
 use serde_json::{Value, json};
 
+use crate::inspection::set_rule;
 use crate::scripted::{Scripted, always, answer};
 use crate::world::{World, http};
 
@@ -93,4 +95,18 @@ async fn file_without_permission_hides_its_skill_and_its_entry_in_a_directory() 
     let refused = ask(&world, "resources/directory/read", directory).await;
     assert_eq!(refused["error"]["data"]["code"], "no_permission");
     assert_eq!(upstream.texts("resources/directory/read").len(), 1);
+}
+
+#[tokio::test]
+async fn list_passes_the_rules_for_results() {
+    let (world, _upstream, _plain) = world().await;
+    set_rule(&world, InspectionAction::Mask, Place::Results, "How to");
+    let listed = ask(&world, "skills/list", json!({})).await["result"]["skills"][0].take();
+    let got = ask(&world, "skills/get", json!({"uri": listed["uri"]})).await["result"]["skill"].take();
+    assert!(listed == got && listed.to_string().contains("[masked:"), "{listed} {got}");
+    set_rule(&world, InspectionAction::Refuse, Place::Results, "refunds");
+    assert_eq!(
+        ask(&world, "skills/list", json!({})).await["result"]["skills"],
+        json!([skill("up+", "daily")])
+    );
 }

@@ -83,7 +83,7 @@ fn check_response(rng: &mut Rng, api: &Api) {
     }
     let body = rng.corrupted(&intact);
     let response = Response { status: StatusCode::OK, headers: &headers, body: &body, body_bytes_max: 1_000 };
-    let result = api.result("", response, &[]);
+    let result = api.result("", response, &[], false);
     assert!(result.get().len() <= 8 * body.len().max(1_000), "{json}");
     let result: Value = serde_json::from_str(result.get()).unwrap();
     assert!(result["content"].is_array(), "{json}");

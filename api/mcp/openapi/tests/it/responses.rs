@@ -18,8 +18,8 @@ fn raw_result(status: u16, headers: &[(&str, &str)], body: &[u8]) -> String {
     let headers = &headers.iter().map(header).collect();
     let response =
         Response { status: status.try_into().unwrap(), headers, body, body_bytes_max: BODY_BYTES_MAX };
-    let configured = [header(&("x-own", "Bearer hush-hush")), header(&("x-project", "PLATFORM"))];
-    api.result("post_a", response, &configured).get().to_owned()
+    let configured = [header(&("x-own", "Bearer hush-hush"))];
+    api.result("post_a", response, &configured, false).get().to_owned()
 }
 
 fn result(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Value {
@@ -47,20 +47,14 @@ fn responses_become_results() {
 }
 
 #[test]
-fn ordinary_setting_stays_in_a_link() {
-    let content = &result(200, &[("location", "/PLATFORM-412")], b"[1]")["content"];
-    assert_eq!(content[1]["text"], "Response headers (HTTP 200 OK):\nlocation: /PLATFORM-412");
-}
-
-#[test]
 fn needed_headers_have_their_own_block() {
-    let shown = [("link", "</a?api_key=k&page=2>"), ("link", "</hush-hush>"), ("x-cursor", "c")];
+    let shown = [("link", "</a?api_key=k&page=2>"), ("x-cursor", "c")];
     let hidden = ["set-cookie", "x-key", "x-auth-token", "x-own", "server"].map(|name| (name, "s"));
     let content = &result(200, &[&shown[..], &hidden].concat(), b"[1]")["content"];
     assert_eq!(content[0]["text"], "[1]");
     assert_eq!(
         content[1]["text"],
-        "Response headers (HTTP 200 OK):\nlink: </a?api_key=REDACTED&page=2>\nlink: </REDACTED>\nx-cursor: c"
+        "Response headers (HTTP 200 OK):\nlink: </a?api_key=REDACTED&page=2>\nx-cursor: c"
     );
     let redirect = result(302, &[("location", "/b")], b"");
     assert_eq!(redirect["isError"], true);

@@ -10,6 +10,7 @@ mod masks;
 mod notes;
 mod openings;
 mod protected;
+mod split_secrets;
 mod texts;
 mod whole;
 
@@ -18,4 +19,5 @@ pub use events::EventFormat;
 pub use masks::check_masks;
 pub use notes::explain_placeholders;
 pub use protected::protected_values;
+pub use split_secrets::SplitSecrets;
 pub use whole::{WholeAnswer, WholeFormat, WholeMessage};

@@ -13,6 +13,12 @@ use super::checks::{has_random_case, is_base64, is_mixed};
 const PUBLISHED: [&str; 5] = ["4eC39HqLyjWD", "BQokikJOvBiI", "16C7e42F292c", "Eby8vdM02xNO", "C2y6yDjf5/R+"];
 /// Claims of the tokens in tutorials, and of Supabase's local stack.
 const PUBLISHED_CLAIMS: [&str; 2] = ["John Doe", "supabase-demo"];
+/// The name of a page cursor, or one of its claims, has one of these words.
+const PAGING: &str = "after before bookmark continuation continue cursor last marker next offset page pagination \
+    paging pos position prev previous rank skip start";
+/// A token with such a claim stands for somebody or grants something, whatever it is called.
+const ACCESS_CLAIMS: &str =
+    "admin azp email login permissions role roles scope scopes scp sub uid upn user username";
 /// The start of 2026. A token that expired before then is a fixture. Units: seconds since 1970.
 const EXPIRED_BEFORE: u64 = 1_767_225_600;
 /// People put these into the values that they make up.
@@ -40,6 +46,7 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
     let Some(whole) = text.get(range.clone()) else { return true };
     let value = whole.get(..whole.floor_char_boundary(EXAMINED_BYTES_MAX)).unwrap_or_default();
     let before = text.get(..range.start).unwrap_or_default();
+    let lead = if label.is_empty() { before } else { label };
     match detector {
         Detector::VendorKey | Detector::AssignedSecret
             if is_publishable(value, text.get(range.end..).unwrap_or_default()) =>
@@ -56,18 +63,18 @@ pub(crate) fn is_live(detector: Detector, label: &str, text: &str, range: &Range
         }
         Detector::VendorKey | Detector::GatewayKey => !is_made_up_key(value),
         Detector::PrivateKey => !whole.starts_with("-----BEGIN") || has_random_line(whole),
-        Detector::Jwt => !is_sample_token(whole),
+        Detector::Jwt => is_live_token(whole, lead),
         Detector::UrlPassword => {
             let value = &without_escapes(value);
             is_generated(value) || (is_chosen(value) && is_remote(text.get(range.end..).unwrap_or_default()))
         }
-        Detector::AssignedSecret if names_a_handle(if label.is_empty() { before } else { label }) => false,
+        Detector::AssignedSecret if names_a_handle(lead) => false,
         Detector::AssignedSecret if is_call(before, text.get(range.start..).unwrap_or_default()) => false,
         // Outside of a file of variables, most are the ids of tests.
         Detector::AssignedSecret if is_uuid(value) => before.ends_with('=') && is_generated(value),
         Detector::AuthorizationHeader | Detector::AssignedSecret => match Base64::of(value) {
             Some(encoded) => is_generated(encoded.text.trim_end().rsplit(':').next().unwrap_or_default()),
-            None if value.starts_with("eyJ") => !is_sample_token(whole),
+            None if value.starts_with("eyJ") => is_live_token(whole, lead),
             None => is_generated(value),
         },
         Detector::UpstreamSecret
@@ -108,13 +115,18 @@ fn is_link_parameter(lead: &str, names: &[&str]) -> bool {
         && link.rsplit(char::is_whitespace).next().is_some_and(|link| link.contains("https://"))
 }
 
-/// Whether `lead` ends with a name such as `uploadToken`, whose value an agent has to pass on. `JIRA_TOKEN` is not one.
-fn names_a_handle(lead: &str) -> bool {
+/// Returns the name with which `lead` ends.
+fn last_name(lead: &str) -> &str {
     let is_gap = |one: char| !one.is_ascii_alphanumeric();
     let lead =
         lead.get(lead.ceil_char_boundary(lead.len().saturating_sub(NAME_BYTES_MAX))..).unwrap_or_default();
     let lead = lead.trim_end_matches(is_gap).trim_end_matches(" value").trim_end_matches(is_gap);
-    let name = lead.rsplit(|one| is_gap(one) && !"_-".contains(one)).next().unwrap_or_default();
+    lead.rsplit(|one| is_gap(one) && !"_-".contains(one)).next().unwrap_or_default()
+}
+
+/// Whether `lead` ends with a name such as `uploadToken`, whose value an agent has to pass on. `JIRA_TOKEN` is not one.
+fn names_a_handle(lead: &str) -> bool {
+    let name = last_name(lead);
     let words = name_words(name);
     let [qualifiers @ .., last] = words.as_slice() else { return false };
     last == "token"
@@ -179,13 +191,20 @@ fn has_random_line(block: &str) -> bool {
     runs.any(|run| run.len() >= KEY_LINE_BYTES_MIN && looks_random(run))
 }
 
-fn is_sample_token(token: &str) -> bool {
-    let Some(claims) = token.split('.').nth(1).and_then(Base64::of) else { return false };
+/// Whether a JWT is neither a sample nor signed data, such as a page cursor. `lead` ends with its name, if it has one.
+fn is_live_token(token: &str, lead: &str) -> bool {
+    let Some(claims) = token.split('.').nth(1).and_then(Base64::of) else { return true };
     let expiry = claims.text.split_once("\"exp\":").and_then(|(_, rest)| {
         rest.trim_start().split(|c: char| !c.is_ascii_digit()).next()?.parse::<u64>().ok()
     });
-    expiry.is_some_and(|expiry| expiry < EXPIRED_BEFORE)
-        || PUBLISHED_CLAIMS.iter().any(|claim| claims.text.contains(claim))
+    let is_sample = expiry.is_some_and(|expiry| expiry < EXPIRED_BEFORE)
+        || PUBLISHED_CLAIMS.iter().any(|claim| claims.text.contains(claim));
+    let Ok(claims) = serde_json::from_str::<serde_json::Map<_, _>>(&claims.text) else { return !is_sample };
+    let has =
+        |name: &str, list: &str| name_words(name).iter().any(|word| list.split(' ').any(|one| one == word));
+    let is_paging = has(last_name(lead), PAGING) || claims.keys().any(|claim| has(claim, PAGING));
+    let is_cursor = is_paging && !claims.keys().any(|claim| has(claim, ACCESS_CLAIMS));
+    !is_sample && !is_cursor
 }
 
 /// Whether a generator made the value, rather than a person or a programmer.
@@ -212,7 +231,7 @@ fn is_worded(value: &str) -> bool {
     5 * parts.filter(is_word).map(<[u8]>::len).sum::<usize>() > 3 * value.len()
 }
 
-fn is_uuid(value: &str) -> bool {
+pub(crate) fn is_uuid(value: &str) -> bool {
     value.split('-').map(str::len).eq([8, 4, 4, 4, 12])
 }
 

@@ -15,6 +15,6 @@ mod samples;
 mod search;
 mod secrets;
 
-pub(crate) use confidence::is_live;
+pub(crate) use confidence::{is_live, is_uuid};
 pub(crate) use samples::{is_word, mentions_credential};
 pub(crate) use search::{Formats, Progress};

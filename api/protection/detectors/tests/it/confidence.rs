@@ -130,3 +130,17 @@ fn stock_logins_and_made_up_values_are_left_to_other_rules() {
         assert_clean(&set, &[text]);
     }
 }
+
+#[test]
+fn a_page_cursor_is_no_token_unless_it_stands_for_somebody() {
+    for (name, claims, is_found) in [
+        ("value", r#"{"position":"[0,42]","exp":4102444800}"#, false),
+        ("nextPageToken", r#"{"id":42,"exp":4102444800}"#, false),
+        ("value", r#"{"id":42,"exp":4102444800}"#, true),
+        ("offset", r#"{"sub":"ann","page":2,"exp":4102444800}"#, true),
+    ] {
+        let (set, token) = (high_confidence(), token(claims));
+        assert_eq!(!set.find_in_field(name, &token).is_empty(), is_found, "{claims}");
+        assert_eq!(!set.find(&format!(r#"{{"{name}": "{token}"}}"#)).is_empty(), is_found, "{claims}");
+    }
+}

@@ -10,6 +10,7 @@ mod joint;
 mod json;
 mod patterns;
 mod personal;
+mod redactor;
 mod secrets;
 
 use only1mcp_detectors::{DetectorSet, Match};

@@ -9,6 +9,7 @@ mod fuzz;
 mod labels;
 mod patterns;
 mod placeholders;
+mod recorded;
 mod rules;
 mod schema_patterns;
 mod schemas;

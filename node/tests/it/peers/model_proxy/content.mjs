@@ -1,7 +1,7 @@
 // Recordings of answers that the gateway withholds, and error pages under inspection.
 import assert from 'node:assert/strict';
 import { until } from '../mcp/kit.mjs';
-import { END, answers, begin, chat, costOf, data, delta, keyOf, ok, open, own, provider, put, receipt, refused, script, send } from './kit.mjs';
+import { END, ann, answers, begin, chat, costOf, data, delta, keyOf, ok, open, own, prompt, provider, put, receipt, refused, script, seen, send } from './kit.mjs';
 
 await put({
   roles: [{ id: 'analyst', permissions: ['AuditView', 'RecordingView'] }],
@@ -47,10 +47,10 @@ await refused(chat(inspected), 403, 'content_not_allowed');
 const keyed = (secret) => put({ upstreams: [provider('a', { headers: { Authorization: `Bearer ${secret}` } })] });
 const streams = (text) => (response) => begin(response).end(text), REAL = 'sample/key+0123456789';
 const generated = (content) => [[answers(200, { choices: [{ message: { content } }] }), false], [streams(delta(content) + END), true]];
-async function echoes([handler, stream], outcome, path = 'chat/completions') {
+async function echoes([handler, stream], outcome, path = 'chat/completions', expected = /key \[redacted\]/) {
   script.push(handler);
   const answer = await ok(send(`/v1/${path}`, { model: 'a/m', stream }));
-  for (const text of [answer.text, await recorded(answer, 'recorded')]) assert.match(text, /key \[redacted\]/);
+  for (const text of [answer.text, await recorded(answer, 'recorded')]) assert.match(text, expected);
   await costOf(answer);
   const ended = (await own('audit query --kind DataAccess')).find(({ event }) => event.call === receipt(answer).call);
   assert.equal(ended.outcome, outcome);
@@ -62,6 +62,14 @@ for (const error of [{ object: 'error', message: `key ${REAL}` }, { detail: `key
   await echoes([streams(delta('some words') + data(error)), true], 'failure');
   await echoes([streams(data(error)), true], 'failure', 'responses');
 }
+await echoes([streams(delta('key ') + delta(REAL.slice(0, 9)) + delta(REAL.slice(9)) + END), true], 'success', undefined, /"key ".*"".*"\[redacted\]"/s);
+
+// The caller's key does not reach the provider, and a password in a prompt does not reach the recording.
+const quoting = await ok(chat(prompt(`${ann} DB_PASSWORD=q7Lm2xVb9Rt4`)));
+assert.equal(seen.at(-1).body.messages[0].content, '[redacted] DB_PASSWORD=q7Lm2xVb9Rt4');
+await recorded(quoting, 'recorded');
+assert.match((await own(`recording show ${receipt(quoting).call} --key ${analyst}`)).arguments.text, /DB_PASSWORD=\[masked:/);
+
 await keyed('sk-no-key-required');
 for (const [handler, stream] of generated('use sk-no-key-required')) {
   script.push(handler);

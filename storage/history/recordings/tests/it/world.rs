@@ -84,7 +84,13 @@ impl World {
         (bytes_max, tenant_bytes_max): (u64, u64),
     ) -> Member {
         let (id, process) = (NodeId(id), self.processes.fetch_add(1, Ordering::Relaxed));
-        let options = Options { process, bytes_max, tenant_bytes_max, background: Background::default() };
+        let options = Options {
+            process,
+            bytes_max,
+            tenant_bytes_max,
+            background: Background::default(),
+            without_secrets: |_| None,
+        };
         let ports = Arc::new(Ports { id, world: self.clone() });
         let recorder = Recorder::new(options, Arc::new(disk.segments()), ports.clone(), ports);
         self.members.lock().insert(id, Some(recorder.clone()));

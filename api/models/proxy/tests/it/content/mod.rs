@@ -3,4 +3,5 @@
 mod calls;
 mod protected;
 mod release;
+mod split_secrets;
 mod streams;
