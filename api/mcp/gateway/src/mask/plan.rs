@@ -77,7 +77,8 @@ impl Plan {
             let is_unmatched = taken_out.iter().all(|(label, _)| *label != rule.label);
             // JSON may spell other names with escapes.
             let is_mentioned = |name: &&str| {
-                !name.chars().all(|c| c.is_ascii_alphanumeric()) || body.contains(&name.to_lowercase())
+                !name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'))
+                    || body.contains(&name.to_lowercase())
             };
             let name = rule.hidden_name().filter(|_| is_unmatched).filter(is_mentioned);
             Rule { fallback: name.map(|name| Pointer::new(&format!("/{name}"))), ..rule }

@@ -157,7 +157,10 @@ impl<'p> Walk<'p> {
             }
             Json::Object(members) => {
                 let has_member = |wanted: &str| members.iter().any(|(name, _)| name == wanted);
-                let cursors: Vec<_> = cursors.iter().map(|cursor| cursor.in_object(has_member)).collect();
+                let may_turn = cursors.iter().any(|cursor| cursor.rule.fallback.is_some());
+                let turned: Option<Vec<_>> =
+                    may_turn.then(|| cursors.iter().map(|cursor| cursor.in_object(has_member)).collect());
+                let cursors = turned.as_deref().unwrap_or(cursors);
                 members.retain_mut(|(name, member)| {
                     next.clear();
                     next.extend(cursors.iter().filter_map(|cursor| cursor.to_member(name)));
