@@ -134,6 +134,7 @@ mod sick_node;
 mod sql;
 mod statements;
 mod steps;
+mod stops;
 mod supervision;
 mod tokens;
 mod torn_files;

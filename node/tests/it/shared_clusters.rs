@@ -7,7 +7,7 @@ use crate::ledger::lift_quotas;
 use crate::steps::{Steps, step};
 use crate::{
     bad_input, budget_overrun, budget_refusals, budgets, call_digests, command_reports, health, joining,
-    mail_addresses, permits, quotas, records, scripts, sessions, webhooks, withdrawn_calls,
+    mail_addresses, permits, quotas, records, scripts, sessions, stops, webhooks, withdrawn_calls,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -20,6 +20,9 @@ async fn requests_sessions_and_keys() {
     step!(steps, bad_input::bad_requests_get_a_clear_refusal(&cluster));
     step!(steps, bad_input::expired_revoked_and_out_of_scope_keys_are_refused(&cluster));
     step!(steps, sessions::session_is_usable_only_by_its_owner(&cluster));
+    step!(steps, stops::offboarding_ends_keys_issued_to_people_and_lists_those_of_services(&cluster));
+    step!(steps, stops::end_date_binds_the_successors_of_a_key(&cluster));
+    step!(steps, stops::refused_call_does_not_run_under_a_standing_approval(&cluster));
     step!(steps, scripts::run(&cluster, "api", &["curl"]));
     // The last one, because it replaces the operator's key.
     step!(steps, joining::a_lost_administrator_key_is_replaced_on_the_host(&cluster));

@@ -49,6 +49,7 @@ messages! {
         tenant: text, id: text, principal: text, wanted: message, rule: text, rule_revision, status: status, reason,
         for_ms, asked_at as asked_at_ms: number, ends_at as ends_at_ms: number, decided_by, answer,
         grant: optional_text, secrets: message_or_empty, agent: optional_text, encrypted_item, exposed_by: message_list,
+        issued_key: optional_text,
     }
 }
 

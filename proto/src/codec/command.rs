@@ -98,6 +98,9 @@ fn write(command: &Command) -> Kind {
         Command::RevokeApiKey { tenant, key } => {
             Kind::RevokeApiKey(log::RevokeApiKey { tenant: tenant.to_wire(), key: key.to_wire() })
         }
+        Command::RevokeWithSuccessors { tenant, key } => {
+            Kind::RevokeWithSuccessors(log::RevokeApiKey { tenant: tenant.to_wire(), key: key.to_wire() })
+        }
         Command::RevokeLeakedKey { tenant, key, since } => Kind::RevokeLeakedKey(log::RevokeLeakedKey {
             tenant: tenant.to_wire(),
             key: key.to_wire(),
@@ -474,6 +477,10 @@ impl TryFrom<log::Command> for Command {
                 overlap_until: TimestampMs(c.overlap_until_ms),
             },
             Kind::RevokeApiKey(c) => Self::RevokeApiKey {
+                tenant: text("RevokeApiKey.tenant", &c.tenant)?,
+                key: text("RevokeApiKey.key", &c.key)?,
+            },
+            Kind::RevokeWithSuccessors(c) => Self::RevokeWithSuccessors {
                 tenant: text("RevokeApiKey.tenant", &c.tenant)?,
                 key: text("RevokeApiKey.key", &c.key)?,
             },

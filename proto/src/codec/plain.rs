@@ -93,6 +93,10 @@ messages! {
     ScimGroup <=> model::ScimGroup {
         tenant: text, id: text, provider: text, name, external_id, created_at_ms, updated_at_ms, former_names,
     }
+    Stop <=> model::Stop {
+        tenant: text, id: text, created_at as created_at_ms: number, created_by, principal: optional_text,
+        role: optional_text, grants: text_list, disabled, tools, links: text_list, person: optional_message,
+    }
     VirtualServer <=> model::VirtualServer {
         tenant: text, id: text, title, description, upstream, items, names, descriptions, tools_max, most_used,
     }
@@ -223,6 +227,7 @@ impl model::PlainRecord {
                 | Kind::Catalog(_)
                 | Kind::ClosedMonth(_)
                 | Kind::StatementPolicy(_)
+                | Kind::Stop(_)
                 | Kind::Alert(_)
                 | Kind::Baseline(_)
                 | Kind::Decoy(_)
@@ -250,6 +255,7 @@ impl model::PlainRecord {
             Some(Kind::AccessOffer(of)) => of.issued_by = None,
             Some(Kind::UpstreamLogin(of)) => of.secrets = None,
             Some(Kind::Approval(of)) => of.secrets = None,
+            Some(Kind::Stop(of)) => of.person = None,
             Some(Kind::ScimUser(of)) => (of.profile, of.names) = Default::default(),
             _ => {}
         }

@@ -118,6 +118,8 @@ impl Gen {
         let mut separate = self.separate(59);
         let (tenant, key, since) = (separate.tenant_id(), separate.key_id(), separate.time());
         entries.push(separate.entry(Command::RevokeLeakedKey { tenant, key, since }));
+        let (tenant, key) = (separate.tenant_id(), separate.key_id());
+        entries.push(separate.entry(Command::RevokeWithSuccessors { tenant, key }));
         entries
     }
 

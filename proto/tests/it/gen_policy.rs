@@ -135,6 +135,7 @@ impl Gen {
             }
             .into(),
             Approval {
+                issued_key: None,
                 tenant: g.tenant_id(),
                 id: g.record_id(),
                 principal: g.principal_id(),

@@ -452,7 +452,9 @@ fn target_of(command: &Command) -> Target {
         Command::RotateApiKey { old, new, .. } => {
             of(PermissionChanged, "api_key.rotate", &new.tenant, "api_key", old)
         }
-        Command::RevokeApiKey { tenant, key } | Command::RevokeLeakedKey { tenant, key, .. } => {
+        Command::RevokeApiKey { tenant, key }
+        | Command::RevokeWithSuccessors { tenant, key }
+        | Command::RevokeLeakedKey { tenant, key, .. } => {
             of(PermissionChanged, "api_key.revoke", tenant, "api_key", key)
         }
         Command::RecoverAdmin { key } => {

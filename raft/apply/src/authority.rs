@@ -150,12 +150,14 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::PurgeTenant { .. } if super::purge::is_by_restore(state, actor) => LocalSocket,
         Command::SetTenantStatus { .. } | Command::PurgeTenant { .. } => operator(),
         Command::RotateApiKey { old, new, .. } => own_key(state, &new.tenant, old, actor),
-        Command::RevokeApiKey { tenant, key } if retires(state, actor, key) => {
+        Command::RevokeApiKey { tenant, key } | Command::RevokeWithSuccessors { tenant, key }
+            if retires(state, actor, key) =>
+        {
             Member { tenant: tenant.clone() }
         }
-        Command::RevokeApiKey { tenant, key } | Command::RevokeLeakedKey { tenant, key, .. } => {
-            own_key(state, tenant, key, actor)
-        }
+        Command::RevokeApiKey { tenant, key }
+        | Command::RevokeWithSuccessors { tenant, key }
+        | Command::RevokeLeakedKey { tenant, key, .. } => own_key(state, tenant, key, actor),
         Command::ResetUpstream { .. } | Command::DeleteHomes(_) => operator(),
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)

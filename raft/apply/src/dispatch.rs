@@ -187,6 +187,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
             api_key::rotate(change, old, new, *overlap_until)
         }
         Command::RevokeApiKey { tenant, key } => api_key::revoke(change, tenant, key),
+        Command::RevokeWithSuccessors { tenant, key } => api_key::revoke_with_successors(change, tenant, key),
         Command::RevokeLeakedKey { tenant, key, since } => leak::revoke(change, tenant, key, *since),
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),

@@ -5,6 +5,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ClaimHome, DeleteHomes, HomeId, HomeLocation};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::row::{RowKey, RowValue};
+use only1mcp_domain::state::State;
 
 use crate::audit::Report;
 use crate::change::Change;
@@ -28,6 +29,10 @@ pub(super) fn delete(change: &mut Change<'_>, filter: &DeleteHomes) -> Result<Re
     check_level(change)?;
     let DeleteHomes { tenant, upstream, owner, node } = filter;
     ensure(owner.is_some() || node.is_some(), "node", "is missing, and so is the principal")?;
+    // Naming a node says that its data is gone already.
+    if node.is_none() {
+        check_holds(change.state, |home| home.is_of(tenant, upstream) && home.owner == *owner)?;
+    }
     let deleted = remove_where(change, |home, location| {
         home.is_of(tenant, upstream)
             && (owner.is_none() || home.owner == *owner)
@@ -43,7 +48,28 @@ pub(super) fn remove_of_upstream(change: &mut Change<'_>, tenant: &TenantId, ups
     remove_where(change, |home, _| home.is_of(tenant, upstream));
 }
 
+/// Refuses to delete the directories of a person under a legal hold.
+pub(super) fn check_holds(state: &State, matches: impl Fn(&HomeId) -> bool) -> Check {
+    let mut owners = state.homes.keys().filter(|home| matches(home)).filter_map(|home| home.owner.as_ref());
+    owners.find(|owner| is_held(state, owner)).map_or(Ok(()), |(tenant, id)| {
+        Err(Rejection::InUse {
+            kind: "the home directory of".to_owned(),
+            id: format!("{tenant}/{id}"),
+            by: "a legal hold: release it first, or disable the upstream instead".to_owned(),
+        })
+    })
+}
+
+fn is_held(state: &State, owner: &(TenantId, PrincipalId)) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+        && state.subjects.get(owner).is_some_and(|subject| !subject.hold.is_empty())
+}
+
+/// A legal hold keeps them until it is released.
 pub(super) fn remove_of_owner(change: &mut Change<'_>, owner: &(TenantId, PrincipalId)) {
+    if is_held(change.state, owner) {
+        return;
+    }
     let homes = change.state.homes.clone();
     let Some((any, _)) = homes.get_min() else { return };
     let middle = HomeId { owner: Some(owner.clone()), ..any.clone() };

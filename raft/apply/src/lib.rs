@@ -53,6 +53,7 @@ mod retention;
 mod reviews;
 mod session;
 mod singleton_job;
+mod stops;
 mod storage;
 mod subject;
 mod unlinked;

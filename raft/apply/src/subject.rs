@@ -206,6 +206,7 @@ fn mark_erased(change: &mut Change<'_>, person: PersonId, erased: Erased) -> Rep
     } else {
         report
     };
+    crate::stops::forget(change, &person.0, &person.1);
     change.put_subject(person, Subject { erased: Some(erased), ..Subject::default() });
     report
 }
@@ -228,7 +229,10 @@ pub(super) fn hold(
         .detail("hold", hold)
         .detail("hold_before", known.hold.as_str())
         .severity(Severity::Warning);
-    change.put_subject(person, Subject { hold: hold.to_owned(), ..known });
+    change.put_subject(person.clone(), Subject { hold: hold.to_owned(), ..known });
+    if !change.state.principals.contains_key(&person) || change.state.has_departed_for_good(&person) {
+        crate::homes::remove_of_owner(change, &person);
+    }
     Ok(report)
 }
 

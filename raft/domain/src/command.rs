@@ -214,6 +214,11 @@ pub enum Command {
         tenant: TenantId,
         key: ApiKeyId,
     },
+    /// Also revokes the keys that have replaced it by rotation. Feature level 37.
+    RevokeWithSuccessors {
+        tenant: TenantId,
+        key: ApiKeyId,
+    },
     /// Also ends the credentials that requests with the key have produced since then. Feature level 36.
     RevokeLeakedKey {
         tenant: TenantId,

@@ -15,7 +15,12 @@ pub(crate) struct CallApprovals<'a>(Vec<&'a Approval>);
 impl<'a> CallApprovals<'a> {
     pub(crate) fn find(view: &'a View, facts: &'a CallFacts, item: &'a str, digest: Digest) -> Self {
         let CallFacts { tenant, caller_tenant, principal, .. } = facts;
-        let all = view.state.approvals_of_call((tenant, principal), facts.agent.as_ref(), item, digest);
+        let all = view.state.approvals_of_call(
+            (tenant, principal),
+            (facts.agent.as_ref(), facts.key.as_ref()),
+            item,
+            digest,
+        );
         Self(all.filter(|one| tenant == caller_tenant && one.ends_at > view.now()).collect())
     }
 
@@ -29,14 +34,16 @@ impl<'a> CallApprovals<'a> {
         self.0.iter().copied().find(|one| one.status == ApprovalStatus::Refused)
     }
 
-    /// Adds an explanation if the approval that the call lacks was denied.
-    pub(crate) fn explain(&self, why: NotAdmitted) -> NotAdmitted {
-        match (self.refused(), &why.denial) {
-            (Some(refused), Some(denial)) if why.reason == Reason::ApprovalRequired => {
-                Denial { reason: Reason::ApprovalRefused, rule: Some(refused.rule.clone()), ..denial.clone() }
-                    .into()
+    /// Refuses a call that an approver has refused, also if a standing approval or a changed rule would now allow it.
+    /// INVARIANT: P12
+    pub(crate) fn overrule<T>(&self, view: &View, decided: Result<T, NotAdmitted>) -> Result<T, NotAdmitted> {
+        match (self.refused(), decided) {
+            (Some(refused), Ok(_) | Err(NotAdmitted { reason: Reason::ApprovalRequired, .. })) => {
+                let (revision, rule) = (view.policy.revision(), Some(refused.rule.clone()));
+                Err(Denial { reason: Reason::ApprovalRefused, revision, rule, path: None, clause: None }
+                    .into())
             }
-            _ => why,
+            (_, decided) => decided,
         }
     }
 }
@@ -48,11 +55,11 @@ impl Enforcer {
         let view = self.view();
         let approvals = CallApprovals::find(&view, facts, item, argument_digest);
         let judge = Evaluator { approved: approvals.approved().0, ..self.judge(&view, facts) };
+        let refused = approvals.refused().map(|refused| refused.rule.clone());
         match judge.decide_call(item, None) {
-            Decision::Deny(Denial { reason: Reason::ApprovalRequired, rule, .. }) => {
-                approvals.refused().map(|refused| refused.rule.clone()).or(rule)
-            }
-            Decision::Allow(_) | Decision::Deny(_) => None,
+            Decision::Deny(Denial { reason: Reason::ApprovalRequired, rule, .. }) => refused.or(rule),
+            Decision::Allow(_) => refused,
+            Decision::Deny(_) => None,
         }
     }
 }

@@ -28,8 +28,10 @@ impl Enforcer {
         let key = self.parts.personal.digest_key(state, caller_tenant, principal);
         let key = key.or_else(|| DigestKey::of_cluster(state, caller_tenant, principal));
         // An approval from before the upgrade names its call by the plain digest, which is in the trail already.
-        let has_older_approval =
-            state.approvals_of_call((tenant, principal), facts.agent.as_ref(), item, plain).next().is_some();
+        let has_older_approval = state
+            .approvals_of_call((tenant, principal), (facts.agent.as_ref(), facts.key.as_ref()), item, plain)
+            .next()
+            .is_some();
         let keyed =
             key.as_ref().filter(|_| !has_older_approval).map(|key| key.keyed(Digested::Arguments, plain));
         (keyed.unwrap_or(plain), key)

@@ -344,7 +344,7 @@ impl Enforcer {
         let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);
         let (approved, approvals) = of_call.approved();
         let judge = Evaluator { approved, model: call.model, ..self.judge(&view, call.facts) };
-        let (evidence, declared) = judge.may_access(call.route).map_err(|why| of_call.explain(why))?;
+        let (evidence, declared) = of_call.overrule(&view, judge.may_access(call.route))?;
         let (held, evidence) = self.hold_by_any_path(&judge, call, evidence, deadline).await?;
         Ok(Allowed { held, evidence, approvals, declared })
     }

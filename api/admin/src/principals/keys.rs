@@ -150,7 +150,14 @@ pub(crate) async fn rotate(
         // Reduced and not refused, so that a service that always asks for more keeps its access.
         let expiry_max =
             successor_expiry_max(&view.state, &core.actor_in_context(call, view), old, draft.now);
-        let expires_at = lifetime_ms.map(|ms| draft.now.plus_ms(ms)).into_iter().chain(expiry_max).min();
+        let final_date = (message.renewable_for_ms != 0).then(|| draft.now.plus_ms(message.renewable_for_ms));
+        let ends =
+            lifetime_ms.map(|ms| draft.now.plus_ms(ms)).into_iter().chain(expiry_max).chain(final_date);
+        let (expires_at, mut terms) = (ends.min(), old.terms.as_deref().cloned().unwrap_or_default());
+        if final_date.is_some() {
+            wire::check_level("renewable_for_ms", limits::FEATURE_LEVEL_DEFAULTS, view)?;
+            terms.renewable_until = final_date;
+        }
         let overlap_until = draft.now.plus_ms(message.overlap_ms);
         let new = ApiKey {
             id: id.clone(),
@@ -160,6 +167,7 @@ pub(crate) async fn rotate(
             revoked_at: None,
             last_used_at: None,
             rotated_from: Some(old_id.clone()),
+            terms: terms.boxed(),
             ..old.clone()
         };
         let old_ends = old.expires_at.into_iter().chain(old.revoked_at).fold(overlap_until, Ord::min);
@@ -180,7 +188,7 @@ pub(crate) async fn rotate(
 
 /// Finds a key of `tenant`.
 /// Errors: the same for another tenant's key as for one that does not exist (P7).
-pub(super) fn find_key<'a>(
+pub(crate) fn find_key<'a>(
     view: &'a View,
     tenant: &TenantId,
     id: &ApiKeyId,

@@ -11,6 +11,7 @@ use super::keys::find_key;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::ports::View;
 use crate::wire;
 
 /// How many keys or people a message names.
@@ -27,6 +28,7 @@ pub(crate) async fn revoke(
         return Err(AdminError::invalid("since_ms", "applies only to a leaked key"));
     }
     let (mut produced_keys, mut invited_people, mut spared_keys) = (Vec::new(), Vec::new(), Vec::new());
+    let mut ended_successors = Vec::new();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
         let since = TimestampMs(message.since_ms.unwrap_or_default());
         let spared = call.identity.key.as_ref().filter(|used| message.leaked && **used != key);
@@ -41,7 +43,13 @@ pub(crate) async fn revoke(
         produced_keys.extend(keys.map(|made| made.id.to_string()));
         invited_people.extend(products.accounts.iter().chain(&products.invited).map(|one| one.id.to_string()));
         if !message.leaked {
-            return Ok(Command::RevokeApiKey { tenant, key });
+            let old = find_key(view, &tenant, &key)?;
+            let command = revocation(call, view, old, message.end_successors)?;
+            if matches!(command, Command::RevokeWithSuccessors { .. }) {
+                ended_successors.extend(view.state.successors(old).map(|one| one.id.to_string()));
+                produced_keys.retain(|id| !ended_successors.contains(id));
+            }
+            return Ok(command);
         }
         wire::check_level("leaked", limits::FEATURE_LEVEL_TRANSPARENCY, view)?;
         if since > draft.now {
@@ -82,7 +90,55 @@ pub(crate) async fn revoke(
             "before you invite them again, check that the email addresses are unchanged: {people}"
         ));
     }
-    Ok(pb::RevokeKeyResponse { result, produced_keys, invited_people })
+    Ok(pb::RevokeKeyResponse { result, produced_keys, invited_people, ended_successors })
+}
+
+/// Returns the command that revokes a key. Whoever has rotated it, or uses its successor, has chosen to keep that.
+/// Errors: somebody else has rotated it, and `end_successors` is missing. INVARIANT: P12
+pub(crate) fn revocation(
+    call: &AdminCall,
+    view: &View,
+    old: &ApiKey,
+    end_successors: Option<bool>,
+) -> Result<Command, AdminError> {
+    let (state, caller) = (&*view.state, &call.identity);
+    let successors: Vec<String> = state.successors(old).map(|one| one.id.to_string()).collect();
+    let is_callers = |id: &ApiKeyId| {
+        state.api_keys.get(id).is_some_and(|key| {
+            (&key.value.tenant, &key.value.principal) == (&caller.tenant, &caller.principal)
+        })
+    };
+    let has_rotated = state.keys_of(&old.tenant, &old.principal).any(|next| {
+        let by = next.terms.as_ref().and_then(|terms| terms.rotated_by.as_ref());
+        // The old key may be what somebody else holds.
+        next.rotated_from.as_ref() == Some(&old.id)
+            && by.is_some_and(|by| caller.key.as_ref() == Some(by) || (*by != old.id && is_callers(by)))
+    });
+    let uses_one = caller.key.as_ref().is_some_and(|used| successors.contains(&used.to_string()));
+    let (tenant, key) = (old.tenant.clone(), old.id.clone());
+    let ends = match end_successors {
+        // This also ends a successor that is being made right now.
+        None | Some(true) if successors.is_empty() => {
+            old.has_secret()
+                && old.self_service.is_none()
+                && state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+        }
+        Some(ends) => ends,
+        None if has_rotated || uses_one => false,
+        None => {
+            let problem = format!(
+                "nothing was revoked, because the key was rotated. Say whether its successors end too \
+                 (--with-successors) or stay valid (--keep-successors): {}",
+                examples(&successors)
+            );
+            return Err(AdminError::invalid("end_successors", problem));
+        }
+    };
+    if !ends {
+        return Ok(Command::RevokeApiKey { tenant, key });
+    }
+    wire::check_level("end_successors", limits::FEATURE_LEVEL_DEFAULTS, view)?;
+    Ok(Command::RevokeWithSuccessors { tenant, key })
 }
 
 fn examples(ids: &[String]) -> String {

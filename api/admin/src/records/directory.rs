@@ -28,6 +28,14 @@ impl RecordContext<'_> {
             }
             return true;
         }
+        if let AnyRecord::Grant(grant) = record
+            && let Some(stop) = state.stop_of_grant(grant).filter(|_| state.record(&name).is_none())
+        {
+            // INVARIANT: P12
+            let (by, remedy) = (&stop.created_by, stop.remedy());
+            warn(&format!("skipped, because {by} has revoked it. Remove it from the file; or {remedy}"));
+            return false;
+        }
         let why = match record {
             AnyRecord::Principal(_) => "the person with this generated id was deleted",
             AnyRecord::Grant(grant) if is_gone(state, &grant.tenant, &grant.principal) => {

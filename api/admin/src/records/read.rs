@@ -17,6 +17,8 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::{Listing, page_size};
 use crate::ports::View;
+use crate::principals::keys::find_key;
+use crate::principals::revoke::revocation;
 use crate::search::Search;
 use crate::wire;
 
@@ -131,7 +133,7 @@ pub(crate) async fn delete(
     let write = core.write(call, &message, name.tenant.clone(), |draft, view| {
         if name.kind == "api_key" {
             let key: ApiKeyId = wire::id("name", &name.name)?;
-            return Ok(Command::RevokeApiKey { tenant: name.tenant, key });
+            return revocation(call, view, find_key(view, &name.tenant, &key)?, None);
         }
         // Older nodes would record the deletion of a kind that they do not know differently.
         let level = first_level_of(&name.kind).filter(|level| *level >= limits::FEATURE_LEVEL_ANALYTICS);

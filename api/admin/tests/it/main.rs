@@ -66,6 +66,7 @@ mod sink_defaults;
 mod sql;
 mod statements;
 mod statements_apply;
+mod stops;
 mod tenants;
 mod tool_settings;
 mod tools;

@@ -34,14 +34,14 @@ pub fn outcome_label(outcome: ReviewOutcome) -> &'static str {
     }
 }
 
-/// Says where else a grant must be removed, so that it does not return. Empty for a grant that was made by hand.
+/// Says where a grant comes from, and so where it should be removed too. Empty for a grant that was made by hand.
 pub fn remedy(item: &pb::ReviewItem) -> String {
     match item.managed_by.split_once(' ') {
         Some(("source", name)) => {
-            format!("Comes from the files of {name}. Remove it there too, or the next apply restores it.")
+            format!("Comes from the files of {name}, which cannot restore it once it is revoked.")
         }
         Some((_, provider)) => {
-            format!("Comes from a group at {provider}. Remove the person there too, or the role returns.")
+            format!("Comes from a group at {provider}, which cannot restore it once it is revoked.")
         }
         None => String::new(),
     }

@@ -10,7 +10,7 @@ use tonic::Code;
 
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
-use crate::parse::{lifetime_ms, past_time, time_text};
+use crate::parse::{duration_or_seconds, lifetime_ms, past_time, time_text};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -25,10 +25,10 @@ pub(crate) enum Command {
         /// The purpose of the key.
         #[arg(long, default_value = "")]
         label: String,
-        /// How long the key is valid, such as 90d, or the time at which it expires, such as 2026-12-31; it never
-        /// expires by default. A self-service key is valid for as long as the policy allows.
-        #[arg(long, value_parser = lifetime_ms)]
-        ttl: Option<u64>,
+        /// How long the key is valid, such as 90d, which a rotation renews; or its end date, such as 2027-12-31, which
+        /// no rotation extends. It never expires by default. A self-service key lasts as long as the policy allows.
+        #[arg(long, value_parser = Ttl::parse)]
+        ttl: Option<Ttl>,
         /// The time beyond which no rotation extends the key, such as 2027-06-30 or 180d; none by default.
         #[arg(long, value_name = "TIME", value_parser = lifetime_ms, requires = "principal")]
         renewable_until: Option<u64>,
@@ -64,16 +64,17 @@ pub(crate) enum Command {
         /// How long the old key stays valid, such as 1h, or the time at which it expires.
         #[arg(long, value_parser = lifetime_ms, default_value = "0s")]
         overlap: u64,
-        /// How long the new key is valid, or the time at which it expires; by default, the lifetime that the old key
-        /// was created with. Without the permission UserModify, that is also the maximum.
-        #[arg(long, value_parser = lifetime_ms)]
-        ttl: Option<u64>,
+        /// How long the new key is valid, or its end date, which no rotation extends; by default, the lifetime that the
+        /// old key was created with. Without the permission UserModify, that is also the maximum.
+        #[arg(long, value_parser = Ttl::parse)]
+        ttl: Option<Ttl>,
         #[command(flatten)]
         write: WriteArgs,
     },
     /// Revokes a key immediately. Your own keys and logins need no permission.
     ///
-    /// Its successors and the keys that it issued stay valid, and are named. After a leak, pass --leaked.
+    /// If somebody else has rotated it, say whether its successors end too. The keys that it issued stay valid, and are
+    /// named. After a leak, pass --leaked.
     #[command(visible_aliases = ["delete", "remove"])]
     Revoke {
         /// The id of the key, or the whole key.
@@ -89,9 +90,33 @@ pub(crate) enum Command {
         /// if it has issued credentials to others.
         #[arg(long, visible_alias = "from", value_name = "TIME", value_parser = past_time, requires = "leaked")]
         since: Option<u64>,
+        /// Also end the keys that have replaced it by rotation.
+        #[arg(long, conflicts_with_all = ["leaked", "keep_successors"])]
+        with_successors: bool,
+        /// End only this key, although it was rotated.
+        #[arg(long, conflicts_with = "leaked")]
+        keep_successors: bool,
         #[command(flatten)]
         write: WriteArgs,
     },
+}
+
+/// The value of `--ttl`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ttl {
+    ms: u64,
+    /// It was given as a time, which also binds the key's successors.
+    is_final: bool,
+}
+
+impl Ttl {
+    fn parse(text: &str) -> Result<Self, String> {
+        Ok(Self { ms: lifetime_ms(text)?, is_final: duration_or_seconds(text).is_err() })
+    }
+
+    fn final_ms(self) -> Option<u64> {
+        self.is_final.then_some(self.ms)
+    }
 }
 
 /// Takes the id out of a whole key, so that its secret is neither sent nor printed. It never fails, because clap would
@@ -147,7 +172,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let request = pb::CreateOwnKeyRequest {
                 options: write.options(),
                 label,
-                ttl_ms: ttl.unwrap_or_default(),
+                ttl_ms: ttl.map_or(0, |ttl| ttl.ms),
                 projects: project,
                 tools: tool,
             };
@@ -169,11 +194,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 tenant,
                 principal,
                 label,
-                ttl_ms: ttl.unwrap_or_default(),
+                ttl_ms: ttl.map_or(0, |ttl| ttl.ms),
                 projects: project,
                 tools: tool,
                 token: token.rule()?,
-                renewable_for_ms: renewable_until.unwrap_or_default(),
+                renewable_for_ms: renewable_until.or(ttl.and_then(Ttl::final_ms)).unwrap_or_default(),
             };
             report_created(session, session.send(request.clone()).await?, request.token.as_ref())
         }
@@ -184,7 +209,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 tenant,
                 key_id: id,
                 overlap_ms: overlap,
-                ttl_ms: ttl.unwrap_or_default(),
+                renewable_for_ms: ttl.and_then(Ttl::final_ms).unwrap_or_default(),
+                ttl_ms: ttl.map_or(0, |ttl| ttl.ms),
             };
             let answer = session.send(request).await?;
             let until = time_text(answer.old_valid_until_ms);
@@ -202,17 +228,21 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             );
             session.report_write(&sentence, answer.result, record)
         }
-        Command::Revoke { id, tenant, leaked, since, write } => {
+        Command::Revoke { id, tenant, leaked, since, with_successors, keep_successors, write } => {
             let request = pb::RevokeKeyRequest {
                 options: write.options(),
                 tenant,
                 key_id: id.clone(),
                 leaked,
                 since_ms: since,
+                end_successors: (with_successors || keep_successors).then_some(with_successors),
             };
-            let pb::RevokeKeyResponse { result, produced_keys, invited_people } =
+            let pb::RevokeKeyResponse { result, produced_keys, invited_people, ended_successors } =
                 session.send(request).await?;
             let mut sentence = format!("key {id} is revoked");
+            if !ended_successors.is_empty() {
+                sentence += &format!("; so are its successors {}", ended_successors.join(", "));
+            }
             for (what, ids) in [
                 ("the keys", &produced_keys),
                 ("the invitations, and any passwords set by them, of", &invited_people),
@@ -221,7 +251,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                     sentence += &format!("; so are {what} {}", ids.join(", "));
                 }
             }
-            let record = json!({"id": id, "leaked": leaked, "produced_keys": produced_keys, "invited_people": invited_people});
+            let record = json!({
+                "id": id, "leaked": leaked, "produced_keys": produced_keys, "invited_people": invited_people,
+                "ended_successors": ended_successors,
+            });
             session.report_write(&sentence, result, record)
         }
     }
@@ -376,6 +409,7 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "self_service": key.self_service.is_some(),
         "renewable_until": terms.renewable_until_ms.map(time_text),
         "issued_by": terms.issued_by.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
+        "made_by": terms.made_by,
         "withheld_grants": terms.withheld_grants,
         "revision": record.revision,
     })
@@ -384,6 +418,15 @@ fn to_json(record: &pb::KeyRecord) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn end_date_binds_successors_and_a_duration_does_not() {
+        let binds = |text| Ttl::parse(text).unwrap().final_ms().is_some();
+        assert_eq!(
+            ["90d", "3600", "2099-12-31", "2099-12-31T10:00:00Z"].map(binds),
+            [false, false, true, true]
+        );
+    }
 
     #[test]
     fn create_without_principal_or_label_is_a_usage_error() {

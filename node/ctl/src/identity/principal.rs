@@ -227,11 +227,8 @@ async fn update(
 async fn offboard(session: &Session, who: PrincipalRef) -> anyhow::Result<()> {
     let done = Box::pin(session.offboard(&who.tenant, &who.id)).await?;
     let sentence = format!("{} is offboarded; their logins, keys and runs have ended", who.id);
-    let record = json!({"principal": done.principal, "revoked_keys": done.revoked_keys});
-    match done.result {
-        Some(result) => session.report_write(&sentence, Some(result), record),
-        None => session.printer.done(&sentence, &record),
-    }
+    let record = json!({"principal": done.principal, "revoked_keys": done.revoked_keys, "issued_keys": done.issued_keys});
+    session.report_write(&sentence, done.result, record)
 }
 
 async fn delete(session: &Session, who: PrincipalRef, write: ConditionalArgs) -> anyhow::Result<()> {

@@ -9,6 +9,7 @@ use only1mcp_domain::model::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Confidential, SlotPart,
 };
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::query::approvals::Requester;
 use only1mcp_enforcer::{CallFacts, View};
 use only1mcp_gateway::ports::{
     ApprovalError, ApprovalRequest, Approvals, CallerInfo, ClusterView as _, PendingApproval, Verdict,
@@ -25,8 +26,13 @@ fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v App
     let who = &caller.identity;
     let found = view.state.approval(&caller.tenant, id).filter(|found| found.ends_at > view.now());
     found.filter(|found| {
-        (&found.tenant, &found.principal, &found.agent) == (&who.tenant, &who.principal, &who.agent)
+        (&found.tenant, &found.principal) == (&who.tenant, &who.principal)
+            && view.state.is_about(found, requester(caller))
     })
+}
+
+fn requester(caller: &CallerInfo) -> Requester<'_> {
+    (caller.identity.agent.as_ref(), Some(&caller.identity.key))
 }
 
 fn pending(port: &GatewayPort, view: &View, approval: &Approval) -> PendingApproval {
@@ -106,14 +112,14 @@ impl GatewayPort {
             let view = self.enforcer.view();
             let all = view.state.approvals_of_call(
                 (&caller.tenant, &caller.identity.principal),
-                caller.identity.agent.as_ref(),
+                requester(caller),
                 item,
                 digest,
             );
             let found = all
                 .filter(|one| one.rule == *rule && one.ends_at > view.now())
                 .map(|one| pending(self, &view, one));
-            found.last()
+            found.max_by_key(|one| one.verdict == Verdict::Refused)
         };
         if let Some(found) = find() {
             return Ok(Some(found));
@@ -175,7 +181,7 @@ impl Approvals for GatewayPort {
         let (view, who) = (self.enforcer.view(), &caller.identity);
         let digest = self.enforcer.recorded_digest(&facts(caller), item, argument_digest);
         let mut all =
-            view.state.approvals_of_call((&caller.tenant, &who.principal), who.agent.as_ref(), item, digest);
+            view.state.approvals_of_call((&caller.tenant, &who.principal), requester(caller), item, digest);
         all.any(|one| own(&view, caller, &one.id).is_some())
     }
 
@@ -186,8 +192,7 @@ impl Approvals for GatewayPort {
         else {
             return Vec::new();
         };
-        let all =
-            view.state.approvals_of_call((tenant, principal), caller.identity.agent.as_ref(), item, *digest);
+        let all = view.state.approvals_of_call((tenant, principal), requester(caller), item, *digest);
         all.filter(|one| one.ends_at > view.now()).map(|one| pending(self, &view, one)).collect()
     }
 

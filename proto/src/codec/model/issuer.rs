@@ -17,6 +17,6 @@ messages! {
     KeyTerms <=> model::KeyTerms {
         renewable_until as renewable_until_ms: optional_number, rotated_by: optional_text,
         issued_by: optional_message, withheld_grants: text_list, first_key: optional_text, kept: message_list,
-        made_with: text_list,
+        made_with: text_list, made_by,
     }
 }

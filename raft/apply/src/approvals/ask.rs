@@ -164,6 +164,7 @@ fn waiting(
         exposed_by: Vec::new(),
         encrypted_item: encrypted_item(change.state, request).cloned(),
         agent: None,
+        issued_key: change.state.issued_key(change.actor().key.as_ref()).cloned(),
     }
 }
 
@@ -179,7 +180,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     // A denied call stays denied until its approval expires. Users may repeat an access request with a better reason.
     let is_equal = |old: &&Approval| {
         old.wanted == new.wanted
-            && old.agent == new.agent
+            && (&old.agent, &old.issued_key) == (&new.agent, &new.issued_key)
             && if is_call { old.rule == new.rule } else { old.status == ApprovalStatus::Waiting }
     };
     if let Some(old) =

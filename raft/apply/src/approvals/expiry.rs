@@ -4,7 +4,7 @@ use only1mcp_domain::activity::Admission;
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventResource, Severity};
 use only1mcp_domain::ids::Revision;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Approval, ApprovalStatus};
+use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject};
 use only1mcp_domain::records::{Keyed as _, Record as _};
 use only1mcp_domain::state::State;
 
@@ -13,16 +13,28 @@ use crate::approvals::step::details;
 use crate::approvals::{Dependencies, grants};
 use crate::change::Change;
 use crate::records::Kind as _;
+use crate::stops;
 
-/// Whether all approvals that the admission names are for this exact call and still unused.
+/// Whether all approvals that the admission names are for this exact call and still unused, and nobody has refused it.
 pub(crate) fn are_open(state: &State, admission: &Admission) -> bool {
     let Admission { tenant, caller, item, argument_digest, rules, .. } = admission;
+    let requester = (caller.agent.as_ref(), caller.key.as_ref());
+    let is_refused = || {
+        let mut of_call =
+            state.approvals_of_call((tenant, &caller.principal), requester, item, *argument_digest);
+        *tenant == caller.tenant
+            && of_call.any(|one| one.status == ApprovalStatus::Refused && one.ends_at > state.log_time)
+    };
+    // INVARIANT: P12
+    if !state.plain.approvals.is_empty() && stops::is_supported(state) && is_refused() {
+        return false;
+    }
     rules.approvals.iter().all(|id| {
         state.approval(tenant, id).is_some_and(|approval| {
             approval.status == ApprovalStatus::Approved
                 && approval.ends_at > state.log_time
                 && (tenant, &approval.principal) == (&caller.tenant, &caller.principal)
-                && approval.agent == caller.agent
+                && state.is_about(approval, requester)
                 && approval.is_of_call(item, *argument_digest)
         })
     })
@@ -40,7 +52,7 @@ pub(crate) fn use_up(change: &mut Change<'_>, admission: &Admission) {
     }
     let of_call = change.state.approvals_of_call(
         (tenant, &caller.principal),
-        caller.agent.as_ref(),
+        (caller.agent.as_ref(), caller.key.as_ref()),
         item,
         *argument_digest,
     );
@@ -87,13 +99,24 @@ fn why_void(state: &State, approval: &Approval) -> Option<&'static str> {
     if !state.principals.contains_key(&(tenant.clone(), approval.principal.clone())) {
         return Some("principal_deleted");
     }
-    if let Some(grant) = &approval.grant {
-        return (!state.grants.contains_key(&(tenant.clone(), grant.clone()))).then_some("grant_revoked");
+    if approval.grant.as_ref().is_some_and(|id| !state.grants.contains_key(&(tenant.clone(), id.clone()))) {
+        return Some("grant_revoked");
     }
-    state
-        .rule_of(approval)
-        .is_none_or(|(_, revision)| revision != approval.rule_revision)
-        .then_some("rule_changed")
+    let has_changed =
+        || state.rule_of(approval).is_none_or(|(_, revision)| revision != approval.rule_revision);
+    let is_void = match (approval.status, &approval.wanted) {
+        (ApprovalStatus::Granted, _) if !stops::is_supported(state) => false,
+        // INVARIANT: P12
+        (ApprovalStatus::Refused, ApprovalSubject::Call { .. }) if stops::is_supported(state) => false,
+        (ApprovalStatus::Granted, ApprovalSubject::Call { .. }) => has_changed(),
+        // People who are at work keep their access while it is offered.
+        (ApprovalStatus::Granted, wanted) => {
+            let offer = state.plain.access_offers.get(&(tenant.clone(), (&approval.rule).into()));
+            !offer.is_some_and(|offer| offer.value.offers(wanted))
+        }
+        _ => has_changed(),
+    };
+    is_void.then_some("rule_changed")
 }
 
 fn end(change: &mut Change<'_>, approval: &Approval, why: &str) {
@@ -113,6 +136,6 @@ fn end(change: &mut Change<'_>, approval: &Approval, why: &str) {
             .into(),
         ..event_by_node(change, change.node(), change.now())
     };
-    remove(change, approval, false);
+    remove(change, approval, why == "rule_changed");
     change.seal(&event);
 }

@@ -5,7 +5,7 @@ use only1mcp_domain::audit::event_digest;
 use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::{GrantId, RoleId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::lookup::role;
+use only1mcp_domain::lookup::{of_tenant, role};
 use only1mcp_domain::model::{
     Approval, ApprovalStatus, ApprovalSubject, CallConditions, Constraints, Glob, Grant, Permission, Role,
     StandingApproval,
@@ -132,6 +132,19 @@ pub(super) fn take_back(change: &mut Change<'_>, approval: &Approval, at_once: b
     change.remove::<Grant>(&key);
     change.policy_changed(Some(&grant.tenant));
     remove_unused_role(change, &grant);
+}
+
+/// Ends the standing approvals of a deleted rule that were granted by hand, so that a later rule of its id has none.
+pub(crate) fn forget_rule(change: &mut Change<'_>, tenant: &TenantId, rule: &str) {
+    if !crate::stops::is_supported(change.state) {
+        return;
+    }
+    let grants =
+        of_tenant(&change.state.grants, tenant).filter(|grant| !grant.id.as_str().starts_with(PREFIX));
+    let standing = grants.filter(|grant| grant.approves.as_ref().is_some_and(|of| of.rule.as_str() == rule));
+    for grant in standing.cloned().collect::<Vec<_>>() {
+        change.put(Grant { approves: None, ..grant });
+    }
 }
 
 /// Deletes the role of a deleted grant if an approval made it and nothing else uses it.

@@ -56,12 +56,16 @@ pub(crate) fn follow_owners(
             |grant: &Grant| grants.get(&(grant.tenant.clone(), grant.id.clone())).map(|old| &old.value);
         let (unchanged, mut changed): (Vec<_>, Vec<_>) =
             rights.grants_of(&key.principal).partition(|grant| stored(grant) == Some(*grant));
+        let is_for_other = |grant: &Grant| state.is_approved_for_other(&grant.id, key);
+        let for_others = changed.iter().filter(|grant| is_for_other(grant));
+        found.extend(for_others.map(|grant| (key.id.clone(), grant.id.clone(), Some(Vec::new()))));
         changed.retain(|grant| !is_approved_tool(grant) && !is_taken_with(change, key));
         changed.extend(unchanged.iter().filter(|grant| {
             reachable_roles(state, &key.tenant, &grant.role)
                 .iter()
                 .any(|role| widened.contains(&(&key.tenant, role)))
         }));
+        changed.retain(|grant| !is_for_other(grant));
         let is_own = |grant: &&Grant| (&grant.tenant, &grant.principal) == (&key.tenant, &key.principal);
         let had = ended.iter().copied().filter(is_own).chain(unchanged);
         let had: Vec<_> = had.filter(|grant| !is_past(grant.expires_at, state.log_time)).collect();

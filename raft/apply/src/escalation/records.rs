@@ -157,6 +157,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         | R::UpstreamLogin(_)
         | R::ReviewCampaign(_)
         | R::ScheduleState(_)
+        | R::Stop(_)
         | R::Baseline(_)
         | R::AlertInstance(_)
         | R::CheckResult(_)

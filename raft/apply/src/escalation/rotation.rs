@@ -61,7 +61,16 @@ pub(crate) fn succeed(
     let expiry_max = successor_expiry_max(state, actor, old, change.now().max(new.created_at));
     ensure(is_within(new.expires_at, expiry_max), "ttl", "is longer than the old key allows")?;
     let replaced = replaceable_successors(change, old)?;
-    let mut new = ApiKey { terms: old.terms.clone(), ..new };
+    let mut terms = old.terms.as_deref().cloned().unwrap_or_default();
+    if crate::stops::is_supported(state) {
+        terms.renewable_until = lower(terms.renewable_until, new.renewable_until());
+        ensure(
+            is_within(new.expires_at, terms.renewable_until),
+            "ttl",
+            "must end no later than renewable_until",
+        )?;
+    }
+    let mut new = ApiKey { terms: terms.boxed(), ..new };
     if manages(state, actor, old) {
         new = credentials::issue_key(change, &new)?;
     } else {

@@ -20,6 +20,7 @@ use crate::kinds::tenant::not_found;
 use crate::kinds::{alert_instance, alert_intrusion, baseline, sink};
 use crate::records::Kind;
 use crate::singleton_job;
+use crate::stops::Switches;
 use crate::validate::{Check, at_most, distinct, ensure, invalid, list_of, one_of, text, time_window};
 
 /// Instance ids append a digest to this id.
@@ -254,6 +255,10 @@ impl Kind for Alert {
             singleton_job::create(change, self.job(), cursor);
         }
         Ok(report)
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::of(&mut self.enabled)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {

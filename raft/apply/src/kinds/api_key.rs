@@ -22,6 +22,7 @@ use crate::kinds::token_rule::{check_token_rule, describe_token_rule};
 use crate::kinds::{attribution, exposure};
 use crate::people::{ending, own_key, run, run_as};
 use crate::records::{self, Kind, WriteMode};
+use crate::stops;
 use crate::validate::{Check, at_most, distinct, ensure, invalid, key_label, list};
 
 impl Kind for ApiKey {
@@ -222,8 +223,26 @@ fn with_origin(change: &Change<'_>, source: Option<&ApiKeyId>, key: ApiKey) -> R
     let first_key = source.and_then(|id| state.first_key(&key.tenant, id)).cloned();
     let made_with = state.lineage(&change.actor().key);
     let terms = KeyTerms { first_key, made_with, ..key.terms.as_deref().cloned().unwrap_or_default() };
-    let key = ApiKey { terms: terms.boxed(), ..key };
+    let mut key = ApiKey { terms: terms.boxed(), ..key };
+    if stops::is_supported(state) {
+        let mut terms = key.terms.as_deref().cloned().unwrap_or_default();
+        terms.made_by = maker(change, source, &key);
+        let approved = state.approvals_of(&key.tenant, &key.principal).filter_map(|one| one.grant.as_ref());
+        for grant in approved.filter(|grant| state.is_approved_for_other(grant, &key)) {
+            terms.set_withheld(grant, Some(Vec::new()));
+        }
+        key.terms = terms.boxed();
+    }
     records::fits_row(&key).map(|()| key)
+}
+
+/// Returns [`KeyTerms::made_by`]. Whoever has seen the secret of `source` can also be the one who uses it now.
+fn maker(change: &Change<'_>, source: Option<&ApiKeyId>, key: &ApiKey) -> Option<String> {
+    let actor = change.actor();
+    if (&actor.tenant, &actor.principal) != (&key.tenant, &key.principal) {
+        return Some(format!("{}/{}", actor.tenant, actor.principal));
+    }
+    change.state.api_keys.get(source?)?.value.terms.as_ref()?.made_by.clone()
 }
 
 pub(crate) fn revoke(
@@ -248,6 +267,25 @@ pub(crate) fn revoke(
     Ok(report)
 }
 
+/// INVARIANT: P12
+pub(crate) fn revoke_with_successors(
+    change: &mut Change<'_>,
+    tenant: &TenantId,
+    key: &ApiKeyId,
+) -> Result<Report, Rejection> {
+    ensure(
+        stops::is_supported(change.state),
+        "command",
+        "needs feature level 37: run `ctl cluster upgrade finish`",
+    )?;
+    let old = owned(change, tenant, key)?;
+    let successors: Vec<ApiKeyId> = change.state.successors(&old).map(|one| one.id.clone()).collect();
+    successors.iter().try_for_each(|id| revoke(change, tenant, id).map(drop))?;
+    let (report, ids) =
+        (revoke(change, tenant, key)?, Vec::from_iter(successors.iter().map(ApiKeyId::as_str)));
+    Ok(if ids.is_empty() { report } else { report.detail("successors", ids.join(" ")) })
+}
+
 /// Gives a principal a new key with which it can administer `system` again. It is enabled, granted `admin`, and its
 /// other keys are revoked.
 pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Report, Rejection> {
@@ -268,7 +306,9 @@ pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Rep
         .detail("revoked_keys", count.to_string())
         .severity(Severity::Critical);
     if !principal.enabled {
-        change.put(Principal { enabled: true, ..principal });
+        let principal = Principal { enabled: true, ..principal };
+        stops::follow_principal(change, &principal);
+        change.put(principal);
         report = report.detail("principal", "enabled again");
     }
     // The new key shows no second factor.

@@ -9,7 +9,6 @@ use only1mcp_domain::query::holdings::{Holdings, is_past, reachable_roles};
 use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::state::State;
 
-use crate::approvals;
 use crate::audit::Report;
 use crate::authority::may_give;
 use crate::call_conditions::level_if;
@@ -19,6 +18,7 @@ use crate::json::Object;
 use crate::kinds::{principal, role};
 use crate::records::{Kind, fits_row, sweep_one};
 use crate::validate::{Check, at_most, constraints, distinct, ensure, list, start_and_end, text};
+use crate::{approvals, stops};
 
 impl Kind for Grant {
     const PUT_EVENT: EventKind = EventKind::RoleAssigned;
@@ -93,11 +93,13 @@ impl Kind for Grant {
         report: Report,
     ) -> Result<Report, Rejection> {
         sweep_surplus(change, &self.tenant, &self.principal);
+        stops::lift_revocation(change, self);
         let report = with_holder(self, report);
         Ok(if self.waive_mfa { report.detail("waives", "mfa").severity(Severity::Warning) } else { report })
     }
 
-    fn after_delete(&self, _change: &mut Change<'_>, report: Report) -> Report {
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        stops::keep_revocation(change, self);
         with_holder(self, report)
     }
 

@@ -65,6 +65,11 @@ impl Kind for InspectionRule {
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        crate::approvals::grants::forget_rule(
+            change,
+            &self.tenant,
+            &format!("{}{}", Self::RULE_PREFIX, self.id),
+        );
         inspection_exemption::forget(change, self, report)
     }
 

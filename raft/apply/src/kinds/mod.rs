@@ -63,6 +63,7 @@ mod scim_user;
 mod sender;
 mod sink;
 mod statement_policy;
+mod stop;
 pub(crate) mod tenant;
 mod token_rule;
 mod tool_label;

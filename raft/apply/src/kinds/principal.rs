@@ -23,6 +23,7 @@ use crate::kinds::tenant::not_found;
 use crate::kinds::{api_key, attribution};
 use crate::people::ending;
 use crate::records::{Kind, WriteMode, check_capacity};
+use crate::stops::{self, Switches};
 use crate::subject;
 use crate::validate::{Check, distinct, ensure, filled, list, text};
 
@@ -34,6 +35,19 @@ impl Kind for Principal {
     const GIVES_AUTHORITY: bool = true;
 
     type Options = ();
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::of(&mut self.enabled)
+    }
+
+    /// What a directory has disabled, it can create again.
+    fn keep_stop(&self, change: &mut Change<'_>) {
+        if stops::is_stopped(change.state, &self.tenant, &self.id)
+            || !change.state.is_deprovisioned(&self.tenant, &self.id)
+        {
+            stops::keep_principal(change, self);
+        }
+    }
 
     fn describe(&self, level: u32) -> String {
         let kind = match self.kind {
@@ -138,6 +152,7 @@ impl Kind for Principal {
             report = report.detail("ended_logins", keys.to_string());
         }
         disabling::record(change, self, old);
+        stops::follow_principal(change, self);
         Ok(report
             .personal(SlotPart::Before, old.and_then(|old| old.personal.as_ref()))
             .personal(SlotPart::After, self.personal.as_ref()))

@@ -17,6 +17,7 @@ use crate::kinds::role;
 use crate::people::groups::provisions;
 use crate::people::{ending, group_records, provision, withdrawal};
 use crate::records::{Kind, SecretFields};
+use crate::stops::Switches;
 use crate::validate::{Check, distinct, domain, ensure, filled, invalid, list, long_list, safe_url, text};
 
 /// The claim that lists a user's groups.
@@ -107,6 +108,10 @@ impl Kind for Provider {
             return group_records::follow_mappings(change, None, self).map(|()| report);
         };
         follow_change(change, old, self, report)
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::of(&mut self.enabled)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {

@@ -5,12 +5,14 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Approvers, Permission, RatePeriod, ToolRestriction};
 use only1mcp_domain::state::State;
 
-use crate::call_conditions;
+use crate::audit::Report;
 use crate::call_conditions::{check_approvers, describe_approvers};
+use crate::change::Change;
 use crate::json::Object;
 use crate::kinds::role;
 use crate::records::Kind;
 use crate::validate::{Check, description, distinct, ensure, list};
+use crate::{approvals, call_conditions};
 
 impl Kind for ToolRestriction {
     const TITLE: &'static str = "tool restriction";
@@ -21,6 +23,11 @@ impl Kind for ToolRestriction {
     const SIZED_FROM_LEVEL: u32 = 0;
 
     type Options = ();
+
+    fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
+        approvals::grants::forget_rule(change, &self.tenant, self.id.as_str());
+        report
+    }
 
     fn describe(&self, _level: u32) -> String {
         let rate = self.rate_limit.map(|limit| {

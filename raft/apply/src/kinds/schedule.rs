@@ -19,6 +19,7 @@ use crate::kinds::tenant::not_found;
 use crate::kinds::{dashboard, schedule_state};
 use crate::records::{Kind, WriteMode};
 use crate::singleton_job;
+use crate::stops::Switches;
 use crate::validate::{Check, distinct, ensure, filled, invalid, list_of, one_of, text, zone};
 
 fn required_choice(field: &str, value: &str, known: &[&str]) -> Check {
@@ -221,6 +222,10 @@ impl Kind for Schedule {
         }
         schedule_state::follow(change, self, old);
         Ok(report)
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::of(&mut self.enabled)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {

@@ -19,6 +19,7 @@ use crate::change::Change;
 use crate::json::Object;
 use crate::records::{Kind, SecretFields, WriteMode};
 use crate::singleton_job;
+use crate::stops::Switches;
 use crate::validate::{Check, invalid};
 
 fn check_unscheduled(sink: &Sink, state: &State) -> Check {
@@ -114,6 +115,10 @@ impl Kind for Sink {
         user.map_or(Ok(()), |alert| {
             Err(invalid("sink", format!("is told by the alert {}: change that first", alert.id)))
         })
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::of(&mut self.enabled)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {

@@ -25,6 +25,7 @@ use crate::kinds::{
     upstream_sandbox, upstream_tls,
 };
 use crate::records::{Kind, SecretFields, WriteMode, fits_row, with_stand_ins};
+use crate::stops::Switches;
 use crate::validate::{Check, description, distinct, document, ensure, filled, invalid, list, list_of, url};
 
 impl Kind for Upstream {
@@ -202,9 +203,18 @@ impl Kind for Upstream {
     ) -> Result<Report, Rejection> {
         upstream_login::forget_unused(change, old, self);
         if old.is_some_and(|old| old.handling.sandbox.is_some()) && self.handling.sandbox.is_none() {
+            self.check_unused(change.state)?;
             homes::remove_of_upstream(change, &self.tenant, &self.id);
         }
         Ok(report.kind(if old.is_none() { EventKind::ServerAdded } else { EventKind::ServerModified }))
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        Switches { enabled: Some(&mut self.enabled), disabled_tools: Some(&mut self.disabled_tools) }
+    }
+
+    fn check_unused(&self, state: &State) -> Check {
+        homes::check_holds(state, |home| home.is_of(&self.tenant, &self.id))
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
@@ -266,6 +276,7 @@ pub(crate) fn reset(
     ensure(supported, "command", "needs feature level 31: run `ctl cluster upgrade finish`")?;
     let old = find(change, tenant, id)?;
     let new = upstream_sandbox::reset(&old, change.entry.observed_at)?;
+    old.check_unused(change.state)?;
     homes::remove_of_upstream(change, tenant, id);
     Ok(replace(change, &old, new))
 }

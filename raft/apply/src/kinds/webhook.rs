@@ -18,6 +18,7 @@ use crate::json::Object;
 use crate::kinds::tenant::{ensure_open, not_found};
 use crate::records::{Kind, SecretFields};
 use crate::singleton_job;
+use crate::stops::Switches;
 use crate::validate::{Check, at_most, description, distinct, ensure, revision, text, url};
 
 const BY_HAND: &str = "an administrator disabled it";
@@ -45,6 +46,11 @@ impl Kind for Webhook {
 
     fn since_level(&self) -> u32 {
         if self.key_reference.is_empty() { 0 } else { limits::FEATURE_LEVEL_INFRASTRUCTURE }
+    }
+
+    fn switches(&mut self) -> Switches<'_> {
+        // Nobody has stopped one that its receiver refused.
+        if self.disabled.is_some() { Switches::default() } else { Switches::of(&mut self.enabled) }
     }
 
     fn describe(&self, level: u32) -> String {

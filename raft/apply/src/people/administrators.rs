@@ -49,7 +49,12 @@ pub(crate) fn check_tenant_lockout(change: &Change<'_>, tenant: &TenantId) -> Ch
 
 /// Checks a command that has been run. An actor with a client certificate needs no key.
 pub(crate) fn keep_one_key(change: &Change<'_>) -> Check {
-    let ends_system_key = matches!(&change.entry.command, Command::RevokeApiKey { tenant, .. } | Command::RevokeLeakedKey { tenant, .. } if tenant.is_system());
+    let ends_system_key = match &change.entry.command {
+        Command::RevokeApiKey { tenant, .. }
+        | Command::RevokeWithSuccessors { tenant, .. }
+        | Command::RevokeLeakedKey { tenant, .. } => tenant.is_system(),
+        _ => false,
+    };
     let is_guarded = ends_system_key
         && change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP
         && change.actor().via != Via::ClientCertificate;

@@ -195,7 +195,7 @@ pub(super) fn give_roles(
         held.iter().any(|grant| grant.role == *role && !(confirms && grant.expires_at.is_some()))
     };
     for role in roles.iter().filter(|role| !is_held(role)) {
-        change.put(Grant {
+        let grant = Grant {
             tenant: tenant.clone(),
             id: grant_id(provider, person, role, source)?,
             principal: person.clone(),
@@ -208,8 +208,12 @@ pub(super) fn give_roles(
             created_by: grantor(provider, source),
             starts_at: None,
             approves: None,
-        });
-        changes.given.push(role.to_string());
+        };
+        // INVARIANT: P12
+        if change.state.stop_of_grant(&grant).is_none() {
+            change.put(grant);
+            changes.given.push(role.to_string());
+        }
     }
     sweep_surplus(change, tenant, person);
     let count = change.state.lookup.grants_of(tenant, person).count();

@@ -27,6 +27,7 @@ pub(crate) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, 
     ensure_open(change.state, tenant)?;
     let login = key.login.as_deref().ok_or_else(|| invalid("key", "is no login"))?;
     let provider = find(change.state, tenant, &login.provider)?;
+    crate::stops::check_account(change.state, tenant, &new.link)?;
     let report = settle_link(change, new, &provider)?;
     ensure(is_enabled(change.state, tenant, person)?, "principal", "is disabled")?;
     let report = provision::confirm_match(change, &provider, person, report)?;

@@ -18,6 +18,7 @@ use crate::kinds::tenant::{already_exists, not_found};
 use crate::people::groups::{self, GroupSource, projects_of, provisions};
 use crate::people::{ending, group_records, login, person, withdrawal};
 use crate::records::{self, Kind as _, WriteConditions, WriteMode, fits_row};
+use crate::stops;
 use crate::validate::{Check, at_most, ensure, filled, invalid, revision, text};
 
 pub(crate) fn provision(change: &mut Change<'_>, request: &Provision) -> Result<Report, Rejection> {
@@ -77,10 +78,14 @@ fn put_user(
     if will_count && change.state.has_departed(&person.key()) {
         records::check_capacity::<Principal>(change.state, tenant)?;
     }
+    if !active {
+        stops::before_deprovisioning(change, tenant, id);
+    }
     let created_at = change.state.principals.get(&person.key()).map(|known| known.value.created_at);
     let mut report = if created_at == Some(person.created_at) {
-        // A user whom an administrator disabled stays disabled, unless the provider reactivates them.
-        let is_back = stored.as_ref().is_some_and(|stored| !stored.active);
+        // The provider reverses only its own deactivation. INVARIANT: P12
+        let is_back = stored.as_ref().is_some_and(|stored| !stored.active)
+            && !stops::is_stopped(change.state, tenant, id);
         person::update_profile(change, tenant, person, (!active || is_back).then_some(active))?
     } else {
         records::put(change, person, WriteConditions { must: WriteMode::Create, if_revision: None }, &())?
@@ -121,6 +126,7 @@ fn delete_user(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -
     let before = projects(change.state, provider, id);
     let report = Report::changed(Some(old.describe(change.state.feature_level())), None);
     let record = person::find(change.state, &provider.tenant, id)?.clone();
+    stops::before_deprovisioning(change, &provider.tenant, id);
     change.put(Principal { enabled: false, ..record });
     change.put(ScimUser {
         profile: Confidential::default(),

@@ -12,6 +12,7 @@ use crate::audit::Report;
 use crate::authority::Required;
 use crate::change::Change;
 use crate::kinds::tenant::ensure_open;
+use crate::stops::{self, Switches};
 use crate::validate::{Check, at_most};
 
 /// The rules of one record kind.
@@ -121,6 +122,16 @@ pub(crate) trait Kind: Record {
         report: Report,
     ) -> Result<Report, Rejection> {
         Ok(report)
+    }
+
+    /// Returns what can be disabled in it, and so stays disabled if it is deleted and created again.
+    fn switches(&mut self) -> Switches<'_> {
+        Switches::default()
+    }
+
+    /// Keeps what is disabled in it, before it is deleted.
+    fn keep_stop(&self, change: &mut Change<'_>) {
+        stops::keep_switches(change, self);
     }
 
     /// Refuses to delete a record that is still in use.

@@ -11,7 +11,7 @@ use crate::kinds::tenant::{already_exists, ensure_open, not_found, quotas};
 use crate::records::Kind;
 use crate::records::size::fits_row;
 use crate::validate::{Check, ensure, revision, within_quota};
-use crate::{call_conditions, escalation};
+use crate::{call_conditions, escalation, stops};
 
 /// Whether the record must exist for a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -54,7 +54,8 @@ pub(crate) fn put<T: Kind>(
         super::references::check_vacant(change.state, record.tenant(), T::NAME, key.name())?;
         check_capacity::<T>(change.state, record.tenant())?;
     }
-    let new = record.accept(change, old.as_ref(), options)?;
+    let stopped = old.is_none().then(|| stops::restore_switches(change, record)).flatten();
+    let new = stopped.as_ref().unwrap_or(record).accept(change, old.as_ref(), options)?;
     let level = change.state.feature_level();
     let report = Report::changed(old.as_ref().map(|old| old.describe(level)), Some(new.describe(level)));
     let report = report.redacted(old.iter().flat_map(|old| new.redacted_changes(old)));
@@ -96,6 +97,7 @@ pub(crate) fn delete<T: Kind>(
     revision(if_revision, old.revision)?;
     old.value.check_unused(change.state)?;
     let report = Report::changed(Some(old.value.describe(change.state.feature_level())), None);
+    old.value.keep_stop(change);
     change.remove::<T>(key);
     let report = old.value.after_delete(change, report);
     escalation::records::check_delete(change, &old.value)?;

@@ -63,7 +63,7 @@ pub(super) struct IdentifiedCaller<'p> {
     /// True for an operator who acts in another tenant than `system`.
     pub(super) cross_tenant: bool,
     /// It can exclude some of the principal's grants.
-    key: Option<&'p ApiKey>,
+    pub(super) key: Option<&'p ApiKey>,
     executing: Option<&'p [CachedPath]>,
 }
 

@@ -192,6 +192,7 @@ impl IdentifiedCaller<'_> {
         let has_one = facts.call.approved.contains(rule)
             || grants.any(|grant| {
                 grant.approves.as_ref().is_some_and(|of| of.rule == *rule && of.tools.matches(target.item))
+                    && self.key.is_none_or(|key| !key.withheld_grants().contains(&grant.id))
                     && grant.waive(grant.failures(facts)).0.is_empty()
             });
         self.cross_tenant || !has_one

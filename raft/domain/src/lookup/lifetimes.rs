@@ -12,6 +12,8 @@ use crate::time::TimestampMs;
 pub enum Lifetime {
     /// It has no effect from this time on.
     Until(TimestampMs),
+    /// Like `Until(end)` below a feature level. From then on it stays until `kept_until`, or until its room is needed.
+    Kept { end: TimestampMs, kept_from_level: u32, kept_until: Option<TimestampMs> },
     /// Later records of its kind, tenant and subject replace it. It ends when the second of them becomes valid, so that
     /// deleting a mistaken record always restores its predecessor.
     UntilSuperseded {
@@ -59,6 +61,13 @@ impl Lifetimes {
                 set_member(self.by_end.entry(u32::MAX).or_default(), (end, record), is_stored);
                 u32::MAX
             }
+            Lifetime::Kept { end, kept_from_level, kept_until } => {
+                if let Some(last) = kept_until {
+                    self.update(record.clone(), Lifetime::Until(last), is_stored);
+                }
+                set_member(self.by_end.entry(kept_from_level).or_default(), (end, record), is_stored);
+                kept_from_level
+            }
             Lifetime::UntilSuperseded { subject, valid_from, kept_from_level } => {
                 let series = (record.kind, record.tenant, subject);
                 let before = self.oldest_superseded(&series);
@@ -81,7 +90,7 @@ impl Lifetimes {
     /// Returns when a record ends, whether or not it is stored.
     pub fn end_of(&self, record: RecordName, lifetime: Lifetime) -> Option<TimestampMs> {
         match lifetime {
-            Lifetime::Until(end) => Some(end),
+            Lifetime::Until(end) | Lifetime::Kept { end, .. } => Some(end),
             Lifetime::UntilSuperseded { subject, valid_from, .. } => {
                 self.superseded_at(&(record.kind, record.tenant, subject), valid_from)
             }

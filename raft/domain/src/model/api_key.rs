@@ -120,6 +120,11 @@ impl ApiKey {
         (self.login.is_none() && self.run_as.is_none()).then(|| inherited.unwrap_or(&self.id))
     }
 
+    /// If somebody else has issued the key: the id that it shares with its successors and its runs.
+    pub fn issued_id(&self) -> Option<&ApiKeyId> {
+        self.issuer().map(|_| self.first_id().unwrap_or(&self.id))
+    }
+
     pub fn renewable_until(&self) -> Option<TimestampMs> {
         self.terms.as_ref()?.renewable_until
     }
@@ -239,7 +244,17 @@ impl Record for ApiKey {
         let end =
             if self.login.is_some() { self.expires_at.or(self.revoked_at) } else { self.invalid_from() };
         // Runs are deleted much sooner than other records.
-        end.filter(|_| self.run().is_none()).map(Lifetime::Until)
+        let end = end.filter(|_| self.run().is_none())?;
+        // Whoever presents a revoked key may have stolen it, so it stays known for as long as it would have worked.
+        Some(if self.has_secret() && self.revoked_at.is_some() {
+            Lifetime::Kept {
+                end,
+                kept_from_level: limits::FEATURE_LEVEL_DEFAULTS,
+                kept_until: self.expires_at,
+            }
+        } else {
+            Lifetime::Until(end)
+        })
     }
 
     fn index(lookup: &mut crate::lookup::Lookup, old: Option<&Self>, new: Option<&Self>) {

@@ -1,7 +1,7 @@
 //! Approval requests: for one call, or for temporary access to a role or a tool.
 
 use crate::agent::AgentId;
-use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
+use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{Confidential, ExposingCall, Glob, KindGroup, KindInfo, ReplayImpact};
@@ -121,6 +121,8 @@ pub struct Approval {
     pub agent: Option<AgentId>,
     /// The item as events and readers get it, if a part of it is erasable text. Feature level 27.
     pub encrypted_item: Option<String>,
+    /// The [`crate::model::ApiKey::issued_id`] of the key that asked. No other issued key can use the approval. Feature level 37.
+    pub issued_key: Option<ApiKeyId>,
 }
 
 impl Approval {
@@ -217,6 +219,7 @@ impl Record for Approval {
             texts([self.wanted.name(), &self.reason, &self.decided_by, &self.answer]),
             texts(&self.grant),
             texts(&self.agent),
+            texts(&self.issued_key),
             self.encrypted_item.as_ref().map_or(0, |item| texts([item.as_str()])),
             self.secrets.size_bytes(),
             calls_bytes(&self.exposed_by),

@@ -49,6 +49,8 @@ pub struct KeyTerms {
     pub kept: Vec<KeptRights>,
     /// The key or login whose request got this secret, and those that got that one's.
     pub made_with: Vec<ApiKeyId>,
+    /// `TENANT/PRINCIPAL` of whoever got the secret for its owner, also if that was an administrator. Feature level 37.
+    pub made_by: Option<String>,
 }
 
 /// What a key can use of one role that a withheld grant gives or inherits.
@@ -91,7 +93,13 @@ impl KeyTerms {
     pub fn size_bytes(&self) -> usize {
         let issuer = self.issued_by.as_ref().map_or(0, Issuer::size_bytes);
         let keys = texts(self.rotated_by.iter().chain(&self.first_key).chain(&self.made_with));
-        sum([issuer, keys, texts(&self.withheld_grants), self.kept.iter().map(KeptRights::size_bytes).sum()])
+        sum([
+            issuer,
+            keys,
+            texts(&self.made_by),
+            texts(&self.withheld_grants),
+            self.kept.iter().map(KeptRights::size_bytes).sum(),
+        ])
     }
 }
 

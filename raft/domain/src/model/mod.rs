@@ -78,6 +78,7 @@ mod singleton_job;
 mod sink;
 mod sink_fields;
 pub(crate) mod sink_type;
+mod stop;
 mod subject;
 mod tags;
 mod tenant;
@@ -183,6 +184,7 @@ pub use settings::{ClusterSettings, SealMode};
 pub use singleton_job::{JobId, SingletonJob};
 pub use sink::Sink;
 pub use sink_type::SinkType;
+pub use stop::Stop;
 pub use subject::{
     Confidential, EncryptedSlot, Erased, Erasure, GenerationOffer, HeldGenerations, Personal, SlotPart,
     Subject, SubjectKey, TenantKey, WrappedKey,

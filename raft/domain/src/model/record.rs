@@ -120,6 +120,8 @@ macro_rules! for_all_kinds {
                 Sink(Sink) in sinks;
                 /// The terms of a tenant's chargeback statements.
                 StatementPolicy(StatementPolicy) in statement_policies;
+                /// Revocations and disabled records that outlast a deletion.
+                Stop(Stop) in stops;
                 /// What tools do with data, for flow rules.
                 ToolLabel(ToolLabel) in tool_labels;
                 /// The approved definitions of tools.

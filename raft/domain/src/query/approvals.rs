@@ -1,10 +1,16 @@
 //! Finds approvals, and the rule behind each. Restrictions go by their id, other kinds by a prefix and their id.
 
 use crate::agent::AgentId;
-use crate::ids::{Digest, PrincipalId, RecordId, RuleId, TenantId};
+use crate::ids::{ApiKeyId, Digest, GrantId, PrincipalId, RecordId, RuleId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Approval, ApprovalSubject, Approvers, Glob, InspectionAction, InspectionRule};
+use crate::model::{
+    ApiKey, Approval, ApprovalStatus, ApprovalSubject, Approvers, Glob, InspectionAction, InspectionRule,
+};
 use crate::state::State;
+
+/// The agent and the key of a call.
+pub type Requester<'c> = (Option<&'c AgentId>, Option<&'c ApiKeyId>);
 
 /// What the approval workflow needs of a rule, whatever its kind.
 #[derive(Clone, Copy, Debug)]
@@ -61,16 +67,40 @@ impl State {
         self.lookup.approvals_of(tenant, principal).filter_map(|id| self.approval(tenant, id))
     }
 
-    /// Returns the approvals of this very call, one for each rule at most, whatever their status.
+    /// Returns [`Approval::issued_key`] for a request with this key.
+    pub fn issued_key(&self, key: Option<&ApiKeyId>) -> Option<&ApiKeyId> {
+        let key = key.filter(|_| self.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS)?;
+        self.api_keys.get(key)?.value.issued_id()
+    }
+
+    /// Whether an approval of the caller's principal is about this caller. A refusal holds for all their agents and keys.
+    /// INVARIANT: P12
+    pub fn is_about(&self, approval: &Approval, (agent, key): Requester<'_>) -> bool {
+        (approval.agent.as_ref() == agent && approval.issued_key.as_ref() == self.issued_key(key))
+            || (approval.status == ApprovalStatus::Refused
+                && self.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS)
+    }
+
+    /// Whether an approval has made the grant, and the key is an issued one that did not ask for it. INVARIANT: P10
+    pub fn is_approved_for_other(&self, grant: &GrantId, key: &ApiKey) -> bool {
+        let id = grant.as_str().strip_prefix(Approval::MADE_ID_PREFIX).and_then(|id| RecordId::new(id).ok());
+        let approval = id.and_then(|id| self.approval(&key.tenant, &id));
+        self.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+            && key
+                .issued_id()
+                .is_some_and(|id| approval.is_some_and(|one| one.issued_key.as_ref() != Some(id)))
+    }
+
+    /// Returns the approvals of this very call, whatever their status.
     pub fn approvals_of_call<'s>(
         &'s self,
         (tenant, principal): (&'s TenantId, &'s PrincipalId),
-        agent: Option<&'s AgentId>,
+        requester: Requester<'s>,
         item: &'s str,
         digest: Digest,
     ) -> impl Iterator<Item = &'s Approval> {
         self.approvals_of(tenant, principal)
-            .filter(move |approval| approval.agent.as_ref() == agent && approval.is_of_call(item, digest))
+            .filter(move |approval| approval.is_of_call(item, digest) && self.is_about(approval, requester))
     }
 
     /// Returns who decides on the approval; `None` if its rule is gone.

@@ -121,6 +121,25 @@ impl State {
         self.other_holder(key).is_none() && !key.is_scoped()
     }
 
+    /// Returns the valid keys that have replaced this one, directly or not.
+    pub fn successors<'s>(&'s self, old: &'s ApiKey) -> impl Iterator<Item = &'s ApiKey> {
+        let line = move |key: &'s ApiKey| -> Vec<&'s ApiKey> {
+            let earlier = |one: &&'s ApiKey| Some(&self.api_keys.get(one.rotated_from.as_ref()?)?.value);
+            std::iter::successors(Some(key), earlier).take(self.api_keys.len()).collect()
+        };
+        let is_successor = move |key: &&'s ApiKey| {
+            let own = line(key);
+            // Keys in between may have been deleted to make room.
+            let is_cut = own.last().is_some_and(|oldest| {
+                oldest.rotated_from.is_some()
+                    && oldest.first_id() == old.first_id()
+                    && oldest.created_at >= old.created_at
+            });
+            (is_cut || own.iter().any(|one| one.id == old.id)) && line(old).iter().all(|one| one.id != key.id)
+        };
+        self.keys_of(&old.tenant, &old.principal).filter(|key| self.may_be_valid(key)).filter(is_successor)
+    }
+
     /// A principal's keys and logins, including expired and revoked ones.
     pub fn keys_of<'s>(
         &'s self,

@@ -88,7 +88,7 @@ impl State {
         CostOwner::of(self, tenant, spender, || Some(principal.attributes.clone())).team
     }
 
-    /// Returns what will create the grant again after a revocation, as `provider okta`, `scim okta` or `source NAME`.
+    /// Returns where the grant comes from, as `provider okta`, `scim okta` or `source NAME`.
     pub fn grant_managed_by(&self, grant: &Grant) -> Option<String> {
         if grant.created_by.starts_with("provider ") || grant.created_by.starts_with("scim ") {
             return Some(grant.created_by.clone());

@@ -25,22 +25,22 @@ use crate::apply_world::*;
 use crate::prices::{metering, price};
 
 /// Draws from numbers that proptest chose, so that failures shrink.
-struct Dice<'a> {
-    rolls: &'a [u64],
-    at: usize,
+pub struct Dice<'a> {
+    pub rolls: &'a [u64],
+    pub at: usize,
 }
 
 impl Dice<'_> {
-    fn roll(&mut self, sides: u64) -> u64 {
+    pub fn roll(&mut self, sides: u64) -> u64 {
         self.at += 1;
         self.rolls.get(self.at - 1).copied().unwrap_or(0) % sides
     }
 
-    fn pick<T: Copy>(&mut self, from: &[T]) -> T {
+    pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
         from[self.roll(from.len() as u64) as usize]
     }
 
-    fn chance(&mut self) -> bool {
+    pub fn chance(&mut self) -> bool {
         self.roll(2) == 0
     }
 
@@ -89,7 +89,7 @@ impl Dice<'_> {
     }
 }
 
-fn command(dice: &mut Dice<'_>, state: &State) -> Command {
+pub fn command(dice: &mut Dice<'_>, state: &State) -> Command {
     let if_revision = (dice.roll(8) == 0).then(|| dice.roll(12));
     let (tenant_name, who, role_name) = (dice.tenant(), dice.principal(), dice.role());
     let (tenant, owner) = (tenant_id(tenant_name), principal_id(who));

@@ -147,7 +147,7 @@ pub fn assert_ended(world: &World, of: &str, why: &str) {
 }
 
 /// Whether `apply` lets the call stand, which a node has admitted on the newest state.
-fn stands(world: &mut World, approvals: &[&str], change: impl FnOnce(&mut Admission)) -> bool {
+pub fn stands(world: &mut World, approvals: &[&str], change: impl FnOnce(&mut Admission)) -> bool {
     let incarnation = world.open(1);
     let rules = RulesMet { approvals: approvals.iter().map(|of| id(of)).collect(), ..Default::default() };
     let mut admitted =

@@ -1,13 +1,13 @@
 //! The locations of home directories: who records them, and what ends them.
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{
     ClaimHome, DeleteHomes, Handling, HomeId, HomeMode, Sandbox, SessionMode, Transport, Upstream,
 };
 
 use crate::apply_world::*;
-use crate::logins::at_level;
+use crate::logins::{at_level, set_level};
 use crate::policy_bounds::assert_refused;
 
 fn private(id: &str) -> Upstream {
@@ -114,4 +114,28 @@ fn operators_delete_the_homes_of_one_person_or_node() {
     assert_eq!(homes(&world), ["ann at a", "ann at b", "dev at b"]);
     world.must(delete(Some("ann"), None));
     assert_eq!(homes(&world), ["ann at b", "dev at b"]);
+}
+
+#[test]
+fn legal_hold_keeps_the_data_until_it_is_released() {
+    let (tenant, principal) = (tenant_id("acme"), principal_id("dev"));
+    let hold = |why: &str| Command::HoldSubject {
+        tenant: tenant.clone(),
+        principal: principal.clone(),
+        hold: why.into(),
+    };
+    let mut world = with_homes();
+    set_level(&mut world, FEATURE_LEVEL_DEFAULTS);
+    world.must(hold("case 7"));
+    for command in [
+        delete(Some("dev"), None),
+        Command::ResetUpstream { tenant: tenant.clone(), upstream: upstream_id("a") },
+        Command::Record(RecordCommand::DeleteUpstream { tenant: tenant.clone(), upstream: upstream_id("a") }),
+    ] {
+        assert!(world.refused(command).to_string().contains("legal hold"));
+    }
+    world.must(crate::approvals::delete("principal", "dev"));
+    assert_eq!(homes(&world).len(), 4);
+    world.must(hold(""));
+    assert_eq!(homes(&world), ["ann at a", "ann at b"]);
 }

@@ -117,6 +117,8 @@ mod scim;
 mod second_names;
 mod singleton_jobs;
 mod sinks;
+mod stops;
+mod stops_random;
 mod subjects;
 mod succession;
 mod survey;

@@ -17,7 +17,7 @@ pub fn company() -> Provider {
     Provider { scim_principal: "bot".to_owned(), projects, ..provider() }
 }
 
-fn command(world: &World, id: &str, what: Provisioned) -> Command {
+pub fn command(world: &World, id: &str, what: Provisioned) -> Command {
     let user = world.state.scim_user(&company(), &principal_id(id)).filter(|user| !user.value.deleted);
     let revision =
         user.map(|user| user.revision).or(world.state.scim_group(&company(), id).map(|group| group.revision));

@@ -12,7 +12,7 @@ use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::params::segment;
 use crate::reply::{Outcome, Reply};
-use crate::security::{leak_fields, revoke_key, runs};
+use crate::security::{leak_fields, revoke_key, runs, successors_field};
 use crate::time::key_last_used;
 use crate::widgets::{ctl_command, panel};
 
@@ -72,6 +72,7 @@ pub(super) fn revoke_button(ctx: &Context, key: &ApiKeyInfo) -> Markup {
             @if key.login.is_none() && !is_for_tools { " So do the keys that you created with it." }
             @if key.id == ctx.caller.key_id { " " strong { "You are logged out of this console." } }
         }
+        @if key.self_service.is_none() && key.revoked_at_ms.is_some() { (successors_field()) }
         @if key.self_service.is_none() { (leak_fields()) }
         (ctl_command(&["key", "revoke", &key.id]))
     };

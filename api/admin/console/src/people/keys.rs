@@ -61,7 +61,7 @@ fn with_table(ctx: &Context, card: Card, mut table: Table, list: &pb::ListKeysRe
                     @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
                     @if record.status == "waiting" { " " (badge(Tone::Warning, "Awaits second factor")) }
                 },
-                security::revoke_key_button(ctx, &key.id, &key.label),
+                security::revoke_key_button(ctx, &key.id, &key.label, key.revoked_at_ms.is_some()),
             ],
         );
     }

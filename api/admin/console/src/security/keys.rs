@@ -71,7 +71,8 @@ pub(super) fn status(record: &pb::KeyRecord) -> Markup {
 /// Empty if the key is no longer valid.
 pub(super) fn revoke_button(ctx: &Context, record: &pb::KeyRecord) -> Markup {
     let key = record.key.as_ref().filter(|_| VALID.contains(&record.status.as_str()));
-    key.map(|key| revoke_key_button(ctx, &key.id, &label(record))).unwrap_or_default()
+    key.map(|key| revoke_key_button(ctx, &key.id, &label(record), key.revoked_at_ms.is_some()))
+        .unwrap_or_default()
 }
 
 pub(super) async fn show(ctx: &Context) -> Outcome {

@@ -41,7 +41,9 @@ use only1mcp_proto::admin::principals_methods::{
 };
 use only1mcp_proto::admin::recordings_methods::READ_RECORDING;
 use only1mcp_proto::admin::sinks_methods::{LIST_SINKS, REPLAY_ALERT};
-pub(crate) use revoke::{disable_person_button, leak_fields, revoke_key, revoke_key_button};
+pub(crate) use revoke::{
+    disable_person_button, leak_fields, revoke_key, revoke_key_button, successors_field,
+};
 pub(crate) use rows::event_table;
 pub(crate) use search::unfinished as unfinished_search;
 

@@ -18,7 +18,7 @@ use crate::widgets::ctl_command;
 use crate::zone::time_input;
 
 /// A button that revokes a key or login after a confirmation, and returns to this page. Empty if the caller may not.
-pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Markup {
+pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str, is_rotated: bool) -> Markup {
     let content = html! {
         p {
             @if !label.is_empty() { strong { bdi { (visible(label)) } } " " }
@@ -27,6 +27,7 @@ pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Mar
         @if ctx.caller.tenant == ctx.tenant && ctx.caller.key_id == key_id {
             (callout(Tone::Warning, "You are logged in with it, so you will be logged out."))
         }
+        @if is_rotated { (successors_field()) }
         (leak_fields())
         (return_field(ctx))
         (ctl_command(&["key", "revoke", key_id, "--tenant", &ctx.tenant, "--wait"]))
@@ -38,6 +39,17 @@ pub(crate) fn revoke_key_button(ctx: &Context, key_id: &str, label: &str) -> Mar
         "Revoke this key?",
         content,
     )
+}
+
+/// Asks whether the successors of a rotated key end with it.
+pub(crate) fn successors_field() -> Field {
+    let choices = [("", "Choose…"), ("end", "Revoke them too"), ("keep", "Keep them valid")];
+    Field::select("successors", "Keys that replaced it by rotation", choices)
+}
+
+/// Reads [`successors_field`].
+pub(super) fn ends_successors(ctx: &Context) -> Option<bool> {
+    Some(ctx.form.get("successors")).filter(|choice| !choice.is_empty()).map(|choice| choice == "end")
 }
 
 /// The part of a confirmation that [`revoke_key`] reads.
@@ -54,8 +66,13 @@ pub(crate) async fn revoke_key(ctx: &Context, key_id: &str) -> Result<(String, W
     let since_ms = Some(moment(ctx.form.get("since"), ctx.now_ms)?).filter(|ms| *ms > 0);
     let leaked = !ctx.form.get("leaked").is_empty() || since_ms.is_some();
     let (options, tenant, key_id) = (waiting(ctx, None), ctx.tenant.clone(), key_id.to_owned());
-    let done = ctx.admin.call(pb::RevokeKeyRequest { options, tenant, key_id, leaked, since_ms }).await?;
+    let end_successors = ends_successors(ctx);
+    let done = ctx
+        .admin
+        .call(pb::RevokeKeyRequest { options, tenant, key_id, leaked, since_ms, end_successors })
+        .await?;
     let products = match (done.produced_keys.len() + done.invited_people.len(), leaked) {
+        (0, _) if !done.ended_successors.is_empty() => ", with its successors".to_owned(),
         (0, _) => String::new(),
         (count, true) => format!(", with all that it produced ({count})"),
         (count, false) => format!(", but not the keys and passwords that it produced ({count})"),

@@ -1,12 +1,13 @@
 //! Revokes the selected keys, and offboards, disables or enables the selected people. One refusal does not stop the others.
 
 use futures_util::future::{BoxFuture, join_all};
-use maud::{Markup, html};
+use maud::html;
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
 use tonic::Code;
 
 use super::keys::{VALID, label};
+use super::revoke::{ends_successors, successors_field};
 use crate::bulk::{self, BATCH, BulkAction, Item, Progress};
 use crate::context::Context;
 use crate::error::ConsoleError;
@@ -95,6 +96,7 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
     let owners =
         found.iter().filter_map(|record| Some(record.as_ref()?.key.as_ref()?.principal.clone())).collect();
     let names = Names::load(ctx, owners).await;
+    let choice = html! { @if found.iter().flatten().any(|record| record.status == "rotating") { (successors_field()) } };
     let (mut items, mut writes, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
     for (id, record) in ids.into_iter().zip(found) {
         // Skipped keys take a command id too, so that a resubmitted form gives each key the same one.
@@ -120,6 +122,7 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
             options,
             tenant: ctx.tenant.clone(),
             key_id: id.to_owned(),
+            end_successors: ends_successors(ctx),
             ..Default::default()
         };
         let send = Box::pin(async move {
@@ -129,7 +132,7 @@ pub(super) async fn keys(ctx: &Context) -> Outcome {
         items.push(Item { id, name, progress: Progress::Ready });
     }
     if !bulk::is_confirmed(ctx) {
-        return REVOKE.confirmation(ctx, &items, &warnings, &Markup::default());
+        return REVOKE.confirmation(ctx, &items, &warnings, &choice);
     }
     send_all(&mut items, writes).await;
     REVOKE.report(ctx, &items)

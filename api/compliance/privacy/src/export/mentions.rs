@@ -57,6 +57,9 @@ pub(super) fn mentions(state: &State, person: &Person) -> Vec<Value> {
         add(is_person(&incident.principal), "incident", incident.id.as_str(), "subject");
         add(incident.legal_holds.iter().any(is_person), "incident", incident.id.as_str(), "under legal hold");
     }
+    for stop in of_tenant(&records.stops, tenant) {
+        add(stop.principal.as_ref() == Some(id), "stop", stop.id.as_str(), "subject");
+    }
     all
 }
 
@@ -66,7 +69,7 @@ mod tests {
 
     #[test]
     fn every_kind_that_names_a_principal_is_exported() {
-        let here = "access_offer access_review attribution budget budget_override deny incident inspection_rule restriction schedule";
+        let here = "access_offer access_review attribution budget budget_override deny incident inspection_rule restriction schedule stop";
         // Other sections have these (the members of a group are grants), except that a provider names only a service account.
         let elsewhere =
             "api_key approval credential exposure grant group link provider scim_user upstream_login";

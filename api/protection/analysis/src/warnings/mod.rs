@@ -5,6 +5,7 @@
 
 mod budgets;
 mod gained_denies;
+mod kept_stops;
 mod lifted_rules;
 mod lost_roles;
 mod outages;

@@ -106,6 +106,9 @@ impl Review {
             if self.may_read(tenant, "grant") {
                 found.texts.extend(super::lost_roles::lost_roles(&all).into_iter().map(placed));
             }
+            found
+                .texts
+                .extend(super::kept_stops::kept_stops(&self.before.state, own).into_iter().map(placed));
             lints.extend(self.lint(tenant, &all).into_iter().map(placed));
         }
         found.texts.extend(lints);

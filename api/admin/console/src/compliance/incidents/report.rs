@@ -44,7 +44,7 @@ pub(super) async fn render(ctx: &Context, report: &pb::IncidentReport, extra: Ma
             (figures(report))
             @if report.key_is_valid {
                 (callout(Tone::Warning, html! {
-                    "The key is still valid. " (revoke_key_button(ctx, &scope.api_key, ""))
+                    "The key is still valid. " (revoke_key_button(ctx, &scope.api_key, "", true))
                 }))
             }
             @if !report.gaps.is_empty() { (callout(Tone::Info, html! { @for gap in &report.gaps { p { (gap) } } })) }
