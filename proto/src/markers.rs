@@ -17,6 +17,25 @@ pub struct Markers {
     pub is_checked: bool,
     /// `+existing`: a write other than `Apply` fails if the field holds an email address that nobody has.
     pub must_exist: bool,
+    /// What becomes of the stored value if a write does not mention the field.
+    pub omitted: Omitted,
+    /// `+while=FIELD` or `+while=FIELD:A,B`: a guard is only kept while that earlier field is set, or has such a value.
+    pub kept_while: &'static str,
+    /// `+not_blank`: a file may omit it but not leave it blank, because the record would silently do something else.
+    pub is_never_blank: bool,
+}
+
+/// What becomes of a stored field that a write does not mention.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Omitted {
+    /// It gets its default.
+    Reset,
+    /// `+kept`: it stays. The field is a setting that always has a value, so it can be changed but not removed.
+    Kept,
+    /// `+guard`: it stays, unless the write clears it. The field is a stop, condition or limit.
+    Guard,
+    /// `+guards`: each field of its message is a guard of its own.
+    Guards,
 }
 
 /// What a field names.
@@ -65,8 +84,16 @@ pub enum Target {
 static TABLE: &[(&str, Markers)] = &include!(concat!(env!("OUT_DIR"), "/markers.rs"));
 
 impl Markers {
-    const NONE: Self =
-        Self { is_required: false, target: None, key_target: None, is_checked: true, must_exist: false };
+    const NONE: Self = Self {
+        is_required: false,
+        target: None,
+        key_target: None,
+        is_checked: true,
+        must_exist: false,
+        omitted: Omitted::Reset,
+        kept_while: "",
+        is_never_blank: false,
+    };
 
     /// Returns the markers of the field or oneof with this full name.
     pub fn of(full_name: &str) -> Self {

@@ -125,9 +125,7 @@ pub enum AdminError {
         "the changes need {bytes} bytes in the log, and one entry has {max}: apply them in parts, with --in-parts"
     )]
     ChangesTooLarge { bytes: usize, max: usize },
-    #[error(
-        "{detail}. Nothing was changed: confirm it, for example with `ctl apply --allow-shorter-retention`"
-    )]
+    #[error("{detail}. Nothing was changed: confirm it, for example with `--allow-shorter-retention`")]
     RetentionShortened { detail: String },
     #[error(
         "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"

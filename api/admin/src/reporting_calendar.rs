@@ -16,12 +16,10 @@ pub(crate) fn of(tenant: &Tenant) -> Result<ReportingCalendar, AdminError> {
     })
 }
 
-/// Keeps the stored settings that a request leaves out, as older clients do. An empty value removes one.
-pub(crate) fn complete(tenant: &mut Tenant, stored: Option<&Tenant>, view: &View) -> Result<(), AdminError> {
-    let zone = tenant.reporting_zone.take().or_else(|| stored?.reporting_zone.clone());
-    tenant.reporting_zone = zone.filter(|zone| !zone.is_empty());
-    tenant.fiscal_year_start =
-        tenant.fiscal_year_start.or_else(|| stored?.fiscal_year_start).filter(|month| *month != 0);
+/// An empty value removes a setting.
+pub(crate) fn complete(tenant: &mut Tenant, view: &View) -> Result<(), AdminError> {
+    tenant.reporting_zone.take_if(|zone| zone.is_empty());
+    tenant.fiscal_year_start.take_if(|month| *month == 0);
     if tenant.reporting_zone.is_some() {
         wire::check_level("reporting_zone", FEATURE_LEVEL_COST_BASIS, view)?;
     }

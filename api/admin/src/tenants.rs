@@ -6,7 +6,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Purge, ResourceQuotas, Tenant, TenantStatus, TenantTier};
+use only1mcp_domain::model::{AnyRecord, Purge, ResourceQuotas, Tenant, TenantStatus, TenantTier};
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -123,14 +123,16 @@ pub(crate) async fn update_tenant(
     call: &AdminCall,
     message: pb::UpdateTenantRequest,
 ) -> Result<pb::UpdateTenantResponse, AdminError> {
-    let tenant = requested(core, message.tenant.clone())?;
-    let write = core.write(call, &message, TenantId::system(), |draft, view| {
-        if !view.state.tenants.contains_key(&tenant.id) {
-            return Err(AdminError::not_found("tenant", &tenant.id));
-        }
-        let tenant = Box::new(RecordContext { core, call, view }.complete(tenant)?);
-        Ok(Command::Record(RecordCommand::UpdateTenant { tenant, if_revision: draft.if_revision }))
-    });
+    let name = AnyRecord::from(requested(core, message.tenant.clone())?).name();
+    let write =
+        core.replace_record(call, &message, (name, message.tenant.clone()), |context, given, draft| {
+            let tenant = requested(core, given)?;
+            if !context.view.state.tenants.contains_key(&tenant.id) {
+                return Err(AdminError::not_found("tenant", &tenant.id));
+            }
+            let tenant = Box::new(context.complete(tenant)?);
+            Ok(RecordCommand::UpdateTenant { tenant, if_revision: draft.if_revision })
+        });
     Ok(pb::UpdateTenantResponse { result: write.await? })
 }
 

@@ -8,11 +8,11 @@ use only1mcp_proto::model as m;
 /// Concurrent calls per node. It is high because a call counts while it streams or waits for a person.
 const CONCURRENCY_DEFAULT: u32 = 4_096;
 
-/// A stored upstream keeps its limits. A new MCP server gets the longest timeout, so that its clients decide how long
+/// A stored upstream keeps its timeout. A new MCP server gets the longest timeout, so that its clients decide how long
 /// they wait, as they do without a gateway.
 pub(crate) fn fill(request: &mut m::Upstream, stored: Option<&Upstream>, feature_level: u32) {
     if request.concurrency_max == 0 {
-        request.concurrency_max = stored.map_or(CONCURRENCY_DEFAULT, |stored| stored.concurrency_max);
+        request.concurrency_max = CONCURRENCY_DEFAULT;
     }
     if request.call_timeout_ms != 0 {
         return;

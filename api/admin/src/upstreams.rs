@@ -21,7 +21,7 @@ use crate::model_info::PriceMatcher;
 use crate::outlook::known_items;
 use crate::page::Listing;
 use crate::ports::{UpstreamTest, UpstreamTestFailure, View};
-use crate::records::{RecordContext, delete_handler};
+use crate::records::delete_handler;
 use crate::upstream_record::{RecordBuilder, unchanged_put};
 use crate::{unsaved, wire};
 
@@ -88,13 +88,13 @@ pub(crate) async fn put(
     message: pb::PutUpstreamRequest,
 ) -> Result<pb::PutUpstreamResponse, AdminError> {
     let requested = message.upstream.clone().ok_or_else(|| AdminError::invalid("upstream", "is missing"))?;
-    let requested = with_defaults(call, requested);
-    let (tenant, _) = key_of(&requested)?;
+    let (tenant, id) = key_of(&with_defaults(call, requested.clone()))?;
+    let name = RecordName { kind: "upstream".to_owned(), tenant, name: id.to_string() };
     let mut has_reference = false;
-    let write = core.write(call, &message, tenant, |draft, view| {
-        let upstream = Box::new(RecordContext { core, call, view }.upstream(requested)?);
+    let write = core.replace_record(call, &message, (name, Some(requested)), |context, given, draft| {
+        let upstream = Box::new(context.upstream(with_defaults(call, given.unwrap_or_default()))?);
         has_reference = upstream.ensure_resolved().is_err();
-        Ok(Command::Record(RecordCommand::PutUpstream { upstream, if_revision: draft.if_revision }))
+        Ok(RecordCommand::PutUpstream { upstream, if_revision: draft.if_revision })
     });
     let result = write.await?;
     if has_reference {

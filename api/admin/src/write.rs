@@ -276,7 +276,9 @@ impl Core {
 /// Returns a digest of the caller, the method and the request's fields. Generated values and the option to wait are not
 /// part of it.
 pub(crate) fn request_digest(call: &AdminCall, message: &dyn Write, if_revision: Option<u64>) -> Digest {
-    let options = if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() });
+    let pb::WriteOptions { clear, keep, .. } = message.options().cloned().unwrap_or_default();
+    let options = pb::WriteOptions { if_revision, clear, keep, ..Default::default() };
+    let options = Some(options).filter(|options| *options != pb::WriteOptions::default());
     let mut hasher = Sha3::default();
     for part in [call.method, call.identity.tenant.as_str(), call.identity.principal.as_str()] {
         hasher.update([0]);

@@ -52,8 +52,11 @@ async fn create(cluster: &Cluster) -> anyhow::Result<()> {
             })
         }));
     }
-    let wanted =
-        |kind| pb::WantedRecord { record: Some(pb::Record { kind: Some(kind) }), only_if_missing: true };
+    let wanted = |kind| pb::WantedRecord {
+        record: Some(pb::Record { kind: Some(kind) }),
+        only_if_missing: true,
+        ..Default::default()
+    };
     let request =
         pb::ApplyRequest { records: records.into_iter().map(wanted).collect(), ..Default::default() };
     let applied = RecordsClient::new(seed::api(cluster, 0).await?).apply(request).await;

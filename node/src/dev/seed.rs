@@ -178,7 +178,7 @@ pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
 async fn create_if_missing(cluster: &Cluster, kind: model::plain_record::Kind) -> anyhow::Result<()> {
     let plain = model::PlainRecord { kind: Some(kind) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: true }];
+    let records = vec![pb::WantedRecord { record, only_if_missing: true, ..Default::default() }];
     let request = pb::ApplyRequest { records, ..pb::ApplyRequest::default() };
     match RecordsClient::new(api(cluster, 0).await?).apply(request).await {
         Ok(_) => Ok(()),

@@ -38,7 +38,7 @@ async fn extended_cost_records_are_totaled_and_expire_on_every_node() {
     }
 
     crate::clocks::confirm(&cluster).await;
-    cluster.ctl_text("audit retention set costs=90").await;
+    cluster.ctl_text("audit retention set costs=90 --allow-shorter-retention").await;
     let preview = cluster.ctl_text("audit retention run --dry-run").await;
     assert!(preview.contains("would expire"), "{preview}");
     cluster.ctl_text("audit retention run").await;

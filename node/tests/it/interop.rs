@@ -36,7 +36,17 @@ async fn apply(cluster: &Cluster, records: Value) {
 
 /// Registers a process as a shared upstream, and returns a developer's client.
 async fn add_process(cluster: &Cluster, id: &str, program: &Path, args: &[&str]) -> Client {
-    let add = ["upstream", "add", id, "--wait", "--no-try", "--command", program.to_str().unwrap()];
+    let add = [
+        "upstream",
+        "add",
+        id,
+        "--tenant",
+        "system",
+        "--wait",
+        "--no-try",
+        "--command",
+        program.to_str().unwrap(),
+    ];
     let args = args.iter().flat_map(|arg| ["--arg", arg]);
     cluster.ctl(1, &add.into_iter().chain(args).collect::<Vec<_>>()).await;
     cluster.client(1, &cluster.key("developer")).await

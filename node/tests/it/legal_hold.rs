@@ -45,7 +45,7 @@ async fn extended_a_hold_keeps_the_outcomes_of_calls_until_it_is_released() {
     }
     crate::clocks::confirm(&cluster).await;
 
-    cluster.ctl_text("audit retention set default=60 data_access=60").await;
+    cluster.ctl_text("audit retention set default=60 data_access=60 --allow-shorter-retention").await;
     cluster.ctl_text("audit retention run").await;
     assert_on_every_node(&cluster, json!([row("ann")]), 3).await;
     cluster.ctl_text("audit verify").await;

@@ -24,7 +24,18 @@ async fn extended_child_processes_run_unless_they_require_a_sandbox() {
     let cluster = Cluster::start_at(19_350, &["--nodes", "1"], &PORTABLE).await;
     assert_eq!(cluster.ctl(1, &["sql", "SELECT 1 AS one", "--tenant", "acme"]).await, json!([{"one": 1}]));
 
-    let add = ["upstream", "add", "local", "--command", BINARY, "--arg=demo", "--arg=--stdio", "--wait"];
+    let add = [
+        "upstream",
+        "add",
+        "local",
+        "--tenant",
+        "system",
+        "--command",
+        BINARY,
+        "--arg=demo",
+        "--arg=--stdio",
+        "--wait",
+    ];
     let trial = cluster.ctl(1, &add).await["trial"].to_string();
     assert!(trial.contains("SANDBOX_UNAVAILABLE"), "{trial}");
 
@@ -38,7 +49,18 @@ async fn extended_child_processes_run_unless_they_require_a_sandbox() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_environment_of_an_upstream_cannot_select_the_implementation() {
     let cluster = Cluster::start_at(19_375, &["--nodes", "1"], &[]).await;
-    let add = ["upstream", "add", "local", "--command", BINARY, "--arg=demo", "--arg=--stdio", "--wait"];
+    let add = [
+        "upstream",
+        "add",
+        "local",
+        "--tenant",
+        "system",
+        "--command",
+        BINARY,
+        "--arg=demo",
+        "--arg=--stdio",
+        "--wait",
+    ];
     cluster.ctl(1, &[&add[..], &["--env", "ONLY1MCP_TEST_PORTABLE=true"]].concat()).await;
     // The upstream requires a sandbox, so it starts only on the Linux implementation.
     let mut client = cluster.client(1, &cluster.key("developer")).await;

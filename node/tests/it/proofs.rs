@@ -67,7 +67,20 @@ async fn next_retention_run(cluster: &Cluster, last_run: &Value) -> Value {
 
 /// Payloads past their retention are dropped on every node. Both verifiers accept the rest and the record of the drops.
 async fn retention(cluster: &Cluster, keys: &str, receipt: &str) {
-    cluster.ctl(1, &["audit", "retention", "set", "default=30", "configuration=30", "data_access=30"]).await;
+    cluster
+        .ctl(
+            1,
+            &[
+                "audit",
+                "retention",
+                "set",
+                "default=30",
+                "configuration=30",
+                "data_access=30",
+                "--allow-shorter-retention",
+            ],
+        )
+        .await;
     let due = cluster.ctl(2, &["audit", "retention", "run", "--dry-run"]).await;
     let due = due.as_array().unwrap().clone();
     let count = |segment: &Value| {

@@ -33,7 +33,18 @@ async fn new_upstreams_are_sandboxed_until_the_operator_allows_more() {
 
     // The shell may not read the binary, because no argument names it alone.
     let script = format!("test \"$TOKEN $LD_LIBRARY_PATH\" = 'kept /srv/lib' && exec {BINARY} demo --stdio");
-    let add = ["upstream", "add", "shell", "--command", "/bin/sh", "--arg=-c", "--arg", &script];
+    let add = [
+        "upstream",
+        "add",
+        "shell",
+        "--tenant",
+        "system",
+        "--command",
+        "/bin/sh",
+        "--arg=-c",
+        "--arg",
+        &script,
+    ];
     let added = cluster
         .ctl(1, &[&add[..], &["--env", "TOKEN=kept", "--env", "LD_LIBRARY_PATH=/srv/lib", "--wait"]].concat())
         .await;

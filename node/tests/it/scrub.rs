@@ -44,7 +44,7 @@ fn set_scrub_speed(cluster: &Cluster, bytes_per_second: u64) {
 
 /// A run of retention checks every closed segment and drops nothing, because all events are new.
 async fn retention(cluster: &Cluster) {
-    cluster.ctl(1, &["audit", "retention", "set", "authentication=30"]).await;
+    cluster.ctl(1, &["audit", "retention", "set", "authentication=30", "--allow-shorter-retention"]).await;
     let shown = cluster.ctl(2, &["audit", "retention", "show"]).await;
     assert_eq!((&shown["authentication"], &shown["compliance"]), (&30.into(), &3_650.into()), "{shown}");
     let due = cluster.ctl(1, &["audit", "retention", "run", "--dry-run"]).await;

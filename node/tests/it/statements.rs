@@ -88,7 +88,7 @@ async fn extended_statement_is_the_same_everywhere_and_outlives_its_records() {
     }
 
     crate::clocks::confirm(&cluster).await;
-    cluster.ctl_text("audit retention set costs=90").await;
+    cluster.ctl_text("audit retention set costs=90 --allow-shorter-retention").await;
     cluster.ctl_text("audit retention run").await;
     cluster.ctl_text("subject erase admin --tenant acme").await;
     let (backup, config) = (path(&cluster, "backup"), path(&cluster, "node-1.yaml"));

@@ -41,7 +41,8 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
             let address = address.or_else(|| address_of_entity(reader, &items));
             items.into_iter().for_each(|item| provider(reader, item, address.as_ref(), tenant));
         }
-        Some(Node { value: Value::Null, .. }) | None => {}
+        Some(Node { value: Value::Null, at, .. }) => reader.note_blank(at),
+        None => {}
         Some(other) => reader.report(other.at, format!("is {}, not a list", other.what())),
     }
     let mut fields = renamed(reader, session, SESSION);
@@ -75,7 +76,7 @@ fn renamed<const N: usize>(
     let values =
         section.filter(is_said).and_then(|section| take(reader, &section, names.map(|(theirs, _)| theirs)));
     let named = names.into_iter().zip(values.into_iter().flatten());
-    named.filter_map(|((_, ours), value)| Some((ours, value.filter(is_said)?))).collect()
+    named.filter_map(|((_, ours), value)| Some((ours, value?))).collect()
 }
 
 /// The specification's file names the gateway's address only as what a SAML provider calls it.

@@ -29,9 +29,25 @@ pub struct DesiredRecord {
     pub only_if_missing: bool,
     /// The server skips it while its feature level is too low. Such records come last in a document.
     pub is_optional: bool,
+    /// The stops, conditions and limits that the file removes.
+    pub clear: Vec<String>,
+    /// The fields that the file omits, and whose defaults are only for a new record.
+    pub keep: Vec<String>,
 }
 
 impl DesiredRecord {
+    pub fn new(record: pb::Record, file: Arc<str>, at: Position) -> Self {
+        Self {
+            record,
+            file,
+            at,
+            only_if_missing: false,
+            is_optional: false,
+            clear: Vec::new(),
+            keep: Vec::new(),
+        }
+    }
+
     /// Returns the tenant and the id, if the record is a sink.
     fn sink_name(&self) -> Option<(String, String)> {
         match &self.record.kind {
@@ -53,8 +69,8 @@ pub struct Document {
     pub cases: Vec<Case>,
     /// Warnings about content that is reinterpreted or ignored, each with its position.
     pub remarks: Vec<String>,
-    /// The files that hold no document at all.
-    pub empty_files: Vec<String>,
+    /// The files that hold no document at all, and the groups of records that are left blank.
+    pub blanks: Vec<(String, Position)>,
 }
 
 impl Document {
@@ -104,7 +120,7 @@ impl Document {
         self.records.extend(other.records);
         self.cases.extend(other.cases);
         self.remarks.extend(other.remarks);
-        self.empty_files.extend(other.empty_files);
+        self.blanks.extend(other.blanks);
         if needs_normalizing {
             self.normalize();
         }
@@ -125,9 +141,13 @@ impl Document {
     /// Checks that pruning by this document is meant. A generator that fails leaves an empty file, and all records that
     /// the source made from it would be deleted.
     pub fn check_for_prune(&self) -> Result<(), FileError> {
-        let problem = "is empty, so pruning would delete whatever it used to hold: restore it, remove it, or write `{}` into \
-                       it if it is meant to hold nothing (PRUNE_EMPTY)";
-        self.empty_files.first().map_or(Ok(()), |file| Err(FileError::of_file(file, problem)))
+        let Some((file, at)) = self.blanks.first().cloned() else { return Ok(()) };
+        let nothing = if at == Position::default() { "{}" } else { "[]" };
+        let problem = format!(
+            "is empty, so pruning would delete whatever it used to hold: restore it, remove it, or write `{nothing}` if it \
+             is meant to hold nothing (PRUNE_EMPTY)"
+        );
+        Err(FileError { file, at, problem })
     }
 
     /// The request that applies these records.
@@ -135,6 +155,8 @@ impl Document {
         let wanted = |wanted: &DesiredRecord| pb::WantedRecord {
             record: Some(wanted.record.clone()),
             only_if_missing: wanted.only_if_missing,
+            clear: wanted.clear.clone(),
+            keep: wanted.keep.clone(),
         };
         pb::ApplyRequest {
             source: self.source.clone().unwrap_or_default(),

@@ -154,7 +154,10 @@ pub(crate) fn fields(message: &MessageDescriptor) -> impl Iterator<Item = (Strin
     fields
         .into_iter()
         .filter(|field| !STAMPS.contains(&field.name()))
-        .filter(|field| !INTERNAL.contains(&field.name()) || field.parent_message().name() == "Sink")
+        .filter(|field| {
+            !INTERNAL.contains(&field.name())
+                || ["Sink", "BudgetScope"].contains(&field.parent_message().name())
+        })
         .map(|field| (name_in_file(field.name()), field))
 }
 

@@ -5,8 +5,11 @@ use std::sync::{LazyLock, OnceLock};
 
 use only1mcp_domain::model::KindInfo;
 use only1mcp_proto::DESCRIPTORS;
+use only1mcp_proto::admin as pb;
 use only1mcp_proto::markers::Markers;
-use prost_reflect::{DescriptorPool, FieldDescriptor, Kind as Type, MessageDescriptor};
+use prost_reflect::{
+    DescriptorPool, DynamicMessage, FieldDescriptor, Kind as Type, MessageDescriptor, Value,
+};
 
 use crate::editor::Field;
 
@@ -36,6 +39,21 @@ impl Kind {
     /// Whether administrators write such records. The others cannot be applied.
     pub fn is_in_files(&self) -> bool {
         self.info.read_only.is_empty()
+    }
+
+    /// Whether these are the messages of the kind.
+    pub fn has_message(&self, message: &MessageDescriptor) -> bool {
+        self.message.full_name() == message.full_name()
+    }
+
+    /// Wraps a message of the kind in a record.
+    pub(crate) fn record(&self, mut message: DynamicMessage) -> Option<pb::Record> {
+        for field in self.path.iter().rev() {
+            let mut parent = DynamicMessage::new(field.parent_message().clone());
+            parent.try_set_field(field, Value::Message(message)).ok()?;
+            message = parent;
+        }
+        message.transcode_to().ok()
     }
 }
 

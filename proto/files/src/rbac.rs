@@ -17,7 +17,11 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     };
     for (key, section) in entries {
         let items = match (&section.value, key.text.as_str()) {
-            (_, "version") | (Value::Null, _) => continue,
+            (_, "version") => continue,
+            (Value::Null, _) => {
+                reader.note_blank(key.at);
+                continue;
+            }
             (Value::List(items), _) => items,
             _ => {
                 reader.report(section.at, format!("is {}, not a list", section.what()));

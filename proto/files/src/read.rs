@@ -7,11 +7,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use only1mcp_domain::secret_reference::starts_reference;
-use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
-use prost_reflect::{
-    DynamicMessage, FieldDescriptor, MapKey, MessageDescriptor, ReflectMessage as _, Value as Wire,
-};
+use prost_reflect::{DynamicMessage, FieldDescriptor, MapKey, MessageDescriptor, Value as Wire};
 
 use crate::bounds::Bounds;
 use crate::document::{DesiredRecord, Document};
@@ -20,11 +17,11 @@ use crate::form::{
     DEFAULTS, Form, Shape, choice_number, choices, fields, is_decimal, is_named_value, may_be_file,
     takes_reference,
 };
-use crate::kind::{Kind, groups, kinds, record_message};
+use crate::kind::{Kind, groups, kinds};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
 use crate::{
-    audit_storage, authentication, cases, compliance, cost_reporting, integrations, rbac, values, waf,
+    audit_storage, authentication, blanks, cases, compliance, cost_reporting, integrations, rbac, values, waf,
 };
 
 /// The maximum number of errors reported for one file.
@@ -68,7 +65,8 @@ impl Sources for NoSources {
     }
 }
 
-/// Reads the records of a file. Those that name no tenant belong to the file's tenant, or else to `tenant`.
+/// Reads the records of a file. Those that name no tenant belong to that of their document, or of the earlier
+/// documents, or else to `tenant`.
 /// Errors: up to twenty, each with its position.
 pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Result<Document, Vec<FileError>> {
     read_by(file, text, sources, |reader, document| reader.document(document, tenant))
@@ -92,7 +90,9 @@ fn read_by(
 ) -> Result<Document, Vec<FileError>> {
     let mut reader = Reader::new(file, text, sources);
     let documents = parse(file, text, reader.bounds).map_err(|fault| vec![fault])?;
-    reader.out.empty_files.extend(documents.is_empty().then(|| file.to_owned()));
+    if documents.is_empty() {
+        reader.note_blank(Position::default());
+    }
     documents.iter().for_each(|document| read(&mut reader, document));
     reader.out.normalize();
     if reader.faults.is_empty() { Ok(reader.out) } else { Err(reader.faults) }
@@ -133,13 +133,30 @@ pub(crate) struct Reader<'r> {
     shared_bytes: Cell<usize>,
     records: usize,
     remarked: BTreeSet<String>,
+    /// The tenants that the documents so far have named.
+    tenants: BTreeSet<String>,
+    /// The current document names no tenant, and could mean several.
+    is_tenant_ambiguous: bool,
 }
 
 impl<'r> Reader<'r> {
     fn new(file: &'r str, text: &str, sources: &'r dyn Sources) -> Self {
         let bounds = if sources.is_request() { Bounds::of_request(text) } else { Bounds::LOCAL };
-        let (faults, out, shared_bytes, records, remarked) = Default::default();
-        Self { file, name: file.into(), sources, faults, out, bounds, shared_bytes, records, remarked }
+        let (faults, out, shared_bytes, records, remarked, tenants, is_tenant_ambiguous) = Default::default();
+        let name = file.into();
+        Self {
+            file,
+            name,
+            sources,
+            faults,
+            out,
+            bounds,
+            shared_bytes,
+            records,
+            remarked,
+            tenants,
+            is_tenant_ambiguous,
+        }
     }
 
     fn is_beyond_bounds(&self) -> bool {
@@ -188,6 +205,37 @@ impl<'r> Reader<'r> {
         }
     }
 
+    /// Notes a place that may have held records, so that nothing is pruned.
+    pub(crate) fn note_blank(&mut self, at: Position) {
+        if self.out.blanks.is_empty() {
+            self.out.blanks.push((self.file.to_owned(), at));
+        }
+    }
+
+    /// Returns the tenant of a document's records. `given` is that of the command.
+    fn tenant_of(&mut self, document: &Node, given: &str) -> String {
+        let own = document.get("tenant").and_then(|node| self.name_in(node));
+        self.tenants.extend(own.clone());
+        let earlier = self.tenants.first().filter(|_| given.is_empty()).map_or(given, String::as_str);
+        self.is_tenant_ambiguous = own.is_none() && self.tenants.iter().any(|other| other != earlier);
+        own.unwrap_or_else(|| earlier.to_owned())
+    }
+
+    fn name_in(&mut self, node: &Node) -> Option<String> {
+        let name = self.plain_text(node)?;
+        if name.trim().is_empty() {
+            self.report(node.at, blanks::PROBLEM);
+        }
+        Some(name)
+    }
+
+    fn source(&mut self, node: &Node) {
+        let Some(source) = self.name_in(node) else { return };
+        if let Some(earlier) = self.out.source.replace(source.clone()).filter(|earlier| *earlier != source) {
+            self.report(node.at, format!("names the source {source:?}, an earlier document {earlier:?}"));
+        }
+    }
+
     /// Marks the records that `read` keeps as optional.
     pub(crate) fn optionally(&mut self, read: impl FnOnce(&mut Self)) {
         let before = self.out.records.len();
@@ -200,12 +248,11 @@ impl<'r> Reader<'r> {
             let problem = format!("is {}; a file holds groups of records, such as `roles:`", document.what());
             return self.report(document.at, problem);
         };
-        let own = document.get("tenant").and_then(|node| self.plain_text(node));
-        let tenant = own.as_deref().unwrap_or(tenant);
+        let tenant = &self.tenant_of(document, tenant);
         for (key, node) in entries {
             match key.text.as_str() {
                 "tenant" => {}
-                "source" => self.out.source = self.plain_text(node),
+                "source" => self.source(node),
                 "rbac" => rbac::read(self, node, tenant),
                 "authentication" => authentication::read(self, node, tenant),
                 "integrations" => integrations::read(self, node, tenant),
@@ -226,10 +273,10 @@ impl<'r> Reader<'r> {
         let Value::Map(entries) = &document.value else {
             return self.report(document.at, format!("is {}; cases belong under `tests:`", document.what()));
         };
-        let own = document.get("tenant").and_then(|node| self.plain_text(node));
+        let tenant = &self.tenant_of(document, tenant);
         for (key, node) in entries {
             match key.text.as_str() {
-                "tests" => self.keep_cases(node, own.as_deref().unwrap_or(tenant)),
+                "tests" => self.keep_cases(node, tenant),
                 other if other.starts_with("x-") || known_groups().contains(&other) => {}
                 _ => self.unknown_group(key),
             }
@@ -259,7 +306,7 @@ impl<'r> Reader<'r> {
             return self.unknown_group(key);
         };
         let items = match &node.value {
-            Value::Null => return,
+            Value::Null => return self.note_blank(key.at),
             Value::List(items) => items,
             _ => return self.report(node.at, format!("is {}; {group} must be a list", node.what())),
         };
@@ -272,36 +319,37 @@ impl<'r> Reader<'r> {
             return;
         }
         match self.build(kind, node, tenant) {
-            Ok(record) => self.out.records.push(DesiredRecord {
-                record,
-                file: self.name.clone(),
-                at: node.at,
-                only_if_missing,
-                is_optional: false,
-            }),
+            Ok(record) => self.out.records.push(DesiredRecord { only_if_missing, ..record }),
             Err(fault) => self.faults.push(fault),
         }
     }
 
-    fn build(&self, kind: &Kind, node: &Node, tenant: &str) -> Result<pb::Record, FileError> {
+    fn build(&self, kind: &Kind, node: &Node, tenant: &str) -> Result<DesiredRecord, FileError> {
         if !matches!(node.value, Value::Map(_)) {
             return Err(
                 self.fault(node.at, format!("is {}; a record is a mapping with its fields", node.what()))
             );
         }
         let mut message = self.message(&kind.message, node)?;
-        let set_text = |message: &mut DynamicMessage, name: &str, text: &str| {
-            if let Some(field) =
-                kind.message.get_field_by_name(name).filter(|field| !message.has_field(field))
-            {
-                let _ = message.try_set_field(&field, Wire::String(text.to_owned()));
+        let clear = blanks::cleared(&message, node, "");
+        if let Some(field) =
+            kind.message.get_field_by_name("tenant").filter(|field| !message.has_field(field))
+        {
+            if self.is_tenant_ambiguous {
+                let problem =
+                    "names no tenant, and could belong to several: begin its document with `tenant: NAME`";
+                return Err(self.fault(node.at, problem));
             }
-        };
-        set_text(&mut message, "tenant", tenant);
+            let _ = message.try_set_field(&field, Wire::String(tenant.to_owned()));
+        }
+        let mut keep = Vec::new();
         let id = node.get("id").and_then(|id| self.text(id, None).ok()).unwrap_or_default();
         for (of, name, default) in DEFAULTS.iter().filter(|(of, ..)| *of == kind.message.name()) {
             let said = node.get(name).is_some_and(|node| !matches!(node.value, Value::Null));
             let Some(field) = kind.message.get_field_by_name(name).filter(|_| !said) else { continue };
+            if blanks::has_open_default(&field) {
+                keep.push((*name).to_owned());
+            }
             let default = if *default == "id" { id.as_str() } else { default };
             let value = self.one(&field, &Node::text(node.at, default));
             debug_assert!(value.is_ok(), "{of}.{name}");
@@ -309,19 +357,8 @@ impl<'r> Reader<'r> {
                 let _ = message.try_set_field(&field, value);
             }
         }
-        let unreadable = || self.fault(node.at, "cannot be read as a record");
-        let mut wire = Wire::Message(message);
-        for field in kind.path.iter().rev() {
-            let mut parent = DynamicMessage::new(field.parent_message().clone());
-            parent.try_set_field(field, wire).map_err(|_| unreadable())?;
-            wire = Wire::Message(parent);
-        }
-        match (wire, record_message()) {
-            (Wire::Message(record), Some(of)) if record.descriptor() == of => {
-                record.transcode_to().map_err(|_| unreadable())
-            }
-            _ => Err(unreadable()),
-        }
+        let record = kind.record(message).ok_or_else(|| self.fault(node.at, "cannot be read as a record"))?;
+        Ok(DesiredRecord { clear, keep, ..DesiredRecord::new(record, self.name.clone(), node.at) })
     }
 
     fn message(&self, message: &MessageDescriptor, node: &Node) -> Result<DynamicMessage, FileError> {
@@ -340,6 +377,12 @@ impl<'r> Reader<'r> {
         if let Shape::Only(field) = &shape {
             // The value may also stand under the field's name.
             let named = node.get(field.name());
+            if let (Some(_), Value::Map(entries)) = (named, &node.value)
+                && let Some((key, _)) = entries.iter().find(|(key, _)| key.text != field.name())
+            {
+                let problem = format!("{:?} is not a known field; expected only {}", key.text, field.name());
+                return Err(self.fault(key.at, problem));
+            }
             let value = self.value(field, named.unwrap_or(node))?;
             if let Some(value) = value {
                 set(field, value)?;
@@ -360,10 +403,18 @@ impl<'r> Reader<'r> {
         };
         match &node.value {
             Value::Map(entries) => {
+                // A section can have two names for one field.
+                let mut seen = BTreeSet::new();
                 for (key, value) in entries {
+                    if !seen.insert(&key.text) {
+                        return Err(self.fault(key.at, format!("{:?} appears twice", key.text)));
+                    }
                     let field = known.iter().find(|(name, _)| *name == key.text);
                     let (_, field) = field.ok_or_else(|| unknown(key.at, &key.text))?;
-                    if let Some(value) = self.value(field, value)? {
+                    let read = self.value(field, value)?;
+                    blanks::check(field, value, read.as_ref())
+                        .map_err(|problem| self.fault(key.at, format!("{} {problem}", key.text)))?;
+                    if let Some(value) = read {
                         set(field, value)?;
                     }
                 }
@@ -382,7 +433,6 @@ impl<'r> Reader<'r> {
                     .ok_or_else(|| unknown(node.at, text))?;
                 set(field, Wire::Message(value))?;
             }
-            Value::Null => {}
             _ => return Err(self.fault(node.at, format!("is {}, not a mapping", node.what()))),
         }
         Ok(out)
@@ -392,6 +442,10 @@ impl<'r> Reader<'r> {
     fn value(&self, field: &FieldDescriptor, node: &Node) -> Result<Option<Wire>, FileError> {
         if matches!(node.value, Value::Null) {
             return Ok(None);
+        }
+        if blanks::is_unlimited(field, node) {
+            // A tenant without `quotas` would get those of its tier.
+            return Ok((field.name() == "quotas").then(|| Wire::default_value_for_field(field)));
         }
         let wrong = |wanted: &str| self.fault(node.at, format!("is {}, not {wanted}", node.what()));
         if field.is_map() {
@@ -404,10 +458,6 @@ impl<'r> Reader<'r> {
             return Ok(Some(Wire::Map(pairs.collect::<Result<HashMap<_, _>, FileError>>()?)));
         }
         if !field.is_list() {
-            // A bound that is not there.
-            if matches!(&node.value, Value::Text(text) if text == "unlimited") && field.supports_presence() {
-                return Ok(None);
-            }
             return self.one(field, node).map(Some);
         }
         let items = match (&node.value, Form::of(field)) {
@@ -477,7 +527,7 @@ impl<'r> Reader<'r> {
                 Wire::Bytes(Bytes::copy_from_slice(&pico.to_be_bytes()))
             }
             Form::Duration => Wire::U64(values::duration(&text).map_err(invalid)?),
-            Form::Time => Wire::U64(values::time_ms(&text).map_err(invalid)?),
+            Form::Time => Wire::U64(values::unambiguous_time_ms(&text).map_err(invalid)?),
             Form::Number => match field.kind() {
                 prost_reflect::Kind::Uint32 => {
                     let number = u32::try_from(number(&text)?);
@@ -551,8 +601,13 @@ impl<'r> Reader<'r> {
             // Looking a variable up copies it.
             self.count_copy(node.at, 0)?;
             let value = match (self.sources.variable(name), default) {
-                (Ok(value), _) => value,
-                (Err(_), Some(default)) => default.to_owned(),
+                // What a person has entered into a form may be empty.
+                (Ok(value), _) if !value.trim().is_empty() || self.sources.is_request() => value,
+                (_, Some(default)) => default.to_owned(),
+                (Ok(_), None) => {
+                    let problem = format!("the variable {name} is empty; write `${{{name}:-}}` if it may be");
+                    return Err(self.fault(node.at, problem));
+                }
                 (Err(problem), None) => return Err(self.fault(node.at, problem)),
             };
             self.count_copy(node.at, value.len())?;

@@ -157,6 +157,9 @@ impl Schema {
         } else {
             self.one(&Form::of(field))
         };
+        if crate::blanks::takes_unlimited(field) && !matches!(Form::of(field), Form::Number) {
+            value = json!({"anyOf": [value, {"const": "unlimited"}]});
+        }
         let description = field_comment(field);
         if let (false, Some(value)) = (description.is_empty(), value.as_object_mut()) {
             value.insert("description".to_owned(), json!(description));

@@ -144,7 +144,8 @@ impl Draft {
 pub(crate) fn items(reader: &mut Reader<'_>, list: Option<Node>) -> Vec<Node> {
     match list {
         Some(Node { value: Value::List(items), .. }) => return items,
-        Some(Node { value: Value::Null, .. }) | None => {}
+        Some(Node { value: Value::Null, at, .. }) => reader.note_blank(at),
+        None => {}
         Some(other) => reader.report(other.at, format!("is {}, not a list", other.what())),
     }
     Vec::new()

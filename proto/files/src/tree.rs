@@ -158,6 +158,12 @@ impl<'t> Builder<'t> {
                 | Event::MappingStart(_, Some(tag)) = &event
                 {
                     self.count_copy(tag.handle.len(), position(span))?;
+                    // Dropping it would leave another value than the author wrote.
+                    if !tag.is_yaml_core_schema() {
+                        let problem =
+                            "has a YAML tag, which files do not support: quote a text that begins with `!`";
+                        return Err(self.fault(position(span), problem));
+                    }
                 }
                 Ok((event, span))
             }
@@ -244,12 +250,18 @@ impl<'t> Builder<'t> {
 
     fn entries(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, FileError> {
         let mut entries: Vec<(Key, Node)> = Vec::new();
+        let mut inherited: Vec<(Key, Node)> = Vec::new();
         let mut seen: BTreeMap<String, Position> = BTreeMap::new();
         loop {
             let (event, span) = self.next()?;
             let at = position(span);
             let text = match event {
-                Event::MappingEnd => return Ok(entries),
+                Event::MappingEnd => {
+                    // The mapping's own fields win, wherever they stand.
+                    inherited.retain(|(key, _)| seen.insert(key.text.clone(), key.at).is_none());
+                    entries.append(&mut inherited);
+                    return Ok(entries);
+                }
                 Event::Scalar(text, ..) => text.into_owned(),
                 _ => return Err(self.fault(at, "is not a valid field name")),
             };
@@ -261,12 +273,7 @@ impl<'t> Builder<'t> {
                 let Value::Map(included) = node.value else {
                     return Err(self.fault(at, "`<<` includes mappings only"));
                 };
-                for (key, node) in included {
-                    if !seen.contains_key(&key.text) {
-                        seen.insert(key.text.clone(), key.at);
-                        entries.push((key, node));
-                    }
-                }
+                inherited.extend(included);
                 continue;
             }
             if let Some(first) = seen.insert(text.clone(), at) {

@@ -10,6 +10,8 @@ use rust_decimal::Decimal;
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
 const PICO_DIGITS: u32 = 12;
+/// In 1973 as milliseconds, and in 5138 as seconds.
+const PLAIN_TIME_MS_MIN: u64 = 100_000_000_000;
 
 /// Parses a duration; a plain number is seconds. Units: milliseconds.
 pub fn duration_or_seconds(text: &str) -> Result<u64, String> {
@@ -22,6 +24,15 @@ pub fn duration_or_seconds(text: &str) -> Result<u64, String> {
 /// Parses a time, in UTC unless it names another offset; a plain number is milliseconds since the Unix epoch.
 pub fn time_ms(text: &str) -> Result<u64, String> {
     whole_number(text).map_or_else(|| time_in_zone(text, &TimeZone::UTC), Ok)
+}
+
+/// Like [`time_ms`], but refuses a year, a date without dashes and a number of seconds. As milliseconds they have long
+/// passed, which would end a deny and begin a grant.
+pub(crate) fn unambiguous_time_ms(text: &str) -> Result<u64, String> {
+    match whole_number(text) {
+        Some(1..PLAIN_TIME_MS_MIN) => Err(format!("{text:?} is ambiguous as a time; write it as 2027-06-30")),
+        _ => time_ms(text),
+    }
 }
 
 /// JSON serializers write small amounts as 3e-06.

@@ -40,7 +40,15 @@ pub fn to_complete_value(record: &pb::Record) -> Option<Value> {
     Some(value)
 }
 
-fn dynamic(record: &pb::Record) -> Option<(&'static Kind, DynamicMessage)> {
+/// Returns the kind of a record and the tenant that it names, which may be empty. A tenant names itself. `None` if
+/// records of its kind have no tenant.
+pub fn tenant_of(record: &pb::Record) -> Option<(&'static Kind, String)> {
+    let (kind, message) = dynamic(record)?;
+    let tenant = message.get_field_by_name(if kind.name == "tenant" { "id" } else { "tenant" })?;
+    Some((kind, tenant.as_str()?.to_owned()))
+}
+
+pub(crate) fn dynamic(record: &pb::Record) -> Option<(&'static Kind, DynamicMessage)> {
     let mut message = DynamicMessage::new(record_message()?);
     message.transcode_from(record).ok()?;
     innermost(message)

@@ -4,7 +4,7 @@
 
 use Required::{Host, LocalSocket, Member, Node};
 use only1mcp_domain::command::{Actor, Command, RecordWrite, Via};
-use only1mcp_domain::ids::{ApiKeyId, NodeId, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Permission, ReviewStep, TokenChange, TokenStep};
 use only1mcp_domain::outcome::Rejection;
@@ -42,6 +42,14 @@ impl Required {
     pub(super) fn operator() -> Self {
         Self::within(&TenantId::system(), Permission::GlobalAdmin)
     }
+}
+
+/// Whether a stored model provider acts as the nodes. Its tenant may stop or delete it, but only operators may replace
+/// or enable it.
+pub(crate) fn has_node_identity(state: &State, tenant: &TenantId, upstream: &UpstreamId) -> bool {
+    let stored = state.upstreams.get(&(tenant.clone(), upstream.clone()));
+    state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+        && stored.is_some_and(|stored| stored.value.uses_node_identity())
 }
 
 /// Finds the authority that a change of a record needs.
@@ -159,6 +167,12 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::RevokeWithSuccessors { tenant, key }
         | Command::RevokeLeakedKey { tenant, key, .. } => own_key(state, tenant, key, actor),
         Command::ResetUpstream { .. } | Command::DeleteHomes(_) => operator(),
+        Command::SetUpstreamEnabled { tenant, upstream, enabled: true }
+        | Command::SetToolEnabled { tenant, upstream, enabled: true, .. }
+            if has_node_identity(state, tenant, upstream) =>
+        {
+            operator()
+        }
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
         }

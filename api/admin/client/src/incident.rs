@@ -48,7 +48,11 @@ pub fn unheld<'r>(incident: &Incident, report: &'r pb::IncidentReport) -> Vec<&'
 pub fn write_request(incident: Incident, options: pb::WriteOptions) -> pb::ApplyRequest {
     let plain = PlainRecord { kind: Some(plain_record::Kind::Incident(incident)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: options.if_revision.is_none() }];
+    let records = vec![pb::WantedRecord {
+        record,
+        only_if_missing: options.if_revision.is_none(),
+        ..Default::default()
+    }];
     pb::ApplyRequest { options: Some(options), records, ..Default::default() }
 }
 

@@ -123,12 +123,9 @@ impl AdminClient {
                 columns.iter().zip(cells).filter(|(column, cell)| !column.is_empty() && !cell.is_empty());
             let row = Row(named.map(|(column, cell)| (column.as_str(), cell.as_str())).collect());
             match stored.records(roster, &row).map(|(subject, kinds)| (lines.insert(subject, line), kinds)) {
-                Ok((None, kinds)) => records.extend(kinds.into_iter().map(|kind| DesiredRecord {
-                    record: pb::Record { kind: Some(kind) },
-                    file: file.into(),
-                    at: Position { line: *line, column: 1 },
-                    only_if_missing: false,
-                    is_optional: false,
+                Ok((None, kinds)) => records.extend(kinds.into_iter().map(|kind| {
+                    let at = Position { line: *line, column: 1 };
+                    DesiredRecord::new(pb::Record { kind: Some(kind) }, file.into(), at)
                 })),
                 Ok((Some(earlier), _)) => {
                     errors.push(format!("line {line} names the same as line {earlier}"))

@@ -251,7 +251,7 @@ impl Transport {
 fn to_protobuf(method: &MethodDescriptor, encoding: Encoding, body: Bytes) -> Result<Bytes, RequestError> {
     let invalid = |problem: String| RequestError::invalid("", problem);
     let message = match encoding {
-        Encoding::Json => Bytes::from(json::read(&method.input(), &body)?),
+        Encoding::Json => Bytes::from(json::read_request(&method.input(), &body)?),
         Encoding::Protobuf => body,
     };
     if message.len() > SMALL_REQUEST_BYTES_MAX {

@@ -123,7 +123,7 @@ impl Context {
         // Without the random field, the server chooses the id.
         let length = if self.form.get(crate::widgets::NONCE_FIELD).is_empty() { 0 } else { 16 };
         let command_id = digest.finalize().into_iter().take(length).collect();
-        pb::WriteOptions { command_id, if_revision: None, wait: false }
+        pb::WriteOptions { command_id, ..Default::default() }
     }
 
     pub(crate) fn cookie(&self, name: &str) -> Option<&str> {

@@ -98,7 +98,11 @@ pub(crate) fn add(ctx: &Context, dry_run: &pb::ApplyResponse, request: &mut pb::
             request.if_revisions.insert(request.records.len(), 0);
         }
         let record = Some(pb::Record { kind: Some(pb::record::Kind::Price(price)) });
-        request.records.push(pb::WantedRecord { record, only_if_missing: request.if_revisions.is_empty() });
+        request.records.push(pb::WantedRecord {
+            record,
+            only_if_missing: request.if_revisions.is_empty(),
+            ..Default::default()
+        });
     }
 }
 

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use only1mcp_client::error_code;
 use only1mcp_design::{Tone, callout, icon, icons};
 use only1mcp_domain::hex;
+use only1mcp_files::omissions::whole_record;
 use only1mcp_proto::{admin as pb, model as m};
 use rust_decimal::Decimal;
 use sha2::{Digest as _, Sha256};
@@ -121,7 +122,7 @@ impl<'v> Task<'v> {
     pub(crate) fn request(&self) -> pb::ApplyRequest {
         let mut request = pb::ApplyRequest::default();
         for (record, revision) in &self.records {
-            request.records.push(pb::WantedRecord { record: Some(record.clone()), ..Default::default() });
+            request.records.push(whole_record(record.clone()));
             request.if_revisions.push(*revision);
         }
         for (name, revision) in &self.deletions {

@@ -90,7 +90,7 @@ pub(crate) async fn set(
     call: &AdminCall,
     message: pb::SetRetentionRequest,
 ) -> Result<pb::SetRetentionResponse, AdminError> {
-    let before = core.ports.cluster.view().state.retention.days;
+    let mut warnings = Vec::new();
     let result = core.write(call, &message, TenantId::system(), |draft, view| {
         let mut days = view.state.retention.days;
         for (name, wanted) in &message.days {
@@ -107,19 +107,16 @@ pub(crate) async fn set(
             let unknown = || AdminError::invalid("days", format!("there is no class {name:?}"));
             days.set(class.ok_or_else(unknown)?, *wanted);
         }
+        warnings = shortenings(view.state.retention.days, days);
+        if !warnings.is_empty() && !message.allow_shorter_retention {
+            return Err(AdminError::RetentionShortened { detail: warnings.join("; ") });
+        }
+        warnings.extend(shortfalls(days, has_hipaa(&view.state, &call.identity.tenant)));
         // Of two concurrent changes only one succeeds.
         let if_revision = draft.if_revision.or(Some(view.state.retention.revision));
         Ok(Command::SetRetention { days, if_revision })
     });
     let result = result.await?;
-    let mut after = before;
-    for (name, days) in &message.days {
-        if let Some(class) = RetentionClass::parse(name) {
-            after.set(class, *days);
-        }
-    }
-    let is_hipaa = has_hipaa(&core.ports.cluster.view().state, &call.identity.tenant);
-    let warnings = [shortenings(before, after), shortfalls(after, is_hipaa)].concat();
     Ok(pb::SetRetentionResponse { result, warnings })
 }
 

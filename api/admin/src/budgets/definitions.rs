@@ -58,9 +58,9 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutBudgetRequest,
 ) -> Result<pb::PutBudgetResponse, AdminError> {
-    let budget = from_wire(call, message.budget.clone())?;
     let command = |budget, if_revision| RecordCommand::PutBudget { budget: Box::new(budget), if_revision };
-    Ok(pb::PutBudgetResponse { result: core.put_record(call, &message, budget, command).await? })
+    let write = core.put_record(call, &message, message.budget.clone(), from_wire, command);
+    Ok(pb::PutBudgetResponse { result: write.await? })
 }
 
 pub(crate) fn to_wire(record: &Versioned<Budget>) -> pb::BudgetRecord {

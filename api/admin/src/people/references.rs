@@ -174,8 +174,11 @@ mod tests {
     }
 
     fn apply(kinds: impl IntoIterator<Item = pb::record::Kind>) -> pb::ApplyRequest {
-        let wanted =
-            |kind| pb::WantedRecord { record: Some(pb::Record { kind: Some(kind) }), only_if_missing: true };
+        let wanted = |kind| pb::WantedRecord {
+            record: Some(pb::Record { kind: Some(kind) }),
+            only_if_missing: true,
+            ..Default::default()
+        };
         pb::ApplyRequest { records: kinds.into_iter().map(wanted).collect(), ..Default::default() }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::RoleId;
-use only1mcp_domain::model::Principal;
+use only1mcp_domain::model::{AnyRecord, Principal};
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -68,17 +68,18 @@ pub(crate) async fn update_principal(
     call: &AdminCall,
     message: pb::UpdatePrincipalRequest,
 ) -> Result<pb::UpdatePrincipalResponse, AdminError> {
-    let principal = from_wire(call, message.principal.clone())?;
-    let key = (principal.tenant.clone(), principal.id.clone());
-    let write = core.write(call, &message, key.0.clone(), |draft, view| {
-        if !view.state.principals.contains_key(&key) {
-            return Err(AdminError::not_found_in("principal", (&key.0, &key.1)));
-        }
-        let context = RecordContext { core, call, view };
-        context.check_address(&principal)?;
-        let principal = context.complete(principal)?;
-        Ok(Command::Record(RecordCommand::UpdatePrincipal { principal, if_revision: draft.if_revision }))
-    });
+    let name = AnyRecord::from(from_wire(call, message.principal.clone())?).name();
+    let write =
+        core.replace_record(call, &message, (name, message.principal.clone()), |context, given, draft| {
+            let principal = from_wire(call, given)?;
+            let key = (principal.tenant.clone(), principal.id.clone());
+            if !context.view.state.principals.contains_key(&key) {
+                return Err(AdminError::not_found_in("principal", (&key.0, &key.1)));
+            }
+            context.check_address(&principal)?;
+            let principal = context.complete(principal)?;
+            Ok(RecordCommand::UpdatePrincipal { principal, if_revision: draft.if_revision })
+        });
     Ok(pb::UpdatePrincipalResponse { result: write.await? })
 }
 

@@ -18,7 +18,6 @@ use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::model::{PlainRecord, plain_record};
 use pb::record_difference::Action;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout_at;
@@ -26,8 +25,10 @@ use tokio::time::timeout_at;
 use self::groups::WantedGroup;
 use super::access::needed_to_read;
 use super::defaults::RecordContext;
+use super::from_wire::{Built, name_in_message};
 use super::order::{CreationOrder, as_role};
 use super::people::People;
+use super::replacement::check_tenants;
 use super::retention;
 use super::to_wire::{RecordPresenter, Secrets, without_stamps};
 use crate::authority::RequiredAuthority;
@@ -60,6 +61,8 @@ struct Plan {
     warnings: Vec<String>,
     /// One sentence for each class of audit events that would be kept for less time.
     shortenings: Vec<String>,
+    /// What records keep although the request omits it, as a sentence by their position.
+    kept: BTreeMap<u32, String>,
 }
 
 pub(crate) async fn apply(
@@ -234,13 +237,19 @@ impl Applier {
                 .push(format!("report schedules are skipped until the cluster has feature level {level}"));
         }
         let optional = message.optional_records.iter().filter(|_| is_supported);
-        for (position, wanted) in (0u32..).zip(message.records.iter().chain(optional)) {
+        let all: Vec<&pb::WantedRecord> = message.records.iter().chain(optional).collect();
+        check_tenants(call, all.iter().map(|wanted| wanted.record.as_ref())).map_err(
+            |(position, error)| {
+                let record = all.get(position).and_then(|wanted| wanted.record.clone()).unwrap_or_default();
+                in_record(position.try_into().unwrap_or(u32::MAX), &name_in_message(&record), error)
+            },
+        )?;
+        for (position, wanted) in (0u32..).zip(all) {
             let mut record = wanted.record.clone().unwrap_or_default();
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);
-            let built = context.build(record, &|record| self.authorize_parsing(position, record));
             let at_position = |error| in_record(position, &shown_name, error);
-            let mut built = built.map_err(at_position)?;
+            let mut built = self.build(position, wanted, record, &mut plan).map_err(at_position)?;
             let name = built.0.name();
             if named.insert(name.clone(), position).is_some() {
                 let twice = AdminError::invalid(&name.kind, "is described twice");
@@ -280,6 +289,7 @@ impl Applier {
         if named.keys().any(|name| matches!(name.kind.as_str(), "framework" | retention::KIND)) {
             self.review_retention(&mut plan);
         }
+        plan.warnings.extend(plan.kept.values().take(WARNINGS_MAX).cloned());
         let stored_roles: Vec<AnyRecord> = plan
             .needed
             .iter()
@@ -300,6 +310,29 @@ impl Applier {
             }
         });
         Ok(plan)
+    }
+
+    /// Builds a record with what it keeps of the stored one. Its name may be derived, so it is built as given first.
+    fn build(
+        &self,
+        position: u32,
+        wanted: &pb::WantedRecord,
+        given: pb::Record,
+        plan: &mut Plan,
+    ) -> Result<Built, AdminError> {
+        let context = RecordContext { core: &self.core, call: &self.call, view: &self.view };
+        let build = |record| context.build(record, &|record| self.authorize_parsing(position, record));
+        let built = build(given.clone())?;
+        if wanted.only_if_missing {
+            return Ok(built);
+        }
+        let pb::WriteOptions { mut clear, mut keep, .. } = self.message.options.clone().unwrap_or_default();
+        clear.extend_from_slice(&wanted.clear);
+        keep.extend_from_slice(&wanted.keep);
+        let mut record = given.clone();
+        let kept = context.keep_omitted(&mut record, &built.0.name(), &clear, &keep)?;
+        plan.kept.extend(kept.map(|sentence| (position, sentence)));
+        if record == given { Ok(built) } else { build(record) }
     }
 
     /// Puts the warnings about retention first, so that they are never truncated.
@@ -549,9 +582,15 @@ impl Applier {
 
     /// Names the record whose change was refused.
     fn refused(&self, plan: &Plan, rejection: Rejection) -> AdminError {
-        let Rejection::PartRefused { position, by } = rejection else { return rejection.into() };
+        let Rejection::PartRefused { position, mut by } = rejection else { return rejection.into() };
         let needed = usize::try_from(position).ok().and_then(|position| plan.needed.get(position));
         let Some(needed) = needed else { return (*by).into() };
+        // The field at fault may not be in the request at all.
+        if let Rejection::Invalid { problem, .. } = &mut *by
+            && let Some(kept) = needed.position.and_then(|position| plan.kept.get(&position))
+        {
+            *problem = format!("{problem}; the {kept}");
+        }
         let error = AdminError::refused(*by, &needed.name.tenant);
         let place = (needed.name.kind.clone(), needed.name.name.clone());
         in_record(needed.position.unwrap_or(u32::MAX), &place, error)
@@ -621,38 +660,4 @@ fn in_record(position: u32, (kind, name): &(String, String), error: AdminError) 
         return error;
     }
     AdminError::InRecord { position, kind: kind.clone(), name: name.clone(), error: Box::new(error) }
-}
-
-/// Returns kind and id of a record that could not be read yet.
-fn name_in_message(record: &pb::Record) -> (String, String) {
-    use pb::record::Kind;
-    let (kind, name) = match &record.kind {
-        Some(Kind::Tenant(r)) => ("tenant", r.id.clone()),
-        Some(Kind::Principal(r)) => ("principal", r.id.clone()),
-        Some(Kind::ApiKey(r)) => ("api_key", r.id.clone()),
-        Some(Kind::Role(r)) => ("role", r.id.clone()),
-        Some(Kind::Grant(r)) if r.id.is_empty() => ("grant", format!("{}/{}", r.principal, r.role)),
-        Some(Kind::Grant(r)) => ("grant", r.id.clone()),
-        Some(Kind::Restriction(r)) => ("restriction", r.id.clone()),
-        Some(Kind::Deny(r)) => ("deny", r.id.clone()),
-        Some(Kind::Upstream(r)) => ("upstream", r.id.clone()),
-        Some(Kind::Budget(r)) => ("budget", r.id.clone()),
-        Some(Kind::Price(r)) => ("price", r.id.clone()),
-        Some(Kind::Metering(r)) => ("metering", r.id.clone()),
-        Some(Kind::Discount(r)) => ("discount", r.id.clone()),
-        Some(Kind::ExchangeRate(r)) => ("exchange_rate", r.currency.clone()),
-        Some(Kind::Webhook(r)) => ("webhook", r.id.clone()),
-        Some(Kind::Plain(PlainRecord { kind: Some(plain) })) => match plain {
-            plain_record::Kind::Schedule(r) => ("schedule", r.id.clone()),
-            plain_record::Kind::Provider(r) => ("provider", r.id.clone()),
-            plain_record::Kind::Group(r) => ("group", r.id.clone()),
-            plain_record::Kind::Sender(r) => ("sender", r.id.clone()),
-            plain_record::Kind::Sink(r) => ("sink", r.id.clone()),
-            plain_record::Kind::Checker(r) => ("checker", r.id.clone()),
-            plain_record::Kind::LoginPolicy(_) => ("login_policy", "default".to_owned()),
-            _ => ("record", String::new()),
-        },
-        Some(Kind::Plain(_)) | None => ("record", String::new()),
-    };
-    (kind.to_owned(), name)
 }

@@ -2,7 +2,6 @@
 //! and the typed RPCs both go through here.
 
 use only1mcp_apply::header_values;
-use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{
     AnyRecord, Budget, Constraints, DenyRule, Grant, HomeMode, Principal, Role, SessionMode, Tenant,
@@ -26,8 +25,6 @@ pub(crate) struct RecordContext<'r> {
 
 /// A kind of record that the server completes before it is proposed.
 pub(crate) trait Complete: Clone + Into<AnyRecord> {
-    fn tenant(&self) -> &TenantId;
-
     /// Returns the stored record that this one replaces.
     fn stored<'s>(&self, state: &'s State) -> Option<&'s Self>;
 
@@ -71,13 +68,9 @@ impl RecordContext<'_> {
     }
 }
 
-/// Implements the lookup methods of [`Complete`] for a table that is keyed by tenant and id.
+/// Implements the lookup of [`Complete`] for a table that is keyed by tenant and id.
 macro_rules! stored_in {
     ($table:ident) => {
-        fn tenant(&self) -> &TenantId {
-            &self.tenant
-        }
-
         fn stored<'s>(&self, state: &'s State) -> Option<&'s Self> {
             state.$table.get(&(self.tenant.clone(), self.id.clone())).map(|stored| &stored.value)
         }
@@ -85,10 +78,6 @@ macro_rules! stored_in {
 }
 
 impl Complete for Tenant {
-    fn tenant(&self) -> &TenantId {
-        &self.id
-    }
-
     fn stored<'s>(&self, state: &'s State) -> Option<&'s Self> {
         state.tenants.get(&self.id).map(|stored| &stored.value)
     }
@@ -100,10 +89,10 @@ impl Complete for Tenant {
         let level = only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
         match (self.count_tokens, stored) {
             (Some(_), _) => wire::check_level("tenant.count_tokens", level, context.view)?,
-            (None, Some(old)) => self.count_tokens = old.count_tokens,
+            (None, Some(_)) => {}
             (None, None) => self.count_tokens = (context.view.state.feature_level() >= level).then_some(true),
         }
-        crate::reporting_calendar::complete(self, stored, context.view)?;
+        crate::reporting_calendar::complete(self, context.view)?;
         context.check_constraints("tenant.constraints", &self.constraints)
     }
 }
@@ -142,7 +131,7 @@ fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32)
     let is_one_process = upstream.session_mode == SessionMode::SharedStateless;
     let Some(sandbox) = upstream.handling.sandbox.as_deref_mut() else { return Ok(()) };
     let implied = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
-        Some(old) => old.home,
+        Some(_) => None,
         None if level < FEATURE_LEVEL_TRANSPARENCY => None,
         None if is_one_process => Some(HomeMode::PerNode),
         None => Some(HomeMode::Private),

@@ -261,3 +261,38 @@ fn prepare_saml(provider: &mut m::Provider) -> Result<(), AdminError> {
     }
     Ok(())
 }
+
+/// Returns kind and id of a record that could not be read yet.
+pub(super) fn name_in_message(record: &pb::Record) -> (String, String) {
+    use m::{PlainRecord, plain_record};
+    let (kind, name) = match &record.kind {
+        Some(Kind::Tenant(r)) => ("tenant", r.id.clone()),
+        Some(Kind::Principal(r)) => ("principal", r.id.clone()),
+        Some(Kind::ApiKey(r)) => ("api_key", r.id.clone()),
+        Some(Kind::Role(r)) => ("role", r.id.clone()),
+        Some(Kind::Grant(r)) if r.id.is_empty() => ("grant", format!("{}/{}", r.principal, r.role)),
+        Some(Kind::Grant(r)) => ("grant", r.id.clone()),
+        Some(Kind::Restriction(r)) => ("restriction", r.id.clone()),
+        Some(Kind::Deny(r)) => ("deny", r.id.clone()),
+        Some(Kind::Upstream(r)) => ("upstream", r.id.clone()),
+        Some(Kind::Budget(r)) => ("budget", r.id.clone()),
+        Some(Kind::Price(r)) => ("price", r.id.clone()),
+        Some(Kind::Metering(r)) => ("metering", r.id.clone()),
+        Some(Kind::Discount(r)) => ("discount", r.id.clone()),
+        Some(Kind::ExchangeRate(r)) => ("exchange_rate", r.currency.clone()),
+        Some(Kind::Webhook(r)) => ("webhook", r.id.clone()),
+        Some(Kind::Plain(PlainRecord { kind: Some(plain) })) => match plain {
+            plain_record::Kind::Schedule(r) => ("schedule", r.id.clone()),
+            plain_record::Kind::Provider(r) => ("provider", r.id.clone()),
+            plain_record::Kind::Group(r) => ("group", r.id.clone()),
+            plain_record::Kind::Sender(r) => ("sender", r.id.clone()),
+            plain_record::Kind::Sink(r) => ("sink", r.id.clone()),
+            plain_record::Kind::Checker(r) => ("checker", r.id.clone()),
+            plain_record::Kind::ModelAlias(r) => ("model_alias", r.id.clone()),
+            plain_record::Kind::LoginPolicy(_) => ("login_policy", "default".to_owned()),
+            _ => ("record", String::new()),
+        },
+        Some(Kind::Plain(_)) | None => ("record", String::new()),
+    };
+    (kind.to_owned(), name)
+}

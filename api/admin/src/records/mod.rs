@@ -1,5 +1,5 @@
 //! The Records service: one API for all kinds of records. Start at `apply.rs`, which compares desired records with the
-//! stored ones and changes them atomically. `defaults.rs` and `typed.rs` also serve the typed RPCs of each kind.
+//! stored ones and changes them atomically. `defaults.rs`, `replacement.rs` and `typed.rs` also serve the typed RPCs.
 
 mod access;
 mod addresses;
@@ -14,6 +14,7 @@ pub(crate) mod kinds;
 mod order;
 mod people;
 pub(crate) mod read;
+mod replacement;
 pub(crate) mod retention;
 pub(crate) mod secret_references;
 mod sink_defaults;

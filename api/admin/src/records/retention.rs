@@ -37,16 +37,22 @@ pub(crate) fn shortenings(before: RetentionDays, after: RetentionDays) -> Vec<St
         let (name, from, to) = (class.name(), before.of(class), after.of(class));
         format!("the retention of {name} events is shortened from {from} to {to} days in all tenants")
     };
-    shortened.map(describe).collect()
+    let costs = is_shorter(before.costs, after.costs).then(|| {
+        format!("the retention of cost records is shortened to {} days in all tenants", after.costs)
+    });
+    shortened.map(describe).chain(costs).collect()
+}
+
+/// With 0 days, nothing is deleted.
+fn is_shorter(from_days: u32, to_days: u32) -> bool {
+    to_days > 0 && (from_days == 0 || to_days < from_days)
 }
 
 /// Returns a warning if the record is a sink whose receiver would delete its copy of events sooner.
 pub(super) fn sink_shortening(state: &State, record: &AnyRecord) -> Option<String> {
     let AnyRecord::Sink(sink) = record else { return None };
     let (from, to) = (state.sink(&sink.tenant, sink.id.as_str())?.value.retention_days, sink.retention_days);
-    // With 0 days, nothing is deleted.
-    let is_shorter = to > 0 && (from == 0 || to < from);
-    (is_shorter && state.feature_level() >= FEATURE_LEVEL_COMPLIANCE).then(|| {
+    (is_shorter(from, to) && state.feature_level() >= FEATURE_LEVEL_COMPLIANCE).then(|| {
         format!(
             "sink {}: its retention is shortened to {to} days, so older events are deleted there",
             sink.id

@@ -24,6 +24,14 @@ pub(super) fn fill(sink: &mut m::Sink, state: &State) {
     }
 }
 
+/// Whether the sink lacks its receiver or credentials. A file's section creates such a sink disabled, which is no stop.
+pub(super) fn is_placeholder(sink: &m::Sink) -> bool {
+    let needs_login = ["s3", "jira", "servicenow", "postgres"].contains(&sink.r#type.as_str());
+    let has_receiver =
+        if needs_login { !sink.user.is_empty() } else { !sink.url.is_empty() || !sink.to.is_empty() };
+    !has_receiver && sink.secret.is_empty() && !sink.node_identity
+}
+
 fn framing<'s>(sink: &m::Sink, stored: Option<&'s Sink>) -> &'s str {
     match stored.filter(|stored| !stored.url.starts_with("udp:")) {
         _ if sink.url.starts_with("udp:") => "",

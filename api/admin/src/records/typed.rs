@@ -4,27 +4,84 @@
 //! that predate that command.
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_proto::admin as pb;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{AnyRecord, RecordName};
+use only1mcp_proto::{admin as pb, model as m};
+use pb::record::Kind;
 
 use super::defaults::{Complete, RecordContext};
+use super::replacement::check_tenants;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::write::Write;
+use crate::write::{Draft, Write};
+
+/// The message of a record that a typed RPC replaces.
+pub(crate) trait Replaceable: Clone + Send {
+    fn into_kind(self) -> Kind;
+
+    fn from_kind(kind: Kind) -> Option<Self>;
+}
+
+macro_rules! replaceable {
+    ($($kind:ident($message:ty))*) => {$(
+        impl Replaceable for $message {
+            fn into_kind(self) -> Kind {
+                Kind::$kind(self)
+            }
+
+            fn from_kind(kind: Kind) -> Option<Self> {
+                if let Kind::$kind(message) = kind { Some(message) } else { None }
+            }
+        }
+    )*};
+}
+
+replaceable! {
+    Tenant(m::Tenant) Principal(m::Principal) Role(m::Role) Restriction(m::ToolRestriction) Deny(m::DenyRule)
+    Upstream(m::Upstream) Budget(pb::Budget) Webhook(pb::Webhook)
+}
 
 impl Core {
-    /// Completes `record` as `Records/Apply` does, and proposes the command that `command` builds from it and from the
-    /// request's `if_revision`.
-    pub(crate) async fn put_record<T: Complete + Send>(
+    /// Gives `given` what the stored record keeps, and proposes the command that `command` builds from it.
+    pub(crate) async fn replace_record<M: Replaceable>(
         &self,
         call: &AdminCall,
         message: &dyn Write,
-        record: T,
+        (name, given): (RecordName, Option<M>),
+        command: impl FnOnce(&RecordContext<'_>, Option<M>, &Draft) -> Result<RecordCommand, AdminError> + Send,
+    ) -> Result<Option<pb::WriteResult>, AdminError> {
+        let mut record = pb::Record { kind: given.map(M::into_kind) };
+        check_tenants(call, [Some(&record)].into_iter()).map_err(|(_, error)| error)?;
+        let tenant = if name.kind == "tenant" { TenantId::system() } else { name.tenant.clone() };
+        let (options, mut warning) = (message.options().cloned().unwrap_or_default(), None);
+        let write = self.write(call, message, tenant, |draft, view| {
+            let (context, mut draft) = (RecordContext { core: self, call, view }, draft.clone());
+            warning = context.keep_omitted(&mut record, &name, &options.clear, &options.keep)?;
+            // What was kept must not have changed meanwhile, and other commands stop an upstream at any time.
+            if warning.is_some() || name.kind == "upstream" {
+                draft.if_revision =
+                    draft.if_revision.or(view.state.record(&name).map(|stored| stored.revision));
+            }
+            command(&context, record.kind.and_then(M::from_kind), &draft).map(Command::Record)
+        });
+        let mut result = write.await?;
+        result.iter_mut().for_each(|result| result.warnings.extend(warning.take()));
+        Ok(result)
+    }
+
+    /// Like [`Self::replace_record`], for a record that `parse` reads and that is then completed as in `Records/Apply`.
+    pub(crate) async fn put_record<M: Replaceable, T: Complete>(
+        &self,
+        call: &AdminCall,
+        message: &dyn Write,
+        given: Option<M>,
+        parse: fn(&AdminCall, Option<M>) -> Result<T, AdminError>,
         command: fn(T, Option<u64>) -> RecordCommand,
     ) -> Result<Option<pb::WriteResult>, AdminError> {
-        let write = self.write(call, message, record.tenant().clone(), move |draft, view| {
-            let record = RecordContext { core: self, call, view }.complete(record)?;
-            Ok(Command::Record(command(record, draft.if_revision)))
+        let name = AnyRecord::name(&parse(call, given.clone())?.into());
+        let write = self.replace_record(call, message, (name, given), |context, given, draft| {
+            Ok(command(context.complete(parse(call, given)?)?, draft.if_revision))
         });
         write.await
     }

@@ -77,9 +77,10 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutRoleRequest,
 ) -> Result<pb::PutRoleResponse, AdminError> {
-    let role = from_wire(call, message.role.clone())?;
     let command = |role, if_revision| RecordCommand::PutRole { role, if_revision };
-    Ok(pb::PutRoleResponse { result: core.put_record(call, &message, role, command).await? })
+    Ok(pb::PutRoleResponse {
+        result: core.put_record(call, &message, message.role.clone(), from_wire, command).await?,
+    })
 }
 
 pub(crate) async fn get(

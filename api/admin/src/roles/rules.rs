@@ -41,9 +41,9 @@ pub(crate) async fn put_restriction(
     call: &AdminCall,
     message: pb::PutRestrictionRequest,
 ) -> Result<pb::PutRestrictionResponse, AdminError> {
-    let rule = restriction(call, message.restriction.clone())?;
     let command = |rule, if_revision| RecordCommand::PutRestriction { rule, if_revision };
-    Ok(pb::PutRestrictionResponse { result: core.put_record(call, &message, rule, command).await? })
+    let write = core.put_record(call, &message, message.restriction.clone(), restriction, command);
+    Ok(pb::PutRestrictionResponse { result: write.await? })
 }
 
 list_handler! {
@@ -58,9 +58,10 @@ pub(crate) async fn put_deny(
     call: &AdminCall,
     message: pb::PutDenyRequest,
 ) -> Result<pb::PutDenyResponse, AdminError> {
-    let rule = deny(call, message.deny.clone())?;
     let command = |rule, if_revision| RecordCommand::PutDeny { rule, if_revision };
-    Ok(pb::PutDenyResponse { result: core.put_record(call, &message, rule, command).await? })
+    Ok(pb::PutDenyResponse {
+        result: core.put_record(call, &message, message.deny.clone(), deny, command).await?,
+    })
 }
 
 list_handler! {

@@ -1,8 +1,8 @@
 //! Webhook definitions: put, get, list, delete. The signing secret is returned once, when it is made.
 
-use only1mcp_domain::command::{Command, RecordCommand, Secret32};
+use only1mcp_domain::command::{RecordCommand, Secret32};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{JobId, Permission, Webhook, WebhookEvent};
+use only1mcp_domain::model::{AnyRecord, JobId, Permission, Webhook, WebhookEvent};
 use only1mcp_domain::redact;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
@@ -73,28 +73,26 @@ pub(crate) async fn put(
     call: &AdminCall,
     message: pb::PutWebhookRequest,
 ) -> Result<pb::PutWebhookResponse, AdminError> {
-    let mut webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
+    let parse = |given| from_wire(call, given, Secret32(core.random()));
+    let name = AnyRecord::from(parse(message.webhook.clone())?).name();
     let (mut secret_text, mut old_secret_ends_ms) = (String::new(), None);
-    let write = core.write(call, &message, webhook.tenant.clone(), |draft, view: &View| {
-        let exists = view.state.webhooks.contains_key(&(webhook.tenant.clone(), webhook.id.clone()));
-        let keep_key = exists && !message.new_secret;
-        if !keep_key {
-            secret_text = secret::format_webhook_secret(&webhook.key);
-        }
-        let replaces = exists && message.new_secret;
-        let overlap_ms = overlap_ms(view, message.overlap_ms, replaces)?;
-        old_secret_ends_ms = replaces.then(|| draft.now.plus_ms(overlap_ms.unwrap_or(0)).0);
-        restore_url(&mut webhook, view)?;
-        let webhook = RecordContext { core, call, view }.complete(webhook)?;
-        // Of two concurrent requests that create the webhook, only one succeeds and gets a secret.
-        let if_revision = draft.if_revision.or_else(|| (!exists).then_some(0));
-        Ok(Command::Record(RecordCommand::PutWebhook {
-            webhook: Box::new(webhook),
-            keep_key,
-            if_revision,
-            overlap_ms,
-        }))
-    });
+    let write =
+        core.replace_record(call, &message, (name, message.webhook.clone()), |context, given, draft| {
+            let (view, mut webhook) = (context.view, parse(given)?);
+            let exists = view.state.webhooks.contains_key(&(webhook.tenant.clone(), webhook.id.clone()));
+            let keep_key = exists && !message.new_secret;
+            if !keep_key {
+                secret_text = secret::format_webhook_secret(&webhook.key);
+            }
+            let replaces = exists && message.new_secret;
+            let overlap_ms = overlap_ms(view, message.overlap_ms, replaces)?;
+            old_secret_ends_ms = replaces.then(|| draft.now.plus_ms(overlap_ms.unwrap_or(0)).0);
+            restore_url(&mut webhook, view)?;
+            let webhook = context.complete(webhook)?;
+            // Of two concurrent requests that create the webhook, only one succeeds and gets a secret.
+            let if_revision = draft.if_revision.or_else(|| (!exists).then_some(0));
+            Ok(RecordCommand::PutWebhook { webhook: Box::new(webhook), keep_key, if_revision, overlap_ms })
+        });
     let result = write.await?;
     Ok(pb::PutWebhookResponse { result, secret: secret_text, old_secret_ends_ms })
 }

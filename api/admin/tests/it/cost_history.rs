@@ -32,7 +32,11 @@ fn two_days() -> pb::ReportCostsRequest {
 }
 
 async fn set_days(world: &World, name: &str, days: u32) -> Result<(), Status> {
-    let request = pb::SetRetentionRequest { options: None, days: [(name.to_owned(), days)].into() };
+    let request = pb::SetRetentionRequest {
+        options: None,
+        days: [(name.to_owned(), days)].into(),
+        allow_shorter_retention: true,
+    };
     world.audit(&world.root_key).set_retention(request).await.map(drop)
 }
 

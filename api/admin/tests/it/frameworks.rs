@@ -50,7 +50,11 @@ async fn tenant_administrator_applies_both_files_but_cannot_change_retention() {
 async fn shorter_retention_is_announced_and_needs_confirmation() {
     let world = world().await;
     let root = world.root_key.as_str();
-    let longer = pb::SetRetentionRequest { options: None, days: [("security".to_owned(), 4_000)].into() };
+    let longer = pb::SetRetentionRequest {
+        options: None,
+        days: [("security".to_owned(), 4_000)].into(),
+        allow_shorter_retention: true,
+    };
     assert!(world.audit(root).set_retention(longer).await.unwrap().into_inner().warnings.is_empty());
     assert!(!apply(&world, root, &logins_for(400)).await.unwrap().shortens_retention);
     let days = world.memory.state().retention.days;
@@ -106,7 +110,11 @@ async fn retention_policy_does_not_reveal_which_tenants_exist() {
 async fn retention_below_six_months_is_warned_of() {
     let world = world().await;
     for (days, is_warned) in [(RetentionDays::AI_ACT_MIN, false), (RetentionDays::AI_ACT_MIN - 1, true)] {
-        let request = pb::SetRetentionRequest { options: None, days: [("default".to_owned(), days)].into() };
+        let request = pb::SetRetentionRequest {
+            options: None,
+            days: [("default".to_owned(), days)].into(),
+            allow_shorter_retention: true,
+        };
         let warnings =
             world.audit(&world.root_key).set_retention(request).await.unwrap().into_inner().warnings;
         assert!(warnings[0].contains("is shortened"), "{warnings:?}");

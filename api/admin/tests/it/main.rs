@@ -53,6 +53,7 @@ mod purged_files;
 mod questions;
 mod raw;
 mod records;
+mod replacement;
 mod request_bounds;
 mod retention;
 mod samples;

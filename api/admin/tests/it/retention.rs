@@ -35,7 +35,11 @@ pub fn set_level(world: &World, feature_level: u32) {
 }
 
 fn days(name: &str, days: u32) -> pb::SetRetentionRequest {
-    pb::SetRetentionRequest { options: None, days: [(name.to_owned(), days)].into() }
+    pb::SetRetentionRequest {
+        options: None,
+        days: [(name.to_owned(), days)].into(),
+        allow_shorter_retention: true,
+    }
 }
 
 #[tokio::test]
@@ -54,6 +58,11 @@ async fn retention_days_are_set_by_class_and_shown() {
         ("compliance", 3_650),
     ];
     assert_eq!((days_by_class, shown.revision), (listed.to_vec(), 0));
+    for class in ["security", "costs"] {
+        let unconfirmed = pb::SetRetentionRequest { allow_shorter_retention: false, ..days(class, 400) };
+        let refused = world.audit(&root).set_retention(unconfirmed).await.unwrap_err();
+        assert_eq!(code(&refused), "RETENTION_SHORTENED");
+    }
     world.audit(&root).set_retention(days("security", RETENTION_DAYS_MIN)).await.unwrap();
     let shown = world.audit(&root).get_retention(show).await.unwrap().into_inner();
     assert_eq!((shown.classes[4].days, shown.classes[3].days), (RETENTION_DAYS_MIN, 1_095));

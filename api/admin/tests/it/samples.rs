@@ -197,7 +197,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
                         tenant: t(), id: "seer".into(), permissions: vec!["ServerView".into()], ..Default::default()
                     })),
                 }),
-                only_if_missing: false,
+                ..Default::default()
             }],
             ..Default::default()
         },

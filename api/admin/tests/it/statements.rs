@@ -83,7 +83,7 @@ async fn configure(world: &World, policy: m::StatementPolicy) -> Result<(), Stat
         Some(m::plain_record::Kind::StatementPolicy(m::StatementPolicy { id: "default".into(), ..policy }));
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(m::PlainRecord { kind })) });
     let request = pb::ApplyRequest {
-        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        records: vec![pb::WantedRecord { record, ..Default::default() }],
         ..Default::default()
     };
     world.records(world.key("acme/admin")).apply(request).await.map(drop)

@@ -135,7 +135,11 @@ async fn summaries_end_with_the_retention_of_their_events() {
     assert!(complete(&world, "acme", 30).await.previous.is_some());
 
     set_level(&world, FEATURE_LEVEL_GROWTH);
-    let request = pb::SetRetentionRequest { options: None, days: [("default".to_owned(), 30)].into() };
+    let request = pb::SetRetentionRequest {
+        options: None,
+        days: [("default".to_owned(), 30)].into(),
+        allow_shorter_retention: true,
+    };
     world.audit(&world.root_key).set_retention(request).await.unwrap();
     post_at(&mut journal, 31 * DAY_MS, vec![admitted(6, "admin", "files__read")]);
     let month = complete(&world, "acme", 30).await;

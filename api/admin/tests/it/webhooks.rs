@@ -79,7 +79,7 @@ async fn webhook_address_is_redacted_without_permission() {
             world.records(world.key(role)).get_record(get).await.unwrap().into_inner().record.unwrap().record;
         let kind = record.as_ref().and_then(|record| record.kind.as_ref());
         assert!(matches!(kind, Some(pb::record::Kind::Webhook(webhook)) if webhook.url == shown), "{role}");
-        let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+        let records = vec![pb::WantedRecord { record, ..Default::default() }];
         let apply = pb::ApplyRequest { records, ..Default::default() };
         assert_eq!(world.records(world.key("acme/admin")).apply(apply).await.is_ok(), shown == url, "{role}");
     }

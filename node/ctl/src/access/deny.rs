@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::call_conditions::{self, CallArgs};
 use crate::client::session::Session;
-use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::client::write::{ClearArgs, ConditionalArgs, WriteArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
 
@@ -60,6 +60,8 @@ pub(crate) struct SetArgs {
     #[command(flatten)]
     write: ConditionalArgs,
     #[command(flatten)]
+    clear: ClearArgs,
+    #[command(flatten)]
     when: Box<CallArgs>,
 }
 
@@ -92,8 +94,19 @@ impl SubjectArgs {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create(args) | Command::Set(args) => {
-            let SetArgs { id, tools, whom, starts, expires, observe, description, tenant, write, when } =
-                *args;
+            let SetArgs {
+                id,
+                tools,
+                whom,
+                starts,
+                expires,
+                observe,
+                description,
+                tenant,
+                write,
+                clear,
+                when,
+            } = *args;
             let rule = m::DenyRule {
                 tenant,
                 id: id.clone(),
@@ -105,7 +118,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 expires_at_ms: expires,
                 observe,
             };
-            let request = pb::PutDenyRequest { options: write.options(), deny: Some(rule) };
+            let request = pb::PutDenyRequest { options: clear.added_to(write.options()), deny: Some(rule) };
             session.report_write(
                 &format!("deny {id} is set"),
                 session.send(request).await?.result,

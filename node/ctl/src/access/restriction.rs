@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::call_conditions::{self, CallArgs};
 use crate::client::session::Session;
-use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::client::write::{ClearArgs, ConditionalArgs, WriteArgs};
 use crate::conventions::verbs::create_only;
 
 #[derive(Subcommand, Debug)]
@@ -61,6 +61,8 @@ pub(crate) struct SetArgs {
     #[command(flatten)]
     write: ConditionalArgs,
     #[command(flatten)]
+    clear: ClearArgs,
+    #[command(flatten)]
     when: Box<CallArgs>,
     #[command(flatten)]
     approval: Box<ApprovalArgs>,
@@ -100,6 +102,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 description,
                 tenant,
                 write,
+                clear,
                 when,
                 approval,
             } = *args;
@@ -120,7 +123,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 approvers: Some(approvers).filter(|approvers| *approvers != m::Approvers::default()),
                 approval_ms: approval_lasts.unwrap_or(0),
             };
-            let request = pb::PutRestrictionRequest { options: write.options(), restriction: Some(rule) };
+            let request = pb::PutRestrictionRequest {
+                options: clear.added_to(write.options()),
+                restriction: Some(rule),
+            };
             let result = session.send(request).await?.result;
             session.report_write(&format!("restriction {id} is set"), result, json!({"rule": id}))
         }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::time_text;
 
@@ -17,7 +17,7 @@ pub(crate) enum Command {
     /// Creates a role. Never overwrites an existing one.
     #[command(mut_arg("if_revision", create_only))]
     Create(Box<SetArgs>),
-    /// Creates a role, or replaces it.
+    /// Creates a role, or replaces it. It keeps the conditions and limits that you do not mention.
     Set(Box<SetArgs>),
     /// Lists the tenant's roles and the built-in ones.
     List {
@@ -64,6 +64,8 @@ pub(crate) struct SetArgs {
     conditions: ConditionArgs,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -98,7 +100,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         constraints: Some(args.conditions.message()),
         ..Default::default()
     };
-    let request = pb::PutRoleRequest { options: args.write.options(), role: Some(role) };
+    let request = pb::PutRoleRequest { options: args.clear.added_to(args.write.options()), role: Some(role) };
     session.report_write(
         &format!("role {id} is set"),
         session.send(request).await?.result,

@@ -38,7 +38,7 @@ legal hold.
 Examples:
   only1mcp ctl audit retention show
   only1mcp ctl audit retention set authentication=400 compliance=3650
-  only1mcp ctl audit retention set costs=2555
+  only1mcp ctl audit retention set costs=2555 --allow-shorter-retention
   only1mcp ctl audit retention run --dry-run";
 
 #[derive(Subcommand, Debug)]
@@ -59,6 +59,9 @@ pub(crate) struct SetArgs {
     /// Days for a class, such as authentication=365, or for cost records, such as costs=2555 or costs=forever.
     #[arg(required = true, value_name = "CLASS=DAYS", value_parser = class_days)]
     days: Vec<(&'static str, u32)>,
+    /// Confirm that a period may become shorter. Older events and cost records are then dropped permanently.
+    #[arg(long)]
+    allow_shorter_retention: bool,
     #[command(flatten)]
     write: ConditionalArgs,
 }
@@ -103,13 +106,14 @@ fn class_days(text: &str) -> Result<(&'static str, u32), String> {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Show => show(session).await,
-        Command::Set(SetArgs { days, write }) => {
+        Command::Set(SetArgs { days, allow_shorter_retention, write }) => {
             let named: BTreeMap<String, u32> =
                 days.iter().map(|(class, days)| ((*class).to_owned(), *days)).collect();
             if named.len() != days.len() {
                 bail!("a class is named twice");
             }
-            let request = pb::SetRetentionRequest { options: write.options(), days: named };
+            let request =
+                pb::SetRetentionRequest { options: write.options(), days: named, allow_shorter_retention };
             let pb::SetRetentionResponse { result, warnings } = session.send(request).await?;
             crate::output::warn(&warnings);
             session.report_write("retention is set; `ctl audit retention show` shows it", result, json!({}))

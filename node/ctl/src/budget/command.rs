@@ -10,7 +10,7 @@ use super::forecast::{self, ForecastArgs};
 use super::overrides;
 use super::recall::{self, RecallArgs};
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
@@ -161,6 +161,8 @@ pub(crate) struct SetArgs {
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -182,7 +184,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let (id, tenant) = (args.id.clone(), args.tenant.clone());
-    let (options, budget) = (args.write.options(), to_message(args));
+    let (options, budget) = (args.clear.added_to(args.write.options()), to_message(args));
     let request = pb::PutBudgetRequest { options, budget: Some(budget) };
     session.write_record(("budget", &id), "set", request).await?;
     Box::pin(super::earlier::report_after_set(session, &tenant, &id)).await;

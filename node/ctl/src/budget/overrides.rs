@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::command::{Amount, amount, amount_text, measure_name};
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
@@ -44,13 +44,15 @@ pub(crate) struct SetArgs {
     /// Its limit for each period, in the budget's unit, such as 100USD.
     #[arg(long, value_parser = amount)]
     amount: Amount,
-    /// When the budget's own amount applies again: a time, or a duration such as 7d. By default never.
+    /// When the budget's own amount applies again: a time, or a duration such as 7d. By default as stored, or never.
     #[arg(long, value_name = "TIME", value_parser = future_time)]
     expires: Option<u64>,
     #[arg(long, default_value = "")]
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -67,7 +69,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
 }
 
 async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
-    let SetArgs { budget, subject, amount, expires, tenant, write } = args;
+    let SetArgs { budget, subject, amount, expires, tenant, write, clear } = args;
     ensure!(
         expires.is_none_or(|at| at > HostClock.now_ms()),
         "--expires has passed. A date means the start of that day"
@@ -95,7 +97,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         amount: amount.text,
         expires_at_ms: expires,
     };
-    match crate::records::put(session, m::plain_record::Kind::BudgetOverride(new), write.options()).await? {
+    let options = clear.added_to(write.options());
+    match crate::records::put(session, m::plain_record::Kind::BudgetOverride(new), options).await? {
         None => session.printer.done(&format!("{what} already"), &fields),
         result => session.report_write(&what, result, fields),
     }

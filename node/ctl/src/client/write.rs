@@ -40,6 +40,21 @@ pub(crate) struct ConditionalArgs {
     if_revision: Option<u64>,
 }
 
+#[derive(Args, Debug, Clone, Default)]
+#[command(next_help_heading = "Write")]
+pub(crate) struct ClearArgs {
+    /// Remove a stop, condition or limit of the existing record, which keeps those that you do not mention. Name it as in
+    /// files, such as constraints.ip_allowlist. May be repeated.
+    #[arg(long, value_name = "FIELD", value_delimiter = ',')]
+    pub(crate) clear: Vec<String>,
+}
+
+impl ClearArgs {
+    pub(crate) fn added_to(&self, options: Option<pb::WriteOptions>) -> Option<pb::WriteOptions> {
+        options.map(|options| pb::WriteOptions { clear: self.clear.clone(), ..options })
+    }
+}
+
 impl WriteArgs {
     pub(crate) fn options(self) -> Option<pb::WriteOptions> {
         self.conditional(None)
@@ -53,7 +68,12 @@ impl WriteArgs {
     fn conditional(self, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
         let id = self.command_id.unwrap_or_else(|| only1mcp_tls::host::HostEntropy.bytes());
         *LATEST_COMMAND_ID.lock() = id;
-        Some(pb::WriteOptions { command_id: id.to_vec().into(), if_revision, wait: self.wait })
+        Some(pb::WriteOptions {
+            command_id: id.to_vec().into(),
+            if_revision,
+            wait: self.wait,
+            ..Default::default()
+        })
     }
 }
 

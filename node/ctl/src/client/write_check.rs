@@ -23,8 +23,17 @@ use tower::ServiceExt as _;
 const PROBE_PATH: &str = "/grpc.health.v1.Health/Check";
 /// A gRPC message follows a compression flag and its length.
 const PREFIX_BYTES: usize = 5;
-/// Not settings: a note for the audit trail, and a confirmation that a node without the field does not ask for.
-const HINTS: [&str; 2] = ["PutPriceRequest.imported", "ApplyRequest.allow_shorter_retention"];
+/// Not settings: a note for the audit trail, confirmations that a node without the field does not ask for, and what to
+/// keep of a record, which such a node replaces as a whole.
+const HINTS: [&str; 7] = [
+    "PutPriceRequest.imported",
+    "ApplyRequest.allow_shorter_retention",
+    "SetRetentionRequest.allow_shorter_retention",
+    "WantedRecord.clear",
+    "WantedRecord.keep",
+    "WriteOptions.clear",
+    "WriteOptions.keep",
+];
 /// The API promises that an older cluster skips these with a warning.
 const OPTIONAL_RECORDS: &str = "ApplyRequest.optional_records";
 

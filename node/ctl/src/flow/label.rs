@@ -77,7 +77,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let request = pb::ApplyRequest {
         options: write.options(),
-        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        records: vec![pb::WantedRecord { record, ..Default::default() }],
         ..Default::default()
     };
     match session.send(request).await?.result {

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::command::{ACTIONS, PLACES};
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::record::{DeleteArgs, RecordArgs};
 
 const KIND: &str = "inspection_rule";
@@ -67,6 +67,8 @@ pub(crate) struct SetArgs {
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
@@ -94,8 +96,8 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::InspectionRule(rule)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let request = pb::ApplyRequest {
-        options: args.write.options(),
-        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        options: args.clear.added_to(args.write.options()),
+        records: vec![pb::WantedRecord { record, ..Default::default() }],
         ..Default::default()
     };
     let response = session.send(request).await?;

@@ -79,7 +79,7 @@ async fn create_key(session: &Session, decoy: Decoy, write: WriteArgs) -> anyhow
     let request = pb::ApplyRequest {
         options: write.options(),
         // Replacing a decoy would silence a key that is already in its place.
-        records: vec![pb::WantedRecord { record: Some(record), only_if_missing: true }],
+        records: vec![pb::WantedRecord { record: Some(record), only_if_missing: true, ..Default::default() }],
         ..Default::default()
     };
     let applied = session.send(request).await?;

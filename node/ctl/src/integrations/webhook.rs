@@ -6,7 +6,7 @@ use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
-use crate::client::write::ConditionalArgs;
+use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::{duration_or_seconds, time_text};
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
@@ -77,7 +77,7 @@ pub(crate) struct SetArgs {
     /// Event to send; all events by default. May be repeated.
     #[arg(long, value_enum)]
     event: Vec<Event>,
-    /// Pause the delivery. Events that happen meanwhile are delivered once the webhook is set without this flag.
+    /// Pause the delivery. Events that happen meanwhile are delivered once it is set with `--clear disabled`.
     #[arg(long)]
     disabled: bool,
     /// Replace the secret of an existing webhook. During the overlap, events are also signed with the old secret.
@@ -94,6 +94,8 @@ pub(crate) struct SetArgs {
     tenant: String,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -119,7 +121,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     };
     let (id, new_secret) = (args.id.clone(), args.new_secret);
     let request = pb::PutWebhookRequest {
-        options: args.write.options(),
+        options: args.clear.added_to(args.write.options()),
         webhook: Some(pb::Webhook {
             tenant: args.tenant,
             id: args.id,

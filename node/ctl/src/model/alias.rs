@@ -100,7 +100,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::ModelAlias(alias)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+    let records = vec![pb::WantedRecord { record, ..Default::default() }];
     let request = pb::ApplyRequest { options: write.options(), records, ..Default::default() };
     let result = session.send(request).await?.result;
     // The caller may lack the permission to read providers.

@@ -5,8 +5,9 @@ use std::process::Command;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
+use only1mcp_files::omissions::Mentions;
 use only1mcp_files::{Document, SecretPlaceholder, to_yaml};
-use only1mcp_proto::admin::{RecordName, record_difference::Action};
+use only1mcp_proto::admin::{KnownRecord, record_difference::Action};
 
 use super::apply::{confirm, make, rehearse, warn};
 use super::differences::{summary, text};
@@ -39,7 +40,7 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
     if *after == before {
         return line("nothing was changed");
     }
-    match apply(session, file.path(), &found.name.unwrap_or_default(), args.write).await {
+    match apply(session, file.path(), found, args.write).await {
         Ok(()) => Ok(()),
         Err(failure) => {
             // The user's edits are kept.
@@ -50,10 +51,16 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
     }
 }
 
-async fn apply(session: &Session, file: &Path, edited: &RecordName, write: WriteArgs) -> anyhow::Result<()> {
+async fn apply(session: &Session, file: &Path, found: KnownRecord, write: WriteArgs) -> anyhow::Result<()> {
     let document =
         Document::load(file, "", &Environment).map_err(|faults| anyhow::anyhow!("{}", list(&faults)))?;
-    let mut request = document.request();
+    let (mut request, edited) = (document.request(), &found.name.unwrap_or_default());
+    // A deleted line removes its limit. One that somebody has set while the editor was open stays.
+    for wanted in &mut request.records {
+        let (Some(mut after), Some(before)) = (wanted.record.clone(), &found.record) else { continue };
+        let mentions = Mentions::new(&edited.kind, &[], &wanted.keep).unwrap_or_default();
+        wanted.clear.extend(mentions.keep_omitted(&mut after, before));
+    }
     let planned = rehearse(session, &document, &request).await?;
     if planned.differences.is_empty() {
         return line("nothing was changed");

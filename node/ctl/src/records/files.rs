@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use only1mcp_files::{
-    DesiredRecord, Document, FileError, SecretPlaceholder, Sources, read, read_cases, to_value,
-};
+use only1mcp_files::{DesiredRecord, Document, FileError, Sources, read, read_cases, tenant_of};
 use only1mcp_proto::admin as pb;
 
 /// The largest text from standard input.
@@ -139,8 +137,7 @@ pub(super) fn other_tenants(document: &Document, tenant: &str) -> Option<String>
 
 /// Returns the tenant of a record, unless it names none.
 pub(super) fn tenant_named(wanted: &DesiredRecord) -> Option<String> {
-    let (group, record) = to_value(&wanted.record, SecretPlaceholder::Nothing)?;
-    Some(record.get(if group == "tenants" { "id" } else { "tenant" })?.as_str()?.to_owned())
+    tenant_of(&wanted.record).map(|(_, tenant)| tenant).filter(|tenant| !tenant.is_empty())
 }
 
 fn input() -> anyhow::Result<String> {

@@ -110,7 +110,7 @@ pub(crate) async fn put(
 ) -> anyhow::Result<Option<pb::WriteResult>> {
     let plain = only1mcp_proto::model::PlainRecord { kind: Some(record) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+    let records = vec![pb::WantedRecord { record, ..Default::default() }];
     Ok(session.send(pb::ApplyRequest { options, records, ..Default::default() }).await?.result)
 }
 

@@ -138,7 +138,7 @@ pub(super) async fn run(session: &Session, args: CreateArgs) -> anyhow::Result<(
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Schedule(schedule)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: true }];
+    let records = vec![pb::WantedRecord { record, only_if_missing: true, ..Default::default() }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
     let answer = session.send(request).await?;
     ensure!(answer.unchanged == 0, "schedule {id} already exists: change it with `ctl edit schedule {id}`");

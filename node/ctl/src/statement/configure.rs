@@ -97,7 +97,7 @@ pub(super) async fn run(session: &Session, args: ConfigureArgs) -> anyhow::Resul
     }
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::StatementPolicy(policy)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+    let records = vec![pb::WantedRecord { record, ..Default::default() }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
     match session.send(request).await?.result {
         None => session.printer.record(&shown),

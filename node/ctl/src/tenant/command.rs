@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
+use only1mcp_files::omissions::{Mentions, without_fields};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -10,7 +11,7 @@ use super::isolation::{IsolationArgs, missing_flags};
 use super::provision;
 use crate::access::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
-use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::client::write::{ClearArgs, ConditionalArgs, WriteArgs};
 use crate::parse::{self, pair, time_text};
 use only1mcp_client::provisioning::quotas;
 
@@ -46,6 +47,8 @@ pub(crate) enum Command {
         clear_conditions: bool,
         #[command(flatten)]
         write: ConditionalArgs,
+        #[command(flatten)]
+        clear: ClearArgs,
     },
     /// Refuses every call of the tenant's principals from now on; its records stay.
     Suspend(StatusArgs),
@@ -263,8 +266,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Provision(args) => Box::pin(provision::run(session, *args)).await,
         Command::List => list(session).await,
         Command::Show { id } => session.printer.record(&to_json(&get(session, id).await?)),
-        Command::Update { id, fields, clear_conditions, write } => {
-            update(session, id, fields, clear_conditions, write).await
+        Command::Update { id, fields, clear_conditions, write, mut clear } => {
+            clear.clear.extend(clear_conditions.then(|| "constraints".to_owned()));
+            update(session, id, fields, clear, write).await
         }
         Command::Suspend(args) => set_status(session, args, Suspended, "suspended").await,
         Command::Activate(args) => set_status(session, args, Active, "active").await,
@@ -343,14 +347,12 @@ async fn update(
     session: &Session,
     id: String,
     fields: TenantFields,
-    clear_conditions: bool,
+    mut clear: ClearArgs,
     write: ConditionalArgs,
 ) -> anyhow::Result<()> {
     let present = get(session, id.clone()).await?;
-    let mut tenant = present.tenant.context("the node's answer is incomplete")?;
-    if clear_conditions {
-        tenant.constraints = None;
-    }
+    let stored = present.tenant.context("the node's answer is incomplete")?;
+    let mut tenant = without_fields("tenant", &stored, &clear.clear).map_err(anyhow::Error::msg)?;
     let new_tier = fields.tier.map(m::TenantTier::from).filter(|tier| *tier != tenant.tier());
     if let Some(tier) = new_tier {
         let tiers = session.call_once(pb::ListTemplatesRequest {}).await?;
@@ -359,7 +361,11 @@ async fn update(
     }
     fields.set_completely(&mut tenant)?;
     let quotas = new_tier.map(|_| quotas::to_json(tenant.quotas.as_ref()));
-    let options = write.options_or(present.revision);
+    // Options remove quotas and lists, but no conditions: the node adds the stored ones to those that are given.
+    let record = |tenant| pb::Record { kind: Some(pb::record::Kind::Tenant(tenant)) };
+    let removed = Mentions::default().keep_omitted(&mut record(tenant.clone()), &record(stored));
+    clear.clear.extend(removed.into_iter().filter(|path| !path.starts_with("constraints")));
+    let options = clear.added_to(write.options_or(present.revision));
     let request = pb::UpdateTenantRequest { options, tenant: Some(tenant) };
     let result = session.send(request).await?.result;
     session.report_write(&format!("tenant {id} is changed"), result, json!({"tenant": id}))?;

@@ -104,7 +104,8 @@ impl<'s> Journal<'s> {
 
     /// A request in this run's name that creates what is missing, and changes nothing.
     pub(super) fn request(&self, records: Vec<pb::Record>) -> pb::ApplyRequest {
-        let wanted = |record| pb::WantedRecord { record: Some(record), only_if_missing: true };
+        let wanted =
+            |record| pb::WantedRecord { record: Some(record), only_if_missing: true, ..Default::default() };
         let records = records.into_iter().map(wanted).collect();
         pb::ApplyRequest { source: self.source.clone(), records, ..Default::default() }
     }
@@ -121,7 +122,7 @@ impl<'s> Journal<'s> {
             link: String::new(),
         });
         let record = pb::Record { kind: Some(pb::record::Kind::Plain(m::PlainRecord { kind: Some(note) })) };
-        request.records.push(pb::WantedRecord { record: Some(record), only_if_missing: false });
+        request.records.push(pb::WantedRecord { record: Some(record), ..Default::default() });
         Ok(request)
     }
 

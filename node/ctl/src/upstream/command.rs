@@ -13,7 +13,7 @@ use super::tls::{self, UpstreamTlsArgs};
 use super::tools;
 use super::trial::try_upstream;
 use crate::client::session::{Connection, Session};
-use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::client::write::{ClearArgs, ConditionalArgs, WriteArgs};
 use crate::error;
 use crate::parse::{duration_or_seconds, duration_text, pair, time_text};
 
@@ -37,7 +37,8 @@ pub(crate) enum Command {
     ///
     /// Without options, the process may read the system's files, its own installation and what its arguments name, write
     /// its own home directory, and connect to port 443. No option opens the node's keys, data, configuration or control
-    /// socket. The options replace all earlier ones, except that --home and --pass-roots alone change nothing else.
+    /// socket. An option replaces its earlier values, and the others stay. `--clear sandbox.read` removes one setting, and
+    /// `--clear sandbox` all.
     Sandbox(Box<SetSandboxArgs>),
     /// Deletes the home directories of an upstream with a command, and restarts its processes.
     ///
@@ -168,7 +169,7 @@ pub(crate) struct AddArgs {
     /// Register the upstream without offering its tools yet.
     #[arg(long)]
     disabled: bool,
-    /// Replace an existing upstream with this id.
+    /// Replace an existing upstream with this id. What is disabled stays so.
     #[arg(long)]
     replace: bool,
     /// Register the upstream without testing it.
@@ -176,6 +177,8 @@ pub(crate) struct AddArgs {
     no_try: bool,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
     #[command(flatten)]
     oauth: OAuthArgs,
     #[command(flatten)]
@@ -339,12 +342,14 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Upstream(upstream.clone())) });
     crate::integrations::secret::require_support(
         session,
-        &[pb::WantedRecord { record, only_if_missing: false }],
+        &[pb::WantedRecord { record, ..Default::default() }],
     )
     .await?;
     // Revision 0 means that no upstream with this id may exist yet.
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };
+    let keep = Vec::from_iter((!args.disabled).then(|| "enabled".to_owned()));
+    let options = args.clear.added_to(options).map(|options| pb::WriteOptions { keep, ..options });
     let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };
     let UpstreamRef { id, tenant } = args.which;
     let result = match session.send(request).await {

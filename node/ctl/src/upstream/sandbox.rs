@@ -4,13 +4,14 @@ use anyhow::{Context as _, ensure};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
+use only1mcp_files::omissions::without_fields;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use super::command::UpstreamRef;
 use crate::client::session::Session;
-use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::client::write::{ClearArgs, ConditionalArgs, WriteArgs};
 use crate::parse::time_text;
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,7 +39,7 @@ enum Home {
 #[derive(Args, Debug, Default, PartialEq, Eq)]
 #[command(next_help_heading = "Sandbox of a command")]
 pub(crate) struct SandboxArgs {
-    /// Whether the process runs in a sandbox; required by default.
+    /// Whether the process runs in a sandbox; required by default, unless it is stored as best-effort.
     #[arg(long, value_name = "MODE")]
     sandbox: Option<Mode>,
     /// An absolute path on the nodes that it may read and execute. May be repeated.
@@ -73,6 +74,8 @@ pub(crate) struct SetSandboxArgs {
     sandbox: SandboxArgs,
     #[command(flatten)]
     write: ConditionalArgs,
+    #[command(flatten)]
+    clear: ClearArgs,
 }
 
 #[derive(Args, Debug)]
@@ -98,16 +101,23 @@ impl SandboxArgs {
         (*self != Self::default()).then(|| Box::new(self.message()))
     }
 
-    /// `--home` and `--pass-roots` alone keep the other settings.
+    /// Keeps the settings that no option mentions, but turns a disabled sandbox on.
     fn applied_to(&self, stored: Option<&m::Sandbox>) -> m::Sandbox {
+        fn given_or<T: Clone>(given: Vec<T>, stored: &[T]) -> Vec<T> {
+            if given.is_empty() { stored.to_vec() } else { given }
+        }
         let new = self.message();
-        let is_partial = *self != Self::default()
-            && *self == Self { home: self.home, pass_roots: self.pass_roots, ..Self::default() };
-        match stored.filter(|_| is_partial) {
-            Some(old) => {
-                m::Sandbox { home: new.home, pass_roots: new.pass_roots || old.pass_roots, ..old.clone() }
-            }
-            None => new,
+        let Some(old) = stored else { return new };
+        let keeps_mode = self.sandbox.is_none() && old.mode() == m::SandboxMode::BestEffort;
+        m::Sandbox {
+            mode: if keeps_mode { old.mode } else { new.mode },
+            read: given_or(new.read, &old.read),
+            write: given_or(new.write, &old.write),
+            connect_ports: given_or(new.connect_ports, &old.connect_ports),
+            listen_ports: given_or(new.listen_ports, &old.listen_ports),
+            deny_https: new.deny_https || old.deny_https,
+            pass_roots: new.pass_roots || old.pass_roots,
+            ..new
         }
     }
 
@@ -163,7 +173,9 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
     };
     let answer = session.call_once(request).await?;
     let record = answer.record.context("the node's answer is incomplete")?;
-    let mut upstream = record.upstream.context("the node's answer is incomplete")?;
+    let upstream = record.upstream.context("the node's answer is incomplete")?;
+    let mut upstream =
+        without_fields("upstream", &upstream, &args.clear.clear).map_err(anyhow::Error::msg)?;
     let kind = upstream.transport.as_ref().and_then(|transport| transport.kind.as_ref());
     ensure!(
         matches!(kind, Some(m::transport::Kind::Stdio(_))),
@@ -174,8 +186,8 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
     let mode = mode_name(&sandbox);
     upstream.sandbox = Some(Box::new(sandbox));
     // The answer has no secrets, and the node keeps the stored ones.
-    let request =
-        pb::PutUpstreamRequest { options: args.write.options_or(record.revision), upstream: Some(upstream) };
+    let options = args.clear.added_to(args.write.options_or(record.revision));
+    let request = pb::PutUpstreamRequest { options, upstream: Some(upstream) };
     let result = session.send(request).await?.result;
     let what = format!("the sandbox of upstream {id} is set, with mode {mode}");
     session.report_write(&what, result, json!({"upstream": id, "mode": mode}))
@@ -245,14 +257,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn home_alone_keeps_the_other_settings() {
-        let stored = m::Sandbox { connect_ports: vec![5432], pass_roots: true, ..Default::default() };
-        let args = SandboxArgs { home: Some(Home::Private), ..Default::default() };
-        let private = m::Sandbox { home: m::HomeMode::Private.into(), ..stored.clone() };
-        assert_eq!(args.applied_to(Some(&stored)), private);
-        for args in [SandboxArgs::default(), SandboxArgs { deny_https: true, ..args }] {
-            assert_eq!(args.applied_to(Some(&stored)), args.message());
-        }
+    fn options_keep_the_other_settings() {
+        let stored = m::Sandbox {
+            mode: m::SandboxMode::BestEffort.into(),
+            connect_ports: vec![5432],
+            read: vec!["/old".to_owned()],
+            deny_https: true,
+            pass_roots: true,
+            ..Default::default()
+        };
+        assert_eq!(SandboxArgs::default().applied_to(Some(&stored)), stored);
+        let args = SandboxArgs { allow_read: vec!["/new".to_owned()], ..Default::default() };
+        assert_eq!(
+            args.applied_to(Some(&stored)),
+            m::Sandbox { read: args.allow_read.clone(), ..stored.clone() }
+        );
+        let off = m::Sandbox { mode: m::SandboxMode::Disabled.into(), ..stored };
+        assert_eq!(args.applied_to(Some(&off)).mode(), m::SandboxMode::Required);
     }
 
     #[test]

@@ -146,7 +146,7 @@ async fn faults_node_starts_on_a_full_volume_and_accepts_the_remedies() {
         node.shows("/health", "\"serving\"").await;
         node.shows("/health/ready", WHY).await;
         node.ctl(&format!("backup create --to {} --plaintext", node.host.text("backups"))).await;
-        node.ctl(&format!("audit retention set authentication={days}")).await;
+        node.ctl(&format!("audit retention set authentication={days} --allow-shorter-retention")).await;
         node.ctl("audit retention run").await;
         assert!(!reserve.exists());
         if lacks_inodes {

@@ -53,7 +53,10 @@ impl Site {
         eventually("the upstream listens", async || TcpStream::connect(&demo).await.is_ok()).await;
         let settings = site.plan.report["steps"][3]["command"].as_str().unwrap();
         site.run(settings.strip_prefix("only1mcp ").unwrap()).await.unwrap();
-        let upstream = format!("ctl upstream add demo --url http://127.0.0.1:{}/mcp --wait", base + UPSTREAM);
+        let upstream = format!(
+            "ctl upstream add demo --tenant system --url http://127.0.0.1:{}/mcp --wait",
+            base + UPSTREAM
+        );
         site.run(&upstream).await.unwrap();
         site.start_haproxy().await;
         site

@@ -60,7 +60,9 @@ pub(super) async fn downloaded_server_writes_only_where_allowed(cluster: &Cluste
     let variables =
         ["--env", &registry, "--env", "npm_config_audit=false", "--env", "npm_config_update_notifier=false"];
     let sandbox = ["--allow-connect", &port, "--deny-https", "--allow-read", &kit, "--allow-write", &drafts];
-    let add = [&["upstream", "add", "files", "--wait"][..], &command, &variables, &sandbox].concat();
+    let add =
+        [&["upstream", "add", "files", "--tenant", "system", "--wait"][..], &command, &variables, &sandbox]
+            .concat();
     let added = cluster.ctl(1, &add).await;
 
     let mut client = cluster.client(1, &cluster.key("admin")).await;

@@ -22,7 +22,8 @@ impl Shell {
     pub(super) async fn add(cluster: &Cluster, id: &str, options: &[&str]) -> Self {
         let (python, kit) = (python("uv").display().to_string(), kit().display().to_string());
         let path = format!("PATH={kit}/uv/bin:{kit}/bin:{}", std::env::var("PATH").unwrap());
-        let add = ["upstream", "add", id, "--wait", "--command", &python, "--arg", SCRIPT];
+        let add =
+            ["upstream", "add", id, "--tenant", "system", "--wait", "--command", &python, "--arg", SCRIPT];
         cluster.ctl(1, &[&add[..], &["--allow-read", &kit, "--env", &path], options].concat()).await;
         Self::open(cluster, id).await
     }
@@ -72,7 +73,17 @@ async fn uv_runs_a_read_only_project(cluster: &Cluster) {
     std::fs::copy(SCRIPT, project.path().join("server.py")).unwrap();
     let (uv, directory) =
         (kit().join("uv/bin/uv"), format!("--arg=--directory={}", project.path().display()));
-    let add = ["upstream", "add", "uv", "--wait", "--deny-https", "--command", uv.to_str().unwrap()];
+    let add = [
+        "upstream",
+        "add",
+        "uv",
+        "--tenant",
+        "system",
+        "--wait",
+        "--deny-https",
+        "--command",
+        uv.to_str().unwrap(),
+    ];
     let arguments =
         ["--env", "PATH=/usr/bin:/bin", &directory, "--arg=run", "--arg=--offline", "--arg=server.py"];
     let added = cluster.ctl(1, &[&add[..], &arguments].concat()).await;

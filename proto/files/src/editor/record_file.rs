@@ -78,7 +78,7 @@ impl RecordFile {
             secrets.insert(name, text);
         });
         let mut file = Map::new();
-        if kind.message.get_field_by_name("tenant").is_some() {
+        if kind.message.get_field_by_name("tenant").is_some() && !tenant.is_empty() {
             file.insert("tenant".to_owned(), json!(tenant));
         }
         file.insert(kind.group.clone(), Value::Array(vec![value]));

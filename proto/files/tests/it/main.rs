@@ -15,6 +15,7 @@ mod compliance;
 mod cost_reporting;
 mod directory;
 mod fuzz;
+mod meaning;
 mod readers;
 mod references;
 mod round_trip;

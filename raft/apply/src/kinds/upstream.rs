@@ -14,7 +14,7 @@ use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::state::State;
 
 use crate::audit::Report;
-use crate::authority::Required;
+use crate::authority::{Required, has_node_identity};
 use crate::change::Change;
 use crate::describe::without_query;
 use crate::homes;
@@ -151,7 +151,8 @@ impl Kind for Upstream {
     /// and the nodes' identity belongs to no tenant. So only operators may set them.
     fn needed_to_put(&self, state: &State, _must: WriteMode) -> Required {
         let is_process = matches!(self.transport, Transport::Stdio { .. });
-        if is_process || !self.handling.openapi.is_empty() || self.uses_node_identity() {
+        let uses_node = self.uses_node_identity() || has_node_identity(state, &self.tenant, &self.id);
+        if is_process || !self.handling.openapi.is_empty() || uses_node {
             return Required::operator();
         }
         let known = state.upstreams.contains_key(&self.key());

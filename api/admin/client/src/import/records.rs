@@ -185,7 +185,7 @@ fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut Impor
         ),
         (
             !servers.is_empty() && is_shared,
-            "upstreams in `system` are shared with every tenant: --tenant chooses one",
+            "operators choose a tenant with --tenant: upstreams in `system` are shared with every tenant",
         ),
     ];
     found.notes.extend(all.into_iter().filter(|(holds, _)| *holds).map(|(_, note)| note.to_owned()));

@@ -25,7 +25,7 @@ pub fn exemption_request(
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     pb::ApplyRequest {
         options,
-        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        records: vec![pb::WantedRecord { record, ..Default::default() }],
         ..Default::default()
     }
 }

@@ -1,5 +1,6 @@
 //! Messages as JSON. It is ProtoJSON, with the additions in `extensions.rs`. Errors name the path of their field.
 
+mod cleared;
 pub(crate) mod extensions;
 #[cfg(test)]
 mod fuzz_tests;
@@ -8,5 +9,7 @@ mod read;
 mod tests;
 mod write;
 
+#[cfg(test)]
 pub(crate) use read::read;
+pub(crate) use read::read_request;
 pub(crate) use write::write;

@@ -19,16 +19,29 @@ use crate::error::RequestError;
 /// How much of a name from the request an error repeats.
 const NAME_CHARS_MAX: usize = 64;
 
-/// Returns the encoded message. An empty body is a message without fields.
+/// Returns the encoded request, whose `clear` also names the limits that the JSON removes.
+pub(crate) fn read_request(descriptor: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, RequestError> {
+    let (mut request, json) = parse(descriptor, body)?;
+    super::cleared::add(&mut request, &json);
+    Ok(request.encode_to_vec())
+}
+
+#[cfg(test)]
 pub(crate) fn read(descriptor: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, RequestError> {
+    Ok(parse(descriptor, body)?.0.encode_to_vec())
+}
+
+/// An empty body is a message without fields.
+fn parse(descriptor: &MessageDescriptor, body: &[u8]) -> Result<(DynamicMessage, Value), RequestError> {
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     if body.trim_ascii().is_empty() {
-        return Ok(Vec::new());
+        return Ok((DynamicMessage::new(descriptor.clone()), Value::Null));
     }
     if body.len() > JSON_VALUES_MAX && count_json_values(body) > JSON_VALUES_MAX {
         return Err(RequestError::invalid("", format!("has more than {JSON_VALUES_MAX} values; split it")));
     }
-    Ok(message(descriptor, &serde_json::from_slice(body)?, "")?.encode_to_vec())
+    let json = serde_json::from_slice(body)?;
+    Ok((message(descriptor, &json, "")?, json))
 }
 
 fn child(path: &str, name: &str) -> String {

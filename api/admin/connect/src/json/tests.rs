@@ -136,3 +136,18 @@ fn records_are_accepted_in_their_file_form() {
     assert!(from_text.dry_run && from_text.records.len() == 1);
     assert_eq!(apply(json!({"source": "ci", "file": "source: git"})).source, "ci");
 }
+
+#[test]
+fn explicit_empty_values_clear_limits() {
+    let read =
+        |method, json: Value| super::read_request(&input(method), json.to_string().as_bytes()).unwrap();
+    let constraints = json!({"mfaRequired": false, "ipAllowlist": {}, "timeWindow": null, "calls": {}});
+    let role = json!({"id": "r", "permissions": [], "constraints": constraints});
+    let expected = ["constraints.calls", "constraints.mfa_required"].map(str::to_owned).into();
+    let put = pb::PutRoleRequest::decode(&*read("PutRole", json!({"role": role}))).unwrap();
+    assert_eq!(BTreeSet::from_iter(put.options.unwrap().clear), expected);
+    let records = json!([{"record": {"role": {"id": "other"}}}, {"record": {"role": role}}]);
+    let apply = pb::ApplyRequest::decode(&*read("Apply", json!({"records": records}))).unwrap();
+    assert!(apply.records[0].clear.is_empty());
+    assert_eq!(BTreeSet::from_iter(apply.records[1].clear.clone()), expected);
+}

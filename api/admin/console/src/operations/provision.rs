@@ -112,8 +112,11 @@ async fn create(
             .map_err(|error| Rejection::of("admin", error))?,
     );
     records.extend(monitoring_records(id).map_err(|error| Rejection::of("id", error))?);
-    let records =
-        records.into_iter().map(|record| pb::WantedRecord { record: Some(record), only_if_missing: true });
+    let records = records.into_iter().map(|record| pb::WantedRecord {
+        record: Some(record),
+        only_if_missing: true,
+        ..Default::default()
+    });
     let request = pb::ApplyRequest {
         options: Some(options),
         source,

@@ -5,6 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Tone, callout};
+use only1mcp_files::omissions::whole_record;
 use only1mcp_proto::admin as pb;
 use prost::Message as _;
 
@@ -134,9 +135,7 @@ impl<'v> Target<'v> {
         let allow_shorter_retention = !self.ctx.form.get(SHORTEN_FIELD).is_empty();
         let mut request = pb::ApplyRequest { options, allow_shorter_retention, ..Default::default() };
         match record {
-            Some(record) => {
-                request.records.push(pb::WantedRecord { record: Some(record.clone()), ..Default::default() })
-            }
+            Some(record) => request.records.push(whole_record(record.clone())),
             None => request.delete.push(pb::RecordName {
                 kind: self.kind.name().to_owned(),
                 tenant: self.ctx.tenant.clone(),

@@ -118,7 +118,7 @@ async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::AccessReview(review)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing: true }];
+    let records = vec![pb::WantedRecord { record, only_if_missing: true, ..Default::default() }];
     let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
     let answer = session.send(request).await?;
     ensure!(

@@ -18,7 +18,7 @@ const origin = await listen(async (request, response) => {
   if (message.result?.serverInfo) message.result.instructions = instructions;
   reply(response, 200, message);
 });
-await ctl(`upstream add texts --url ${origin}/mcp --wait`);
+await ctl(`upstream add texts --tenant system --url ${origin}/mcp --wait`);
 await apply({ virtual_servers: [{ id: 'texts', upstream: 'texts' }] });
 const session = () => connect('/s/texts/mcp'), diff = () => ctl('upstream tools diff texts');
 const states = (changes, noun) => changes.map((change) => `${change[noun]} ${change.state}`);

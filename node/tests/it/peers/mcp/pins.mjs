@@ -7,7 +7,7 @@ const one = (listed) => tool(listed, () => text('ran'));
 const tools = { worded: one({ description: 'Adds.' }), shaped: one({}), hinted: one({}), large: one({ description: 'a'.repeat(70000) }) };
 let isDown = false;
 const server = await serve(OLD, { tools, guard: (_, response) => isDown && response.writeHead(500).end() });
-await ctl(`upstream add pinned --url ${server.url} --wait`);
+await ctl(`upstream add pinned --tenant system --url ${server.url} --wait`);
 await apply({ virtual_servers: [{ id: 'pinned', upstream: 'pinned' }, { id: 'all', upstream: 'all' }] });
 const client = await connect('/s/pinned/mcp');
 assert.deepEqual(await client.names(), ['worded', 'shaped', 'hinted', 'large']);
@@ -42,7 +42,7 @@ isDown = true;
 await assert.rejects((await connect('/s/pinned/mcp', { capabilities: { roots: {} } })).call('never-seen'), coded('tool_changed'));
 
 // The reference server has tools that only some clients are offered. They were there from the beginning too.
-await ctl('upstream add all --wait --arg stdio --command', `${kit}/bin/mcp-server-everything`);
+await ctl('upstream add all --tenant system --wait --arg stdio --command', `${kit}/bin/mcp-server-everything`);
 const capable = await connect('/s/all/mcp', { capabilities: { sampling: {} } });
 await until(async () => (await capable.names()).includes('trigger-sampling-request'));
 for (const id of ['pinned', 'all']) await ctl(`upstream remove ${id} --wait`);

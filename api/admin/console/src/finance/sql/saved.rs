@@ -118,7 +118,7 @@ async fn store(
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Dashboard(dashboard)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, only_if_missing }];
+    let records = vec![pb::WantedRecord { record, only_if_missing, ..Default::default() }];
     let request = pb::ApplyRequest { options: Some(ctx.write_options()), records, ..Default::default() };
     ctx.admin.call_once(request).await?;
     Ok(())
