@@ -87,6 +87,8 @@ async fn edits_stay_in_one_role_and_survive_the_file_of_the_provider() {
     let removal = pb::GroupEdit { remove_members: vec!["sam".into()], ..Default::default() };
     edit(&world, "Makers", removal.clone()).await.unwrap();
     assert!(groups_of(&world, "sam").is_empty());
+    apply(&world, "groups: [{id: builders, members: [sam]}]").await.unwrap();
+    assert!(groups_of(&world, "sam").is_empty(), "a file does not undo the removal");
     assert_eq!(edit(&world, "Makres", removal).await.unwrap_err().code(), tonic::Code::NotFound);
     let again = edit(&world, "Makers", pb::GroupEdit { create: true, ..Default::default() }).await;
     assert!(again.unwrap_err().message().contains("already exists"));

@@ -207,7 +207,18 @@ impl GroupEditor {
         let mut mapped = draft.state.roles_of_group(&self.current(draft));
         let held = lineage(&draft.state, &scope.tenant, &role);
         mapped.retain(|id| draft.role(id).is_ok() && held.iter().all(|one| one.id != *id));
-        own.inherits_from.extend(mapped);
+        for id in mapped {
+            // A member from whom it was revoked would get it back through the group's role. INVARIANT: P12
+            let mut stops = of_tenant(&scope.view.state.plain.stops, &scope.tenant);
+            let is_reported = |grant: &GrantId| Grant::is_group_id(grant.as_str());
+            if stops.any(|stop| stop.role.as_ref() == Some(&id) && stop.grants.iter().any(is_reported)) {
+                draft.warn(format!(
+                    "Added members do not get the role {id}, because it was revoked from a reported one. Grant it to them directly."
+                ));
+            } else {
+                own.inherits_from.push(id);
+            }
+        }
         draft.put(own);
         let mut held = grants_to(scope, &role).filter(|one| one.principal == principal);
         if !held.any(|one| !one.is_from_group() && one.expires_at.is_none()) {
