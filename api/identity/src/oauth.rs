@@ -60,6 +60,7 @@ impl OAuth<'_> {
         let access_token = tokens.access_token.unwrap_or_default();
         let body = user_info(&*self.fetch, &self.provider.userinfo_url, &access_token).await?;
         let claims = serde_json::from_slice(&body).map_err(unusable)?;
-        Ok(Person { refresh_token: tokens.refresh_token, ..person::read(self.provider, &claims)? })
+        let TokenResponse { refresh_token, refresh_expires_in_s, .. } = tokens;
+        Ok(Person { refresh_token, refresh_expires_in_s, ..person::read(self.provider, &claims)? })
     }
 }

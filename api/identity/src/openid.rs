@@ -150,9 +150,15 @@ impl OpenId<'_> {
     }
 
     fn describe(&self, tokens: TokenResponse, claims: &Claims) -> Result<Person, ProviderError> {
-        let TokenResponse { refresh_token, id_token, .. } = tokens;
+        let TokenResponse { refresh_token, refresh_expires_in_s, id_token, .. } = tokens;
         let session_id = claims.get("sid").and_then(Value::as_str).map(str::to_owned);
-        Ok(Person { refresh_token, id_token, session_id, ..person::read(self.provider, claims)? })
+        Ok(Person {
+            refresh_token,
+            refresh_expires_in_s,
+            id_token,
+            session_id,
+            ..person::read(self.provider, claims)?
+        })
     }
 }
 

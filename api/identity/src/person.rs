@@ -27,6 +27,8 @@ pub struct Person {
     pub name: String,
     /// An address that the provider has verified.
     pub email: Option<String>,
+    /// An address that it has not verified. It is never stored.
+    pub unverified_email: Option<String>,
     pub groups: Vec<String>,
     pub attributes: BTreeMap<String, String>,
     /// Other identifiers that only the provider assigns, and that it may have provisioned by SCIM.
@@ -34,6 +36,7 @@ pub struct Person {
     pub second_factor: bool,
     /// The credential for querying the provider again: its refresh token, or the name in a directory.
     pub refresh_token: Option<String>,
+    pub refresh_expires_in_s: Option<u64>,
     /// Names the login when the user logs out at the provider.
     pub id_token: Option<String>,
     /// The provider's session, by which it may report a logout.
@@ -114,11 +117,13 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
         subject,
         name: first("name").unwrap_or_default(),
         email: first("email").filter(|address| is_verified(provider, claims, address)),
+        unverified_email: first("email").filter(|address| !is_verified(provider, claims, address)),
         groups: groups(provider, claims)?,
         attributes: mapped_attributes(provider).filter_map(attribute).collect(),
         aliases,
         second_factor: methods.any(|method| preset::is_second_factor(provider, &method)),
         refresh_token: None,
+        refresh_expires_in_s: None,
         id_token: None,
         session_id: None,
         issued_at: None,

@@ -14,9 +14,9 @@ pub(crate) fn is_entra(provider: &Provider) -> bool {
 pub(crate) fn scopes(provider: &Provider) -> Vec<String> {
     let usual = match provider.preset().filter(|_| provider.scopes.is_empty()) {
         Some(Preset::Okta) => "email profile groups offline_access",
-        Some(Preset::Entra | Preset::Ping) => "email profile offline_access",
-        // Both give refresh tokens without a scope for that.
-        Some(Preset::Google | Preset::Keycloak) => "email profile",
+        // Without `offline_access`, Keycloak's refresh tokens end with the browser's session there.
+        Some(Preset::Entra | Preset::Keycloak | Preset::Ping) => "email profile offline_access",
+        Some(Preset::Google) => "email profile",
         Some(Preset::GitHub) | None => return provider.scopes.clone(),
     };
     usual.split(' ').map(str::to_owned).collect()

@@ -352,7 +352,7 @@ impl Joined {
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()))
             .with_console(super::ports::console::site(config));
-        let (login, console_logins) = (logins.router(), logins.console());
+        let (login, console_logins, leases) = (logins.router(), logins.console(), logins.leases());
         let processes = super::ports::processes::start(config)?;
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
@@ -485,6 +485,7 @@ impl Joined {
         self.tasks.restarting("earlier_usage", ports.clone(), only1mcp_admin::count_earlier_usage);
         self.tasks.restarting("call_summaries", ports.clone(), only1mcp_admin::maintain_call_summaries);
         self.tasks.restarting("check_controls", ports.clone(), only1mcp_admin::check_controls);
+        self.tasks.restarting("check_leases", (leases, ports.clone()), super::ports::leases::run);
         let routes = only1mcp_admin::routes(ports)?;
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);

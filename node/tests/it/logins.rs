@@ -39,6 +39,7 @@ async fn extended_logins_follow_changes_at_the_provider() {
     company.groups_give_and_take_roles().await;
     company.stolen_refresh_token_ends_the_login().await;
     company.whoever_leaves_the_company_is_out().await;
+    company.offboarding_an_address_ends_its_twins().await;
     company.expected_person_is_known_by_mail_address().await;
 }
 
@@ -274,8 +275,29 @@ impl Company<'_> {
         self.change("eve", "out").await;
         self.is_out(&tokens).await;
         let tokens = self.log_in("eve").await;
+        let create = ["key", "create", "--tenant", "acme", "--principal", "eve@acme.example", "--wait"];
+        let access = self.cluster.ctl(1, &create).await["key"].as_str().unwrap().to_owned();
+        let key = Tokens { access, refresh: String::new(), client: String::new() };
         self.change("eve", "left").await;
         assert_eq!(self.ask_token(3, &tokens).await.err().as_deref(), Some("invalid_grant"));
+        self.is_out(&tokens).await;
+        self.is_out(&key).await;
+        self.change("eve", "groups=engineering").await;
+        self.log_in("eve").await;
+        eventually("a login revives the key", async || {
+            Client::new(&self.url(2), &key.access).initialize().await.status == 200
+        })
+        .await;
+        assert_eq!(self.call(2, &key).await.text(), Some("hello"));
+    }
+
+    async fn offboarding_an_address_ends_its_twins(&self) {
+        let own = async |args: &[&str]| self.cluster.ctl(1, &[args, &["--tenant", "acme"]].concat()).await;
+        let tokens = self.log_in("eve").await;
+        own(&["principal", "create", "twin", "--email", "Eve@acme.example"]).await;
+        let key = own(&["key", "create", "--principal", "twin"]).await;
+        let done = own(&["principal", "offboard", "eve@acme.example"]).await;
+        assert!(done["revoked_keys"].as_array().unwrap().contains(&key["id"]), "{done} {key}");
         self.is_out(&tokens).await;
     }
 

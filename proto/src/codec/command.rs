@@ -117,6 +117,7 @@ fn write(command: &Command) -> Kind {
         Command::RecordTools(seen) => Kind::SeeTools(seen.into()),
         Command::Approval(change) => Kind::Approval((&**change).into()),
         Command::KeepTokens(change) => Kind::KeepTokens((&**change).into()),
+        Command::UpdateLease(update) => Kind::UpdateLease((&**update).into()),
         Command::Prove(proof) => Kind::Prove((&**proof).into()),
         Command::EndSessions { tenant, principal } => {
             Kind::EndSessions(log::EndSessions { tenant: tenant.to_wire(), principal: principal.to_wire() })
@@ -309,6 +310,7 @@ impl TryFrom<log::Command> for Command {
             Kind::Review(c) => Self::Review(c.try_into()?),
             Kind::SeeTools(c) => Self::RecordTools(c.try_into()?),
             Kind::Approval(c) => Self::Approval(Box::new(c.try_into()?)),
+            Kind::UpdateLease(c) => Self::UpdateLease(Box::new(c.try_into()?)),
             Kind::KeepTokens(c) => Self::KeepTokens(Box::new(c.try_into()?)),
             Kind::Prove(c) => Self::Prove(Box::new(c.try_into()?)),
             Kind::EndSessions(c) => Self::EndSessions {

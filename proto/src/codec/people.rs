@@ -1,8 +1,8 @@
 //! The commands of passwords, second factors and SCIM.
 
 use only1mcp_domain::model::{
-    AlertStep, AuthStep, Confidential, Counter, Flow, Look, Method, PinKind, Proof, Provision, Provisioned,
-    Reset, StoredSecrets, TokenStep,
+    AlertStep, AuthStep, Confidential, Counter, Flow, LeaseStatus, LeaseStep, Look, Method, PinKind, Proof,
+    Provision, Provisioned, Reset, StoredSecrets, TokenStep,
 };
 
 use super::error::DecodeError;
@@ -15,7 +15,7 @@ use crate::log::provision::{Gone, Group, User, What};
 use crate::{log, model};
 
 named_texts! {
-    AlertStep | Counter | Flow | Look | Method | AuthStep | PinKind | TokenStep:
+    AlertStep | Counter | Flow | LeaseStatus | LeaseStep | Look | Method | AuthStep | PinKind | TokenStep:
         "is unknown, or newer than this version of only1mcp",
 }
 

@@ -87,6 +87,10 @@ messages! {
         secrets: message_or_empty, issued_by: boxed_message, open_invitation: boxed_message,
         accepted_invitation: boxed_message,
     }
+    Lease <=> model::Lease {
+        tenant: text, id: text, principal: text, provider: text, status: text, secrets: message_or_empty,
+        logged_in_at_ms, checked_at_ms, ends_at_ms, claim, is_failing, projects: text_list, was_disabled,
+    }
     ScimUser <=> model::ScimUser {
         tenant: text, id: text, provider: text, names, groups, active, deleted, profile: message_or_empty,
     }
@@ -213,6 +217,7 @@ impl model::PlainRecord {
                 | Kind::Project(_)
                 | Kind::NetworkRule(_)
                 | Kind::RecordingRule(_)
+                | Kind::Lease(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)
@@ -253,6 +258,7 @@ impl model::PlainRecord {
             }
             Some(Kind::InspectionExemption(of)) => of.value_digest = None,
             Some(Kind::AccessOffer(of)) => of.issued_by = None,
+            Some(Kind::Lease(of)) => of.secrets = None,
             Some(Kind::UpstreamLogin(of)) => of.secrets = None,
             Some(Kind::Approval(of)) => of.secrets = None,
             Some(Kind::Stop(of)) => of.person = None,

@@ -20,6 +20,9 @@ impl From<&JobId> for log::DutyId {
             }
             JobId::Backup => Kind::Backup(log::BackupJob {}),
             JobId::Controls => Kind::Controls(log::ControlsJob {}),
+            JobId::Provider { tenant, provider } => {
+                Kind::Provider(log::RecordDuty { tenant: tenant.to_wire(), id: provider.to_wire() })
+            }
             JobId::Retention => Kind::Retention(log::RetentionDuty {}),
             JobId::Schedule { tenant, schedule } => {
                 Kind::Schedule(log::RecordDuty { tenant: tenant.to_wire(), id: schedule.to_wire() })
@@ -46,6 +49,10 @@ impl TryFrom<log::DutyId> for JobId {
             },
             Kind::Backup(_) => Self::Backup,
             Kind::Controls(_) => Self::Controls,
+            Kind::Provider(job) => Self::Provider {
+                tenant: text("RecordDuty.tenant", &job.tenant)?,
+                provider: text("RecordDuty.id", &job.id)?,
+            },
             Kind::Retention(_) => Self::Retention,
             Kind::Schedule(job) => Self::Schedule {
                 tenant: text("RecordDuty.tenant", &job.tenant)?,

@@ -115,6 +115,7 @@ impl Gen {
         entries.extend(self.correction_entries());
         entries.push(self.archive_key_entry());
         entries.extend(self.home_entries());
+        entries.extend(self.lease_entries());
         let mut separate = self.separate(59);
         let (tenant, key, since) = (separate.tenant_id(), separate.key_id(), separate.time());
         entries.push(separate.entry(Command::RevokeLeakedKey { tenant, key, since }));

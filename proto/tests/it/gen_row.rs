@@ -48,6 +48,7 @@ impl Gen {
         all.push(self.backup_job_row());
         all.push(self.archive_keys_row());
         all.extend([self.home_row(), self.default_tier_row()]);
+        all.extend(self.lease_rows());
         all
     }
 

@@ -73,6 +73,7 @@ impl Gen {
             groups: g.list(Gen::text),
             person: g.option(Gen::principal),
             key: g.login_key(),
+            secrets: None,
         };
         let renewal = Renewal {
             refused: false,

@@ -28,6 +28,7 @@ mod gen_epoch;
 mod gen_handling;
 mod gen_homes;
 mod gen_interop;
+mod gen_leases;
 mod gen_ledger;
 mod gen_model;
 mod gen_past;

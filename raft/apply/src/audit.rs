@@ -112,9 +112,12 @@ pub(super) fn tenant_of(command: &Command) -> TenantId {
 /// Appends the command's event, if it leaves one. INVARIANT: P3
 pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection>) {
     let command = &change.entry.command;
-    // A notification or the result of a run that was proposed twice must not appear twice.
-    let is_repeated =
-        result.is_err() && matches!(command, Command::ReportAlertEvaluation(_) | Command::RecordRun(_));
+    // A notification or the result of a run that was proposed twice must not appear twice, and nodes race for leases.
+    let is_repeated = result.is_err()
+        && matches!(
+            command,
+            Command::ReportAlertEvaluation(_) | Command::RecordRun(_) | Command::UpdateLease(_)
+        );
     if leaves_no_event(command) || is_repeated || result.is_ok_and(|report| report.silent) {
         return;
     }
@@ -466,6 +469,10 @@ fn target_of(command: &Command) -> Target {
         }
         Command::RenewLogin(renewal) => {
             of(LoginSuccess, "login.renew", &renewal.tenant, "api_key", &renewal.key)
+        }
+        Command::UpdateLease(update) => {
+            let action = format!("lease.{}", update.step.name());
+            of(PermissionChanged, &action, &update.tenant, "principal", &update.principal)
         }
         Command::ReportAlertEvaluation(found) => match &found.revocation {
             Some(revoked) => {

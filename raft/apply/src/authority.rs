@@ -119,6 +119,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::AdvanceJob(_)
         | Command::LogIn(_)
         | Command::RenewLogin(_)
+        | Command::UpdateLease(_)
         | Command::AdmitListed { .. }
         | Command::ReportAlertEvaluation(_)
         | Command::RecordRun(_)

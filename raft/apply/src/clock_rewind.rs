@@ -6,7 +6,7 @@
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
     AccessReview, Alert, AlertInstance, ApiKey, Approval, Baseline, CheckResult, ClockRewind, ClosedMonth,
-    Credential, Exposure, Grant, Retention, ReviewCampaign, ScheduleState, SingletonJob, Tenant,
+    Credential, Exposure, Grant, Lease, Retention, ReviewCampaign, ScheduleState, SingletonJob, Tenant,
     TenantRetention, UpstreamLogin, Webhook,
 };
 use only1mcp_domain::records::Keyed as _;
@@ -71,6 +71,13 @@ fn credentials(change: &mut Change<'_>, rewind: ClockRewind) {
         credential.locked_until.values_mut().for_each(|at_ms| shift(rewind, at_ms));
     });
     update(change, |login: &mut UpstreamLogin| cap(rewind, &mut login.claimed_at_ms));
+    update(change, |lease: &mut Lease| {
+        if lease.checked_at_ms > rewind.to.0 {
+            shift(rewind, &mut lease.ends_at_ms);
+        }
+        cap(rewind, &mut lease.logged_in_at_ms);
+        cap(rewind, &mut lease.checked_at_ms);
+    });
     update(change, |webhook: &mut Webhook| {
         webhook.old_keys.iter_mut().for_each(|old| shift(rewind, &mut old.until.0));
     });

@@ -145,6 +145,7 @@ pub(super) fn set_settings(
     clock_redating::catch_up(change, level_before);
     let report = leftovers::end_all(change, level_before, report)?;
     crate::people::group_records::migrate(change, level_before);
+    crate::people::lease::start_all(change, level_before);
     Ok(report)
 }
 

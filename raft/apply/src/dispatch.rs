@@ -129,9 +129,12 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     let tenant = audit::tenant_of(command);
     let stored = change.state.storage_bytes(&tenant);
     let result = run(change, command).and_then(|report| {
-        // Deprovisioning, alert notifications, results of runs and approval decisions bypass quotas.
+        // Deprovisioning, leases, alert notifications, results of runs and approval decisions bypass quotas.
         if !matches!(command, Command::Provision(request) if request.deactivates())
-            && !matches!(command, Command::ReportAlertEvaluation(_) | Command::RecordRun(_))
+            && !matches!(
+                command,
+                Command::ReportAlertEvaluation(_) | Command::RecordRun(_) | Command::UpdateLease(_)
+            )
             && !matches!(command, Command::Approval(request) if request.step.name() != "ask")
         {
             storage::within_quota(change, &tenant, stored)?;
@@ -192,6 +195,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
+        Command::UpdateLease(update) => crate::people::lease::update(change, update),
         Command::ReportAlertEvaluation(found) => alert_instance::report(change, found),
         Command::RequestRun(request) => schedule_state::request_run(change, request),
         Command::RecordRun(result) => schedule_state::record_result(change, result),

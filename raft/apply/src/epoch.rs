@@ -71,6 +71,7 @@ fn begin_restored(
         ..cluster
     });
     subject::forget_old_cluster(change);
+    crate::people::lease::follow_restore(change);
     end_old_epoch(change);
     Ok(report(change, lost)
         .detail("epoch", epoch.to_string())

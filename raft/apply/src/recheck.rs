@@ -90,9 +90,11 @@ fn key_covers(state: &State, caller: &Caller, item: &str, class: ItemClass) -> b
 fn path_stands(state: &State, admission: &Admission, class: ItemClass) -> bool {
     let Caller { tenant, principal, project, .. } = &admission.caller;
     let grant = state.grants.get(&(tenant.clone(), admission.grant.clone())).map(|record| &record.value);
+    let key = admission.caller.key.as_ref().and_then(|id| state.api_keys.get(id));
     let grant_stands = grant.is_some_and(|grant| {
         grant.principal == *principal
             && !is_past(grant.expires_at, state.log_time)
+            && !state.has_lapsed(grant, key.map(|record| &record.value))
             && grant_allows(grant, project.as_ref())
             && admission.role_path.first() == Some(&grant.role)
     });

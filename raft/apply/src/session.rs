@@ -1,4 +1,4 @@
-//! Closes MCP sessions before their tokens expire.
+//! Closes MCP sessions, and console sessions of API keys, before their tokens expire.
 
 use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::limits;
@@ -21,8 +21,9 @@ pub(super) fn close(
         let max = limits::closed_sessions_max(change.state.feature_level());
         at_most(count, max, "remembered sessions that were closed")?;
     }
-    let expires_at =
-        expires_at.min(change.now().plus_ms(limits::TOMBSTONE_AGE_MS)).max(known.unwrap_or_default());
+    let has_console_sessions = change.state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS;
+    let age_ms_max = if has_console_sessions { limits::LOGIN_MS_MAX } else { limits::TOMBSTONE_AGE_MS };
+    let expires_at = expires_at.min(change.now().plus_ms(age_ms_max)).max(known.unwrap_or_default());
     change.put_closed_session(session, expires_at);
     change.effect(Effect::SessionClosed { session });
     Ok(Report::changed(None, None).detail("expires_at_ms", expires_at.0.to_string()))

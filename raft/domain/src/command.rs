@@ -235,6 +235,8 @@ pub enum Command {
     /// Completes the login of a user who authenticated at an identity provider. Feature level 10.
     LogIn(Box<NewLogin>),
     RenewLogin(Box<Renewal>),
+    /// Feature level 37.
+    UpdateLease(Box<crate::model::LeaseUpdate>),
     /// These three need feature level 11.
     Prove(Box<Proof>),
     ResetCredential(Reset),

@@ -90,6 +90,7 @@ pub struct Lookup {
     /// SCIM groups by their names in lower case.
     pub groups_named: OrdSet<(TenantId, String, RecordId)>,
     pub upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    pub leases_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     /// Recurring access reviews, by the time at which their next campaign opens.
     pub reviews_due: OrdSet<(u64, (TenantId, RecordId))>,
     /// Campaigns that have not closed, by the time of their next reminder or of their end.

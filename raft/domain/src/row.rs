@@ -258,6 +258,9 @@ impl RowKey {
             // Sorts after the singleton jobs of webhooks, in the order of the kinds.
             JobId::Backup => Self::of(Table::SingletonJobs).text("work").text("backup"),
             JobId::Controls => Self::of(Table::SingletonJobs).text("work").text("controls"),
+            JobId::Provider { tenant, provider } => {
+                Self::of(Table::SingletonJobs).text("work").text("provider").text(tenant).text(provider)
+            }
             JobId::Retention => Self::of(Table::SingletonJobs).text("work").text("retention"),
             JobId::Schedule { tenant, schedule } => {
                 Self::of(Table::SingletonJobs).text("work").text("schedule").text(tenant).text(schedule)

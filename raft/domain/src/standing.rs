@@ -35,6 +35,11 @@ pub fn check_principal(is_enabled: Option<bool>) -> Result<(), Reason> {
     }
 }
 
+/// `is_suspended`: see [`State::is_suspended`]. It is checked last, because a login helps with nothing else.
+pub fn check_lease(is_suspended: bool) -> Result<(), Reason> {
+    if is_suspended { Err(Reason::LoginRequired) } else { Ok(()) }
+}
+
 impl CallerId<'_> {
     /// Checks the caller's key. `find` returns a key by its id.
     pub fn check_key<'k>(
@@ -89,8 +94,7 @@ impl State {
         let principal = self.principals.get(&(caller.tenant.clone(), caller.principal.clone()));
         check_principal(principal.map(|record| record.value.enabled))?;
         let key = |id: &ApiKeyId| self.api_keys.get(id).map(|record| &record.value);
-        caller
-            .check_key(now, |id| key(id).filter(|key| is_provider_enabled(&self.plain.providers, key)))
-            .map(drop)
+        caller.check_key(now, |id| key(id).filter(|key| is_provider_enabled(&self.plain.providers, key)))?;
+        check_lease(self.is_suspended(caller.tenant, caller.principal))
     }
 }

@@ -28,6 +28,7 @@ pub mod schema;
 pub mod token_command;
 pub mod tool_changes;
 mod transport;
+mod twins;
 pub mod undeclared;
 
 pub use client::{AdminClient, IntoRequest, PendingResponse, error_code, retry_pause};

@@ -44,6 +44,7 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::MfaRequired => "This needs a login with a second factor.",
         Reason::ProjectNotAllowed => "The caller may not act in this project.",
         Reason::GrantExpired => "The grant that allowed this has expired.",
+        Reason::LoginRequired => "The identity provider has not confirmed the person, who must log in again.",
         Reason::GrantNotStarted => "The grant that allows this has not started yet.",
         Reason::UpstreamUnknown => "No upstream offers this.",
         Reason::UpstreamDisabled => "The upstream is disabled.",

@@ -83,6 +83,7 @@ impl Core {
             core: self,
             call,
             view: &view,
+            is_write: write.is_some(),
             defined: BTreeMap::new(),
             allowed: BTreeMap::new(),
             error: None,
@@ -96,6 +97,7 @@ struct Resolver<'a> {
     core: &'a Core,
     call: &'a AdminCall,
     view: &'a View,
+    is_write: bool,
     /// The persons whom this request defines, by address in lower case.
     defined: BTreeMap<(TenantId, String), PrincipalId>,
     allowed: BTreeMap<TenantId, bool>,
@@ -136,6 +138,18 @@ impl Resolver<'_> {
         self.core.mail_index.find(&*self.core.ports.personal, &self.view.state, tenant, address)
     }
 
+    /// After a rehire by SCIM, a change means the present person. A request that destroys or reads history must choose.
+    fn without_predecessors(&self, tenant: &TenantId, found: Vec<PrincipalId>) -> Vec<PrincipalId> {
+        let method = self.call.method;
+        let may_mean_either = !self.is_write
+            || ["Subjects/", "Privacy/", "Principals/DeletePrincipal"]
+                .iter()
+                .any(|name| method.starts_with(name));
+        let mut present = found.clone();
+        present.retain(|id| !self.view.state.has_departed_for_good(&(tenant.clone(), id.clone())));
+        if may_mean_either || present.is_empty() { found } else { present }
+    }
+
     fn fail(&mut self, error: AdminError) {
         self.error.get_or_insert(error);
     }
@@ -165,7 +179,8 @@ impl Visitor for Resolver<'_> {
         if let Some(id) = self.defined.get(&(tenant.clone(), name.to_lowercase())) {
             return *name = id.to_string();
         }
-        let (found, own) = (self.find(&tenant, name), &self.call.identity);
+        let (found, own) =
+            (self.without_predecessors(&tenant, self.find(&tenant, name)), &self.call.identity);
         let is_own = tenant == own.tenant && found == [own.principal.clone()];
         if !is_own && !self.may_look_up(&tenant) {
             return;

@@ -72,6 +72,7 @@ pub(crate) async fn create(
     }
     let bytes = core.random::<32>();
     let (mut new_key, warning) = (None, disabled_warning(core, &tenant, &principal));
+    let owner = principal.clone();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
         if token.is_some() {
             wire::check_level("token", limits::FEATURE_LEVEL_TOKENS, view)?;
@@ -107,6 +108,7 @@ pub(crate) async fn create(
         })))
     });
     let mut result = write.await?;
+    let warning = warning.or_else(|| login_warning(&core.ports.cluster.view(), &tenant, &owner));
     result.iter_mut().for_each(|result| result.warnings.extend(warning.clone()));
     let NewKey { id, text, expires_at } =
         new_key.ok_or(AdminError::Internal { detail: "a write succeeded without building a command" })?;
@@ -115,6 +117,19 @@ pub(crate) async fn create(
         key_id: id.to_string(),
         key: text,
         expires_at_ms: expires_at.map(|at| at.0),
+    })
+}
+
+/// Returns a warning if the owner's keys depend on their next login.
+pub(crate) fn login_warning(view: &View, tenant: &TenantId, owner: &PrincipalId) -> Option<String> {
+    let deadline = view.state.login_deadline(tenant, owner)?;
+    Some(if deadline > view.now {
+        let time = only1mcp_text::time::time_text(deadline.0);
+        format!(
+            "{owner} must log in by {time}, or their keys lose the identity provider's roles until they do"
+        )
+    } else {
+        format!("{owner} must log in again, because the identity provider has not confirmed them")
     })
 }
 

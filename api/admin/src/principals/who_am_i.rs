@@ -54,6 +54,9 @@ pub(crate) async fn who_am_i(
         roles,
         permissions: permissions.iter().map(|permission| permission.name().to_owned()).collect(),
         methods: methods.map(|(name, _)| (*name).to_owned()).collect(),
+        warnings: super::keys::login_warning(&view, &identity.tenant, &identity.principal)
+            .into_iter()
+            .collect(),
         read: core.read_info(&view),
     })
 }

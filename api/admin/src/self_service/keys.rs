@@ -108,6 +108,8 @@ pub(crate) async fn create(
             terms: None,
         })))
     });
-    let result = write.await?;
+    let mut result = write.await?;
+    let warning = crate::principals::keys::login_warning(&core.ports.cluster.view(), tenant, principal);
+    result.iter_mut().for_each(|result| result.warnings.extend(warning.clone()));
     Ok(pb::CreateKeyResponse { result, ..answer })
 }

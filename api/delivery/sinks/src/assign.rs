@@ -60,11 +60,14 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     assignments
 }
 
-/// Schedules, sinks and alerts read personal data, which only nodes in the tenant's data region
+/// Schedules, sinks, alerts and lease checks read personal data, which only nodes in the tenant's data region
 /// can decrypt. So they run elsewhere only while none of those is alive.
 fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) -> bool {
     let tenant = match job {
-        JobId::Schedule { tenant, .. } | JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } => tenant,
+        JobId::Schedule { tenant, .. }
+        | JobId::Sink { tenant, .. }
+        | JobId::Watch { tenant, .. }
+        | JobId::Provider { tenant, .. } => tenant,
         JobId::Webhook { .. } | JobId::Backup | JobId::Controls | JobId::Retention => return true,
     };
     let Some(tenant) = state.tenants.get(tenant).filter(|tenant| tenant.value.key.is_some()) else {

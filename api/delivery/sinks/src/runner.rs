@@ -234,6 +234,6 @@ fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
             let found = state.plain.schedules.get(&(tenant, schedule))?;
             Some((found.revision, Work::Schedule(&found.value)))
         }
-        JobId::Backup | JobId::Controls | JobId::Retention => None,
+        JobId::Backup | JobId::Controls | JobId::Provider { .. } | JobId::Retention => None,
     }
 }

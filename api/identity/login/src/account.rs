@@ -94,6 +94,11 @@ impl PendingLogin<'_> {
         }
         page = self
             .with_factors(page.form(self.form("logout", None).plain_button("Log out everywhere")), &holder);
+        if let Some(at) = site.state.login_deadline(&key.tenant, &key.principal).filter(|at| *at > site.now) {
+            let detail =
+                html! { (time(at.0)) ", or your API keys lose the access of your groups until you do." };
+            page = page.heading("API keys").row("Log in again by", detail, None);
+        }
         if self.keys().any(|key| key.run_as.is_some()) {
             page = self.with_impersonators(page.heading("Impersonation history"));
         }

@@ -17,10 +17,10 @@ use crate::answer::{Answer, later};
 use crate::auth_request::random;
 use crate::cipher::Cipher;
 use crate::http_request::HttpRequest;
-use crate::people;
 use crate::port::ProposalError;
 use crate::provider_session::ProviderSession;
 use crate::store::LoginStore;
+use crate::{lease, people};
 
 /// An authenticated person's attempt to log in.
 pub(crate) struct LoginAttempt<'a> {
@@ -138,7 +138,15 @@ impl LoginStore {
             self_service: None,
             terms: None,
         };
-        Ok(NewLogin { link, groups: recorded_groups(&state, provider, &person.groups), person: record, key })
+        let secrets = lease::secrets_of(person, now)
+            .filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS);
+        Ok(NewLogin {
+            link,
+            groups: recorded_groups(&state, provider, &person.groups),
+            person: record,
+            key,
+            secrets,
+        })
     }
 
     /// Returns whose login it is, and the person's record if that is new or has changed.
@@ -183,10 +191,15 @@ impl LoginStore {
             }
             (known, provisioned) => known.or(provisioned),
         };
-        if let Some(id) = known.or_else(|| self.expected(state, provider, person)) {
+        let known = match known {
+            None => self.holder_to_join(state, provider, person).map_err(LoginError::Refused)?,
+            known => known,
+        };
+        if let Some(id) = known {
             let may_change = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
             let changed = self.person(state, &provider.tenant, &id).filter(|_| may_change).and_then(|old| {
-                let new = people::described(old.clone(), provider, person);
+                let mut new = people::described(old.clone(), provider, person);
+                self.keep_address_unique(state, provider, &old, &mut new);
                 (new != old).then_some(Principal { updated_at: now, ..new })
             });
             return Ok((id, changed));

@@ -8,11 +8,12 @@
 //! `foreign.rs`), end logins (`logout.rs`), and provision users (`scim/`). A login is stored as an API key without a
 //! secret, see `only1mcp_domain::model::Login`.
 //!
-//! `upstream/` is the OAuth client that obtains tokens for upstreams. `approval/` serves the pages on which people
-//! decide approval requests. `console/` holds the sessions of the web console. `routes.rs` assembles the components, each
-//! of which owns its state.
+//! `lease/` keeps asking providers about people. `upstream/` is the OAuth client that obtains tokens for upstreams.
+//! `approval/` serves the pages on which people decide approval requests. `console/` holds the sessions of the web
+//! console. `routes.rs` assembles the components, each of which owns its state.
 
 mod account;
+mod address;
 mod answer;
 mod approval;
 mod auth_request;
@@ -32,6 +33,7 @@ mod form;
 mod fuzz_tests;
 mod http_request;
 mod jwt_bearer;
+mod lease;
 mod logout;
 mod own;
 mod page;
@@ -56,6 +58,7 @@ pub use self::console::{
     ProviderOption, SessionAccess, SessionError, TestReport, Tester,
 };
 pub use self::cookies::cookie_values;
+pub use self::lease::{LeaseWarning, Leases, SendWarning};
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};
 pub use self::site::strip_virtual_server;

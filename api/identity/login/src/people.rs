@@ -60,32 +60,6 @@ impl LoginStore {
     pub(crate) fn person(&self, state: &State, tenant: &TenantId, id: &PrincipalId) -> Option<Principal> {
         self.port.open_person(state, &state.principals.get(&(tenant.clone(), id.clone()))?.value)
     }
-
-    /// Returns the record that was prepared under the person's mail address.
-    pub(crate) fn expected(
-        &self,
-        state: &State,
-        provider: &Provider,
-        person: &Person,
-    ) -> Option<PrincipalId> {
-        let address = person.email.as_deref().filter(|address| is_trusted(provider, address))?;
-        self.by_mail(state, provider, address, |id| state.can_be_adopted(&provider.tenant, id))
-    }
-
-    /// Returns the first of the `chosen` persons who has that mail address.
-    pub(crate) fn by_mail(
-        &self,
-        state: &State,
-        provider: &Provider,
-        address: &str,
-        chosen: impl Fn(&PrincipalId) -> bool,
-    ) -> Option<PrincipalId> {
-        let all = state
-            .principals_of(&provider.tenant)
-            .filter(|known| known.kind == PrincipalKind::Person && chosen(&known.id));
-        let mut all = all.filter_map(|known| self.port.open_person(state, known));
-        all.find(|known| known.email.eq_ignore_ascii_case(address)).map(|known| known.id)
-    }
 }
 
 /// Returns the SCIM users who have one of the person's identifiers, or their address.

@@ -9,6 +9,7 @@ use crate::cipher::{Cipher, Purpose};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct ProviderSession {
+    /// From feature level 37 it is in the lease instead.
     pub(crate) refresh_token: Option<String>,
     /// The `sid` of the ID token. Feature level 18.
     pub(crate) id: Option<String>,
@@ -17,7 +18,9 @@ pub(crate) struct ProviderSession {
 impl ProviderSession {
     pub(crate) fn of(person: &Person, feature_level: u32) -> Self {
         let id = person.session_id.clone().filter(|_| feature_level >= limits::FEATURE_LEVEL_INTEROP);
-        Self { refresh_token: person.refresh_token.clone(), id }
+        let refresh_token =
+            person.refresh_token.clone().filter(|_| feature_level < limits::FEATURE_LEVEL_DEFAULTS);
+        Self { refresh_token, id }
     }
 
     /// Shape: without an id, the refresh token alone as a JSON string, which older nodes read too.

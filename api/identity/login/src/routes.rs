@@ -10,6 +10,7 @@ use only1mcp_identity::{Fetch, OwnTokens, Providers, Tokens};
 use crate::browser::BrowserFlow;
 use crate::console::{ConsoleLogins, ConsoleSite};
 use crate::foreign::ForeignTokens;
+use crate::lease::Leases;
 use crate::own::{invitation, password};
 use crate::port::LoginPort;
 use crate::store::LoginStore;
@@ -79,6 +80,10 @@ impl Logins {
     /// Waits briefly for a key that another node may have just committed.
     pub async fn wait_for_key(&self, presented: &str) {
         self.store.wait_for_key(presented).await;
+    }
+
+    pub fn leases(&self) -> Leases {
+        self.token_issuer.leases.clone()
     }
 
     pub fn console(&self) -> ConsoleLogins {

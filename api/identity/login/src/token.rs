@@ -8,7 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
+use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_PEOPLE};
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Renewal};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_identity::{ADMINISTRATION, Access, Actor, OwnTokens, ProviderError, Providers, Token, Tokens};
@@ -24,6 +24,7 @@ use crate::complete_login::recorded_groups;
 use crate::foreign::ForeignTokens;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
+use crate::lease::Leases;
 use crate::people;
 use crate::port::{LoginPort, ProposalError};
 use crate::provider_session::ProviderSession;
@@ -60,6 +61,9 @@ struct Refresh {
     /// The log index of the login's last change.
     index: u64,
 }
+
+/// The person's groups and the next [`Login::provider_token`], or an error if the provider denies access.
+type Refreshed = Result<(Option<Vec<String>>, Vec<u8>), ()>;
 
 fn invalid(why: &str) -> Answer {
     refuse("invalid_grant", why)
@@ -147,6 +151,7 @@ pub(crate) struct TokenIssuer {
     pub(crate) tokens: Arc<Tokens>,
     pub(crate) store: Arc<LoginStore>,
     pub(crate) foreign: Arc<ForeignTokens>,
+    pub(crate) leases: Leases,
 }
 
 impl TokenIssuer {
@@ -158,6 +163,7 @@ impl TokenIssuer {
             tokens: shared.tokens.clone(),
             store: store.clone(),
             foreign: foreign.clone(),
+            leases: Leases { port: shared.port.clone(), providers: shared.providers.clone() },
         })
     }
 
@@ -192,7 +198,13 @@ impl TokenIssuer {
         let provider = provider.ok_or(RenewalError::Ended)?;
         // The provider is not asked for a fresh code, and only once for concurrent renewals.
         let is_next = renewals > 0 && renewals == login.renewals;
-        let asked = if is_next { self.refresh_at_provider(site, provider, key, login).await } else { None };
+        let asked = match is_next {
+            true if site.state.feature_level() >= FEATURE_LEVEL_DEFAULTS => {
+                self.check_lease(site, provider, key, login).await?
+            }
+            true => self.refresh_at_provider(site, provider, key, login).await,
+            false => None,
+        };
         let refused = matches!(asked, Some(Err(())));
         let (groups, provider_token) = match asked {
             Some(Ok(response)) => response,
@@ -299,15 +311,32 @@ impl TokenIssuer {
         Ok(ok(StatusCode::OK, &response))
     }
 
-    /// Refreshes the person's identity if the provider issued a refresh token. Returns the groups and the provider's next
-    /// token, or an error if it denies access. No groups if it is unreachable: the login then lasts until it expires.
+    /// Has the person's lease checked, which may end the login. Takes the refresh token from a login that still has one.
+    async fn check_lease(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        key: &ApiKey,
+        login: &Login,
+    ) -> Result<Option<Refreshed>, RenewalError> {
+        let mut session = ProviderSession::open(&site.cipher, login);
+        let token = session.refresh_token.take();
+        let rest = token.is_some().then(|| session.seal(&site.cipher).unwrap_or_default());
+        self.leases.check_at_renewal(provider, &key.principal, token).await;
+        let (state, now) = self.port.state();
+        state.api_keys.get(&key.id).filter(|key| key.value.check(now).is_ok()).ok_or(RenewalError::Ended)?;
+        Ok(rest.map(|rest| Ok((None, rest))))
+    }
+
+    /// Below feature level 37, refreshes the person's identity with the login's own refresh token. Returns no groups if
+    /// the provider is unreachable: the login then lasts until it expires.
     async fn refresh_at_provider(
         &self,
         site: &Site,
         provider: &Provider,
         key: &ApiKey,
         login: &Login,
-    ) -> Option<Result<(Option<Vec<String>>, Vec<u8>), ()>> {
+    ) -> Option<Refreshed> {
         let session = ProviderSession::open(&site.cipher, login);
         let mut token = session.refresh_token?;
         let groups = match self.providers.refresh_person(provider, &mut token, site.now).await {

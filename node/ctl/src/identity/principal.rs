@@ -225,7 +225,7 @@ async fn update(
 }
 
 async fn offboard(session: &Session, who: PrincipalRef) -> anyhow::Result<()> {
-    let done = Box::pin(session.offboard(&who.tenant, &who.id)).await?;
+    let done = Box::pin(session.offboard_all(&who.tenant, &who.id)).await?;
     let sentence = format!("{} is offboarded; their logins, keys and runs have ended", who.id);
     let record = json!({"principal": done.principal, "revoked_keys": done.revoked_keys, "issued_keys": done.issued_keys});
     session.report_write(&sentence, done.result, record)

@@ -7,6 +7,7 @@ use crate::client::session::Session;
 
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
     let answer = session.call_once(pb::WhoAmIRequest::default()).await?;
+    crate::output::warn(&answer.warnings);
     session.printer.record(&json!({
         "tenant": answer.tenant,
         "principal": answer.principal,

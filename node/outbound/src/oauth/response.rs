@@ -13,6 +13,8 @@ pub struct Tokens {
     pub id_token: Option<String>,
     /// Never 0, which servers send for tokens that do not expire.
     pub expires_in_s: Option<u64>,
+    /// The same for the refresh token. Keycloak, Google and others report it.
+    pub refresh_expires_in_s: Option<u64>,
     /// The method that the server accepted.
     pub auth: ClientAuth,
 }
@@ -43,7 +45,17 @@ pub(super) fn read(
     // GitHub and Slack report errors with status 200.
     if status.is_success() && code.is_empty() && (access_token.is_some() || id_token.is_some()) {
         let expires_in_s = body.get("expires_in").and_then(seconds);
-        return Ok(Tokens { access_token, refresh_token, id_token, expires_in_s, auth });
+        let refresh_expires_in_s = ["refresh_expires_in", "refresh_token_expires_in"]
+            .into_iter()
+            .find_map(|name| seconds(body.get(name)?));
+        return Ok(Tokens {
+            access_token,
+            refresh_token,
+            id_token,
+            expires_in_s,
+            refresh_expires_in_s,
+            auth,
+        });
     }
     let redacted =
         |text: &str| secrets.iter().fold(text.to_owned(), |text, secret| text.replace(secret, "[redacted]"));

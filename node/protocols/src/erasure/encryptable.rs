@@ -29,7 +29,15 @@ impl<'c> Encryptable<'c> {
                 RecordCommand::PutUpstream { upstream, .. } => found.upstreams.push(upstream),
                 _ => {}
             },
-            Command::LogIn(login) => found.principals.extend(&mut login.person),
+            Command::LogIn(login) => {
+                let (tenant, person) = (login.key.tenant.clone(), login.key.principal.clone());
+                found.confidential = login.secrets.as_mut().map(|secrets| (tenant, person, secrets));
+                found.principals.extend(&mut login.person);
+            }
+            Command::UpdateLease(update) => {
+                let (tenant, person) = (update.tenant.clone(), update.principal.clone());
+                found.confidential = update.secrets.as_mut().map(|secrets| (tenant, person, secrets));
+            }
             Command::Prove(proof) => {
                 let (tenant, person) = (proof.tenant.clone(), proof.principal.clone());
                 found.confidential = proof.kept.as_mut().map(|kept| (tenant, person, &mut kept.secrets));

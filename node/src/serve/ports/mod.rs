@@ -7,6 +7,7 @@ pub mod console;
 pub mod derived;
 pub mod gateway;
 pub mod issuers;
+pub mod leases;
 pub mod log_damage;
 pub mod processes;
 pub mod proofs;

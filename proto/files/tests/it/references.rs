@@ -17,7 +17,7 @@ const NOT_BLOCKING: [&str; 2] = [
     // These end with the principal that they name, or prevent the deletion of the role.
     "api_key.principal approval.principal budget_override.subject credential.id exposure.principal grant.principal grant.role \
      group.members group.role group.roles \
-     link.principal role.inherits_from scim_user.id upstream_login.principal",
+     lease.principal link.principal role.inherits_from scim_user.id upstream_login.principal",
     // These only limit or observe whoever has the id.
     "access_review.roles api_key.roles budget.principal deny.role incident.principal incident.legal_holds inspection_rule.roles \
      login_policy.mfa_roles mask.roles review_campaign.roles",

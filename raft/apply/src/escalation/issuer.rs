@@ -22,7 +22,11 @@ pub(super) fn issuer_of(state: &State, actor: &Actor) -> Issuer {
         !counts || gives_nothing(key)
     };
     let all = state.lookup.grants_of(&tenant, &principal);
-    let excluded_grants = all.filter(|id| key.is_some_and(|key| is_excluded(key, id))).cloned().collect();
+    let has_lapsed = |id: &GrantId| {
+        state.grants.get(&(tenant.clone(), id.clone())).is_some_and(|one| state.has_lapsed(&one.value, key))
+    };
+    let excluded_grants =
+        all.filter(|id| has_lapsed(id) || key.is_some_and(|key| is_excluded(key, id))).cloned().collect();
     let record = state.principals.get(&(tenant.clone(), principal.clone()));
     Issuer {
         principal_created_at: record.map(|record| record.value.created_at).unwrap_or_default(),

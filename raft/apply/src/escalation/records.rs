@@ -152,6 +152,7 @@ fn check(change: &Change<'_>, record: &AnyRecord) -> Check {
         // Only their own workflows write these.
         R::Approval(_)
         | R::Credential(_)
+        | R::Lease(_)
         | R::ScimGroup(_)
         | R::ScimUser(_)
         | R::UpstreamLogin(_)

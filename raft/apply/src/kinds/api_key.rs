@@ -311,6 +311,7 @@ pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Rep
         change.put(principal);
         report = report.detail("principal", "enabled again");
     }
+    crate::people::lease::lift_suspension(change, (&key.tenant, &key.principal));
     // The new key shows no second factor.
     let policy = change.state.login_policy(&key.tenant).filter(|policy| !policy.mfa_roles.is_empty());
     if let Some(mut policy) = policy.cloned() {
@@ -318,7 +319,8 @@ pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Rep
         change.put(policy);
     }
     let held = Holdings::of(change.state, &key.tenant, &key.principal, change.now());
-    if !held.has(&Permission::GlobalAdmin) {
+    let has_lapsed = change.state.leases_of(&key.tenant, &key.principal).any(|lease| lease.has_lapsed());
+    if !held.has(&Permission::GlobalAdmin) || has_lapsed {
         let id = format!("recovered-{}", change.log_index);
         let grant = administrator_grant(change, &id, key)?;
         change.put(grant);

@@ -9,7 +9,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::json::Object;
 use crate::kinds::principal;
-use crate::people::withdrawal;
+use crate::people::{lease, withdrawal};
 use crate::records::Kind;
 use crate::validate::Check;
 
@@ -38,12 +38,14 @@ impl Kind for Link {
     ) -> Result<Report, Rejection> {
         if let Some(old) = old.filter(|old| old.principal != self.principal) {
             withdrawal::follow_link(change, old);
+            lease::follow_link(change, old);
         }
         Ok(report)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         withdrawal::follow_link(change, self);
+        lease::follow_link(change, self);
         report
     }
 }

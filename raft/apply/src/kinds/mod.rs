@@ -36,6 +36,7 @@ mod incident;
 pub(crate) mod incident_holds;
 mod inspection_exemption;
 pub(crate) mod inspection_rule;
+mod lease;
 mod link;
 mod login_policy;
 mod mask;

@@ -247,6 +247,7 @@ fn delete_grants_and_keys(
     change.remove::<Credential>(&own);
     change.remove::<ScimUser>(&own);
     super::upstream_login::forget_of(change, tenant, id);
+    crate::people::lease::remove_of(change, (tenant, id));
     report
         .detail("deleted_grants", joined(&grants))
         .detail("deleted_grant_count", grants.len().to_string())

@@ -107,6 +107,7 @@ impl Kind for Provider {
             }
             return group_records::follow_mappings(change, None, self).map(|()| report);
         };
+        crate::people::lease::follow_provider(change, old, Some(self));
         follow_change(change, old, self, report)
     }
 
@@ -117,6 +118,7 @@ impl Kind for Provider {
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         provision::forget(change, self);
         group_records::follow_provider_deletion(change, self);
+        crate::people::lease::follow_provider(change, self, None);
         withdrawal::follow_provider(change, self, None, report)
     }
 }

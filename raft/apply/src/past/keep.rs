@@ -8,7 +8,7 @@ use imbl::ordmap::DiffItem;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    DenyRule, Grant, LoginPolicy, PolicyHistoryRow, PreviousRecord, Principal, Project, Role, Tenant,
+    DenyRule, Grant, Lease, LoginPolicy, PolicyHistoryRow, PreviousRecord, Principal, Project, Role, Tenant,
     ToolLabel, ToolPin, ToolRestriction, Upstream, Version,
 };
 use only1mcp_domain::policy_history::PolicyRecord;
@@ -62,6 +62,7 @@ before! {
     login_policies: LoginPolicy,
     pins: ToolPin,
     labels: ToolLabel,
+    leases: Lease,
 }
 
 fn epoch(state: &State) -> u64 {

@@ -11,7 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 use crate::audit::Report;
 use crate::change::Change;
 use crate::kinds::{principal, upstream_login};
-use crate::people::{person, run_as};
+use crate::people::{lease, person, run_as};
 use crate::validate::ensure;
 
 pub(crate) type PersonRef<'p> = (&'p TenantId, &'p PrincipalId);
@@ -75,6 +75,7 @@ pub(crate) fn follow_logout(change: &mut Change<'_>, key: &ApiKey) {
 pub(crate) fn end_sessions(change: &mut Change<'_>, person: PersonRef<'_>) -> usize {
     cut_off(change, person);
     end_invitation(change, person);
+    lease::note_disabled(change, person);
     upstream_login::forget_of(change, person.0, person.1);
     end_keys(change, person, |key| key.provider().is_some() || key.run_as.is_some())
 }
@@ -103,12 +104,17 @@ pub(super) fn principal_ids(state: &State, tenant: &TenantId) -> Vec<PrincipalId
     state.principals_of(tenant).map(|one| one.id.clone()).collect()
 }
 
-/// Records that the id has lost its holder. That voids client certificates, which the state cannot revoke.
+/// Records that the id has lost its holder, whose data ends.
 pub(crate) fn vacate(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
+    crate::homes::remove_of_owner(change, &(tenant.clone(), id.clone()));
+    void_certificates(change, (tenant, id));
+}
+
+/// The state cannot revoke client certificates, so it refuses those from before this time.
+fn void_certificates(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
     let key = (tenant.clone(), id.clone());
     let known = change.state.subjects.get(&key).cloned().unwrap_or_default();
     let vacated_at = Some(change.now().max(change.entry.observed_at));
-    crate::homes::remove_of_owner(change, &key);
     change.put_subject(key, Subject { vacated_at, login_groups: Vec::new(), ..known });
 }
 
@@ -124,18 +130,19 @@ pub(crate) fn count_new_holder(change: &mut Change<'_>, (tenant, id): PersonRef<
     }
 }
 
-/// Ends every credential that is not a key.
+/// Ends every credential that is neither a key nor a certificate.
 fn end_credentials(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
     change.remove::<Credential>(&(tenant.clone(), id.into()));
     upstream_login::forget_of(change, tenant, id);
     run_as::revoke_held_by(change, tenant, id);
-    vacate(change, (tenant, id));
 }
 
 /// Empties the record of a person whom the directory has deleted. Returns the deleted grants.
 pub(super) fn depart(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) -> Vec<String> {
     cut_off(change, (tenant, id));
     end_credentials(change, (tenant, id));
+    vacate(change, (tenant, id));
+    lease::remove_of(change, (tenant, id));
     let grants: Vec<GrantId> = change.state.lookup.grants_of(tenant, id).cloned().collect();
     grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));
     grants.iter().map(ToString::to_string).collect()
@@ -148,6 +155,11 @@ pub(super) fn adopt(change: &mut Change<'_>, person: PersonRef<'_>, report: Repo
         return report;
     }
     end_credentials(change, person);
+    if lease::is_supported(change.state) {
+        void_certificates(change, person);
+    } else {
+        vacate(change, person);
+    }
     let keys = end_keys(change, person, |_| true);
     report.detail("keys_revoked_by_adoption", keys.to_string())
 }

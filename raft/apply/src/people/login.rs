@@ -9,13 +9,14 @@ use only1mcp_domain::model::{
     ApiKey, KeyTerms, Link, Login, NewLogin, PrincipalKind, Protocol, Provider, Renewal,
 };
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::state::State;
 
 use crate::audit::Report;
 use crate::change::Change;
 use crate::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::kinds::{api_key, principal};
-use crate::people::{ending, expiry, groups, person, provision, withdrawal};
+use crate::people::{ending, expiry, groups, lease, person, provision, withdrawal};
 use crate::records::{self, WriteConditions, WriteMode};
 use crate::validate::{Check, ensure, invalid};
 
@@ -32,6 +33,7 @@ pub(crate) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, 
     ensure(is_enabled(change.state, tenant, person)?, "principal", "is disabled")?;
     let report = provision::confirm_match(change, &provider, person, report)?;
     let roles = groups::follow_login(change, &provider, person, groups)?;
+    lease::follow_login(change, &provider, person, new.secrets.as_ref())?;
     if provider.protocol() == Protocol::Tokens {
         forget_if_expired(change, key);
     }
@@ -127,7 +129,8 @@ pub(crate) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Result<Report
     Ok(roles.add_to_report(report).kind(EventKind::PermissionChanged))
 }
 
-/// The provider no longer confirms the user: everything it granted is revoked until the next login there. INVARIANT: P4
+/// The provider no longer confirms the user: everything it granted is revoked until the next login there. From feature
+/// level 37, nodes report that to the lease instead. INVARIANT: P4
 fn dismiss(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Result<Report, Rejection> {
     person::ensure_supported(change.state, &provider.tenant)?;
     let roles = groups::give_roles(change, provider, id, &Default::default(), groups::GroupSource::AtLogin)?;
@@ -177,8 +180,8 @@ fn is_enabled(state: &State, tenant: &TenantId, person: &PrincipalId) -> Result<
     Ok(principal::find(state, tenant, person)?.value.enabled)
 }
 
-/// Ensures that the link belongs to the user. At the first login it is bound to a new principal, or to a pre-created
-/// one that has never logged in at a provider.
+/// Ensures that the link belongs to the user. At the first login it is bound to a new principal, or to the one that
+/// has the user's address.
 fn settle_link(
     change: &mut Change<'_>,
     NewLogin { link: id, person, key, .. }: &NewLogin,
@@ -229,13 +232,15 @@ fn settle_link(
         (None, None) => {
             let expected = principal::find(change.state, tenant, owner)?.value.kind == PrincipalKind::Person;
             let is_provisioned = change.state.is_provisioned_by(provider, owner);
-            ensure(
-                expected && (change.state.can_be_adopted(tenant, owner) || is_provisioned),
-                "principal",
-                "is nobody who is expected",
-            )?;
+            let is_prepared = change.state.can_be_adopted(tenant, owner) || is_provisioned;
+            let may_join = lease::is_supported(change.state) && !change.state.is_taken_at(provider, owner);
+            ensure(expected && (is_prepared || may_join), "principal", "is nobody who is expected")?;
             let report = report.detail("first_login", "expected");
-            let is_own = is_provisioned && !change.state.is_match_unconfirmed(provider, owner);
+            let is_own = if is_prepared {
+                is_provisioned && !change.state.is_match_unconfirmed(provider, owner)
+            } else {
+                join(change, provider, owner)
+            };
             if is_own { report } else { ending::adopt(change, (tenant, owner), report) }
         }
     };
@@ -247,6 +252,17 @@ fn settle_link(
     };
     records::put(change, &link, WriteConditions::default(), &())?;
     Ok(report)
+}
+
+/// Unlinks a rehired person's earlier account at the provider. Returns whether the person's credentials are known to be
+/// their own: they come from other providers, which the proposer has found to be trusted for the address too.
+fn join(change: &mut Change<'_>, provider: &Provider, person: &PrincipalId) -> bool {
+    let accounts = change.state.accounts_of(&provider.tenant, person);
+    let accounts: Vec<_> = accounts.map(|(at, link)| (at.realm() == provider.realm(), link.key())).collect();
+    for (_, link) in accounts.iter().filter(|(is_earlier, _)| *is_earlier) {
+        change.remove::<Link>(link);
+    }
+    !accounts.is_empty() && accounts.iter().all(|(is_earlier, _)| !is_earlier)
 }
 
 /// Whether the link's provider was deleted below feature level 25, which kept links.

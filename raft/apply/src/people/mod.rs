@@ -8,6 +8,7 @@ pub(crate) mod group_members;
 pub(crate) mod group_records;
 pub(crate) mod groups;
 pub(super) mod leak;
+pub(super) mod lease;
 pub(super) mod leftovers;
 pub(super) mod login;
 pub(super) mod own_key;

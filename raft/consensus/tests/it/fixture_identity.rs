@@ -23,7 +23,13 @@ pub async fn add(world: &mut World) {
     let stored = state.plain.providers[&(tenant.clone(), provider.clone())].value.clone();
     let record = Box::new(Provider { scim_principal: "directory".to_owned(), ..stored }.into());
     let list = vec![RecordChange { write: RecordWrite::Put { record, if_revision: None }, signature: None }];
-    let login = NewLogin { link: id.clone(), groups: vec!["engineering".to_owned()], person: None, key };
+    let login = NewLogin {
+        link: id.clone(),
+        groups: vec!["engineering".to_owned()],
+        person: None,
+        key,
+        secrets: None,
+    };
     world.command(1, Command::LogIn(Box::new(login)), Via::Node(NodeId(1))).await;
     world.command(1, Command::Change(Changes { source: None, take_over: false, list }), Via::ApiKey).await;
 

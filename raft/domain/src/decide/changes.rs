@@ -8,7 +8,7 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
 use crate::model::{
-    DenyRule, Grant, InspectionExemption, InspectionRule, LoginPolicy, Mask, Principal, Project, Role,
+    DenyRule, Grant, InspectionExemption, InspectionRule, Lease, LoginPolicy, Mask, Principal, Project, Role,
     Tenant, ToolLabel, ToolRestriction, Upstream,
 };
 use crate::state::{State, Versioned};
@@ -18,6 +18,7 @@ use crate::state::{State, Versioned};
 pub(super) struct CompiledRecords {
     principals: OrdMap<(TenantId, PrincipalId), Versioned<Principal>>,
     grants: OrdMap<(TenantId, GrantId), Versioned<Grant>>,
+    leases: OrdMap<(TenantId, RecordId), Versioned<Lease>>,
     roles: OrdMap<(TenantId, RoleId), Versioned<Role>>,
     /// They add conditions to roles.
     policies: OrdMap<(TenantId, RecordId), Versioned<LoginPolicy>>,
@@ -52,6 +53,7 @@ impl CompiledRecords {
         Self {
             principals: state.principals.clone(),
             grants: state.grants.clone(),
+            leases: state.plain.leases.clone(),
             roles: state.roles.clone(),
             policies: state.plain.login_policies.clone(),
             tenants: state.tenants.clone(),
@@ -88,6 +90,11 @@ impl CompiledRecords {
         for item in self.principals.diff(&state.principals) {
             let (key, _, _) = sides(item);
             changes.principals.entry(key.clone()).or_default();
+        }
+        for (_, old, new) in self.leases.diff(&state.plain.leases).map(sides) {
+            for lease in old.into_iter().chain(new).map(|one| &one.value).filter(|one| one.has_lapsed()) {
+                changes.principals.entry((lease.tenant.clone(), lease.principal.clone())).or_default();
+            }
         }
         for item in self.grants.diff(&state.grants) {
             let ((tenant, id), old, new) = sides(item);

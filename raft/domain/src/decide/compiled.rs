@@ -103,7 +103,8 @@ impl CompiledPolicy {
         standing::check_tenant(tenant.map(|tenant| tenant.active))?;
         let principal = tenant.and_then(|tenant| tenant.principals.get(caller.principal.as_str()));
         standing::check_principal(principal.map(|principal| principal.enabled))?;
-        caller.check_key(now, |id| self.key(id)).map(drop)
+        caller.check_key(now, |id| self.key(id))?;
+        standing::check_lease(principal.is_some_and(|principal| principal.is_suspended))
     }
 
     /// Whether a tenant is active; `None` if there is none.

@@ -6,7 +6,7 @@
 //! 2. only callers of `system` reach another tenant (`CrossTenant`), which must be known and active: before this check
 //!    nothing about it is revealed. In a tenant that is not active an operator may administer, but not call;
 //! 3. the principal: known, enabled;
-//! 4. the key: the principal's own, not expired, not revoked, its scope;
+//! 4. the key: the principal's own, not expired, not revoked; the principal is not suspended; the key's scope;
 //! 5. the project that the request names is one of the principal's;
 //! 6. the conditions that the caller's tenant, then the resource's, sets for every call (networks, window, projects).
 //!    For administration by operators only the conditions of `system` count, so that they can help a tenant that locked
@@ -158,6 +158,8 @@ impl<'p> RequestRecords<'p> {
         facts.mfa |= self.key.is_some_and(ApiKey::shows_second_factor);
         facts.call.hints = self.offered.class.hints().or(facts.call.hints);
         facts.login_agent = self.key.and_then(ApiKey::agent).cloned();
+        facts.outlasts_lapse =
+            self.principal.is_some_and(|one| one.lapsed_leases.iter().all(|lease| lease.spares(self.key)));
         let of_project = |id: &ProjectId| self.home.and_then(|home| home.projects.get(id.as_str())).copied();
         // A project that is not known may be any of the principal's.
         let feared = self.principal.filter(|_| facts.call.unknown.project && !facts.call.lenient);
@@ -194,11 +196,16 @@ impl<'p> RequestRecords<'p> {
         let principal = self.principal.ok_or(Reason::PrincipalUnknown)?;
         standing::check_principal(Some(principal.enabled))?;
         let key = request.caller().check_key(facts.now, |_| self.key)?;
+        standing::check_lease(principal.is_suspended)?;
         if let Some(key) = key {
             check_scope(key, request, self.offered.class, facts)?;
         }
         if facts.project.is_some() && !names_one(&principal.projects, facts.project) {
             return Err(Reason::ProjectNotAllowed.into());
+        }
+        let mut lapsed = principal.lapsed_leases.iter().flat_map(|lease| &lease.projects);
+        if !facts.outlasts_lapse && lapsed.any(|project| facts.project == Some(project)) {
+            return Err(Reason::LoginRequired.into());
         }
         Ok(IdentifiedCaller { principal, home, target, cross_tenant, key, executing: self.executing })
     }

@@ -29,6 +29,8 @@ pub(super) struct Facts<'a> {
     pub(super) target: Option<ItemTarget<'a>>,
     pub(super) matched: MatchCache,
     pub(super) login_agent: Option<AgentId>,
+    /// The caller's key is a login that its lapsed leases spare.
+    pub(super) outlasts_lapse: bool,
 }
 
 /// The item that a request concerns.
@@ -77,6 +79,7 @@ impl<'a> Facts<'a> {
             target: None,
             matched: MatchCache::default(),
             login_agent: None,
+            outlasts_lapse: false,
         }
     }
 
@@ -121,11 +124,12 @@ impl Failures {
     pub(super) const ENVIRONMENT: Self = Self(1 << 9);
     pub(super) const UPSTREAM: Self = Self(1 << 10);
     pub(super) const AGENT: Self = Self(1 << 11);
-    pub(super) const EXPIRED: Self = Self(1 << 12);
-    pub(super) const BROKEN: Self = Self(1 << 13);
+    pub(super) const LAPSED: Self = Self(1 << 12);
+    pub(super) const EXPIRED: Self = Self(1 << 13);
+    pub(super) const BROKEN: Self = Self(1 << 14);
 
     /// Easiest first.
-    const REASONS: [(Self, Reason); 14] = [
+    const REASONS: [(Self, Reason); 15] = [
         (Self::MFA, Reason::MfaRequired),
         (Self::ARGUMENT, Reason::ArgumentNotAllowed),
         (Self::ARGUMENT_MISSING, Reason::ArgumentMissing),
@@ -138,6 +142,7 @@ impl Failures {
         (Self::ENVIRONMENT, Reason::EnvironmentNotAllowed),
         (Self::UPSTREAM, Reason::UpstreamNotAllowed),
         (Self::AGENT, Reason::AgentNotAllowed),
+        (Self::LAPSED, Reason::LoginRequired),
         (Self::EXPIRED, Reason::GrantExpired),
         (Self::BROKEN, Reason::BrokenRule),
     ];

@@ -126,6 +126,8 @@ reasons! {
     /// The input for a tool has a placeholder that masking put in place of a value.
     PlaceholderNotAllowed = 156, "placeholder_not_allowed", "the gateway showed you a placeholder instead of a hidden value, and writing it would destroy that value, so this input was not sent. Edit only the other lines or fields, or ask the user to make the change. Do not guess the value, and do not rewrite the whole content without it";
     AgentNotAllowed = 170, "agent_not_allowed", "call through an agent that your role allows, or ask for a role that allows this one";
+    /// The caller's lease has lapsed, or its identity provider has refused it.
+    LoginRequired = 171, "login_required", "log in again: the identity provider has not confirmed this person, and after a login the same keys work again";
     ModelUnknown = 180, "model_unknown", "check the model's name; GET /v1/models lists those that you may use";
     /// The request enables a tool that the model provider would run itself.
     ProviderToolNotAllowed = 181, "provider_tool_not_allowed", "remove the tool from the request, or ask for a role with ProviderToolUse for it";

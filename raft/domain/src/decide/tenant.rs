@@ -14,7 +14,9 @@ use crate::decide::scan::of_tenant;
 use crate::decide::tool_rules::ToolRules;
 use crate::decide::uri::Resource;
 use crate::ids::{GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
-use crate::model::{Environment, Grant, PrincipalKind, SealMode, StandingApproval, Tenant, TenantStatus};
+use crate::model::{
+    Environment, Grant, Lease, PrincipalKind, SealMode, StandingApproval, Tenant, TenantStatus,
+};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -70,6 +72,8 @@ impl TenantConditions {
 #[derive(Clone, Debug)]
 pub(super) struct CompiledPrincipal {
     pub(super) enabled: bool,
+    pub(super) is_suspended: bool,
+    pub(super) lapsed_leases: Box<[Lease]>,
     /// Sorted.
     pub(super) projects: Box<[ProjectId]>,
     /// By grant id.
@@ -84,6 +88,7 @@ pub(super) struct CompiledGrant {
     pub(super) role: RoleId,
     /// Only for service accounts, whatever the record says.
     pub(super) waives_mfa: bool,
+    pub(super) has_lapsed: bool,
     pub(super) reach: Arc<RoleClosure>,
     /// `None` for most grants, which keeps them small.
     pub(super) guard: Option<Box<Guard>>,
@@ -95,8 +100,15 @@ pub(super) struct CompiledGrant {
 }
 
 impl CompiledGrant {
-    fn new(id: &GrantId, grant: &Grant, kind: PrincipalKind, reach: Arc<RoleClosure>) -> Self {
+    fn new(
+        id: &GrantId,
+        grant: &Grant,
+        kind: PrincipalKind,
+        lapsed: &[Lease],
+        reach: Arc<RoleClosure>,
+    ) -> Self {
         Self {
+            has_lapsed: lapsed.iter().any(|lease| lease.covers(grant)),
             id: id.clone(),
             role: grant.role.clone(),
             waives_mfa: grant.waive_mfa && kind == PrincipalKind::Service,
@@ -126,6 +138,7 @@ impl CompiledGrant {
             .map_or(Failures::NONE, |guard| guard.failures(facts))
             .with(Failures::when(project, Failures::PROJECT))
             .with(Failures::when(!facts.now.is_between(self.starts_at, None), Failures::NOT_STARTED))
+            .with(Failures::when(self.has_lapsed && !facts.outlasts_lapse, Failures::LAPSED))
             .with(Failures::when(facts.expired(self.expires_at), Failures::EXPIRED))
     }
 
@@ -268,12 +281,16 @@ fn compile_principal<'s>(
     compiler: &mut RoleCompiler<'_>,
 ) -> Option<Arc<CompiledPrincipal>> {
     let record = &state.principals.get(&(tenant.id.clone(), id.clone()))?.value;
+    let lapsed_leases: Box<[Lease]> =
+        state.leases_of(&tenant.id, id).filter(|lease| lease.has_lapsed()).cloned().collect();
     let compile = |(id, grant): (&GrantId, &Grant)| {
-        CompiledGrant::new(id, grant, record.kind, compiler.reach(&grant.role))
+        CompiledGrant::new(id, grant, record.kind, &lapsed_leases, compiler.reach(&grant.role))
     };
     let grants: Box<[CompiledGrant]> = grants.into_iter().map(compile).collect();
     Some(Arc::new(CompiledPrincipal {
         enabled: record.enabled,
+        is_suspended: state.is_suspended(&tenant.id, id),
+        lapsed_leases,
         projects: sorted(&record.projects),
         reaches: grants.iter().map(|grant| grant.reach.clone()).collect(),
         grants,

@@ -10,6 +10,7 @@ use crate::decide::index::Hashed;
 use crate::decide::roles::is_built_in;
 use crate::decide::rules::Rules;
 use crate::decide::scan::of_tenant;
+use crate::decide::tenant::CompiledGrant;
 use crate::decide::{Action, CompiledPolicy, Decision, Reason, Request};
 use crate::ids::{RoleId, RuleId, TenantId};
 use crate::limits;
@@ -171,8 +172,13 @@ impl IdentifiedCaller<'_> {
         }
         if let Some(roles) = &rule.roles {
             passed.by_waiver |= self.membership(roles, facts).ok_or_else(|| {
-                match self.withheld(|grant| roles.iter().any(|role| grant.reach.includes(role))) {
+                let helps = |grant: &CompiledGrant| roles.iter().any(|role| grant.reach.includes(role));
+                let has_lapsed = |grant: &CompiledGrant| grant.has_lapsed && !facts.outlasts_lapse;
+                match self.withheld(helps) {
                     clause @ Some(_) => (Reason::KeyScope, clause),
+                    None if self.grants().any(|grant| has_lapsed(grant) && helps(grant)) => {
+                        (Reason::LoginRequired, None)
+                    }
                     None => because(Reason::ToolRestricted, rule.when.as_ref(), facts),
                 }
             })?;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::agent::AgentId;
 use crate::ids::{ApiKeyId, RecordId, RoleId, TenantId};
-use crate::model::{ApiKey, Principal};
+use crate::model::{ApiKey, Confidential, Principal};
 use crate::time::TimestampMs;
 
 /// The login part of an API key. Such a key has no secret: it is used through short-lived tokens of this cluster.
@@ -18,7 +18,7 @@ pub struct Login {
     /// The refresh tokens that were used up.
     pub renewals: u64,
     pub renewed_at: TimestampMs,
-    /// The provider's refresh token, encrypted by a node; empty if it issued none.
+    /// The provider's session id, encrypted by a node. Below feature level 37 it includes the refresh token.
     pub provider_token: Vec<u8>,
     /// No client gets the login until the user passes MFA here. The proposer sets this if a browser can be prompted,
     /// and `apply` clears it if MFA is not required.
@@ -51,6 +51,8 @@ pub struct NewLogin {
     pub person: Option<Principal>,
     /// The login itself, as a key of the user.
     pub key: ApiKey,
+    /// For the user's [`crate::model::Lease`], if the provider can be asked. Feature level 37.
+    pub secrets: Option<Confidential>,
 }
 
 /// A client has used up a refresh token.

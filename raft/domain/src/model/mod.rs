@@ -39,6 +39,7 @@ mod inspection_exemption;
 mod inspection_rule;
 mod issuer;
 mod kind_info;
+mod lease;
 mod link;
 mod login;
 mod login_policy;
@@ -140,6 +141,7 @@ pub use inspection_rule::{
 };
 pub use issuer::{ConditionsMet, Issuer, KeptRights, KeyTerms};
 pub use kind_info::{KindGroup, KindInfo, ReplayImpact};
+pub use lease::{Lease, LeaseStatus, LeaseStep, LeaseUpdate};
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
 pub use login_policy::LoginPolicy;

@@ -82,6 +82,8 @@ macro_rules! for_all_kinds {
                 InspectionExemption(InspectionExemption) in inspection_exemptions;
                 /// Rules on the content of calls.
                 InspectionRule(InspectionRule) in inspection_rules;
+                /// Until when people keep what an identity provider gave them.
+                Lease(Lease) in leases;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.

@@ -12,6 +12,8 @@ pub enum JobId {
     Backup,
     /// Checking the controls of all tenants that have a framework, and verifying the chain. Feature level 24.
     Controls,
+    /// Checking the leases of an identity provider. Feature level 37.
+    Provider { tenant: TenantId, provider: RecordId },
     /// Dropping payloads of audit events after their retention time. Feature level 5.
     Retention,
     /// Running the reports of a schedule. Feature level 21.
@@ -28,6 +30,7 @@ impl std::fmt::Display for JobId {
             Self::Webhook { tenant, webhook } => write!(f, "webhook {tenant}/{webhook}"),
             Self::Backup => f.write_str("backup"),
             Self::Controls => f.write_str("controls"),
+            Self::Provider { tenant, provider } => write!(f, "provider {tenant}/{provider}"),
             Self::Retention => f.write_str("retention"),
             Self::Schedule { tenant, schedule } => write!(f, "schedule {tenant}/{schedule}"),
             Self::Sink { tenant, sink } => write!(f, "sink {tenant}/{sink}"),

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 
 use crate::decide::Hints;
 use crate::model::{
-    AnyRecord, Approvers, BillingAccount, CostTags, DeclaredModel, DenyRule, Grant, Handling, IsolationMode,
-    LoginPolicy, ModelProvider, NetworkConfig, PinKind, Principal, Project, ResourceQuotas, Role,
-    SessionMode, Tenant, TenantTier, ToolLabel, ToolPin, ToolRestriction, Transport, Upstream,
+    AnyRecord, Approvers, BillingAccount, Confidential, CostTags, DeclaredModel, DenyRule, Grant, Handling,
+    IsolationMode, Lease, LoginPolicy, ModelProvider, NetworkConfig, PinKind, Principal, Project,
+    ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolLabel, ToolPin, ToolRestriction, Transport,
+    Upstream,
 };
 use crate::records::Record;
 use crate::time::TimestampMs;
@@ -32,6 +33,7 @@ impl AnyRecord {
             Self::Upstream(record) => record.deciding_part().map(Into::into),
             Self::Project(record) => record.deciding_part().map(Into::into),
             Self::LoginPolicy(record) => record.deciding_part().map(Into::into),
+            Self::Lease(record) => record.deciding_part().map(Into::into),
             Self::ToolLabel(record) => record.deciding_part().map(Into::into),
             Self::ToolPin(record) => record.deciding_part().map(Into::into),
             _ => None,
@@ -144,6 +146,26 @@ impl PolicyRecord for ToolRestriction {
 impl PolicyRecord for DenyRule {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self { description: String::new(), ..self.clone() })
+    }
+}
+
+impl PolicyRecord for Lease {
+    fn deciding_part(&self) -> Option<Self> {
+        self.has_lapsed().then(|| Self {
+            tenant: self.tenant.clone(),
+            id: self.id.clone(),
+            principal: self.principal.clone(),
+            provider: self.provider.clone(),
+            status: self.status,
+            projects: self.projects.clone(),
+            secrets: Confidential::default(),
+            logged_in_at_ms: 0,
+            checked_at_ms: 0,
+            ends_at_ms: 0,
+            claim: 0,
+            is_failing: false,
+            was_disabled: false,
+        })
     }
 }
 

@@ -4,7 +4,7 @@ use crate::decide::Context;
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::role;
-use crate::model::{ConditionsMet, Constraints, Permission, Provider};
+use crate::model::{ConditionsMet, Constraints, Link, Permission, Provider};
 use crate::query::holdings::{Holdings, grants};
 use crate::state::State;
 
@@ -50,6 +50,28 @@ impl State {
         };
         self.lookup.links_of(tenant, person).next().is_none()
             && (self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY || !has_password())
+    }
+
+    /// Returns the providers at which the person has an account, each with its link.
+    pub fn accounts_of<'s>(
+        &'s self,
+        tenant: &'s TenantId,
+        person: &'s PrincipalId,
+    ) -> impl Iterator<Item = (&'s Provider, &'s Link)> {
+        self.lookup.links_of(tenant, person).filter_map(|id| {
+            let link = &self.plain.links.get(&(tenant.clone(), id.clone()))?.value;
+            let provider = self.plain.providers.get(&(tenant.clone(), link.provider.clone()))?;
+            (!link.has_ended()).then_some((&provider.value, link))
+        })
+    }
+
+    /// Whether the person has another account at the provider. A second one is a successor's, unless an administrator has
+    /// rehired the person, by enabling them again.
+    pub fn is_taken_at(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        self.accounts_of(&provider.tenant, person).any(|(at, _)| {
+            at.realm() == provider.realm()
+                && !self.lease(at, person).is_some_and(|one| one.value.was_disabled)
+        })
     }
 
     /// Whether the user has logged in at the provider.

@@ -7,7 +7,7 @@ use only1mcp_domain::model::{
 };
 
 use crate::apply_world::*;
-use crate::logins::{at_level, set_level};
+use crate::logins::{at_level, log_in, login, provider, put, set_level};
 use crate::policy_bounds::assert_refused;
 
 fn private(id: &str) -> Upstream {
@@ -138,4 +138,13 @@ fn legal_hold_keeps_the_data_until_it_is_released() {
     assert_eq!(homes(&world).len(), 4);
     world.must(hold(""));
     assert_eq!(homes(&world), ["ann at a", "ann at b"]);
+}
+
+#[test]
+fn first_login_keeps_the_data_of_the_person_whom_it_joins() {
+    let mut world = with_homes();
+    set_level(&mut world, FEATURE_LEVEL_DEFAULTS);
+    world.must(put(provider()));
+    log_in(&mut world, login("l1", "dev", "k1", &[], false)).unwrap();
+    assert_eq!(homes(&world), ["ann at a", "ann at b", "dev at a", "dev at b"]);
 }

@@ -65,6 +65,7 @@ mod interop;
 mod intrusion;
 mod issued_keys;
 mod leaked_keys;
+mod leases;
 mod ledger;
 mod ledger_age;
 mod ledger_permits;

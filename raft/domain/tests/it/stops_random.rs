@@ -44,7 +44,7 @@ commands! {
         Change SetTenantStatus RotateApiKey RevokeApiKey RevokeWithSuccessors RevokeLeakedKey RecoverAdmin LogIn RenewLogin
         ResetCredential Provision EndSessions RequestRun Approval Review ForceClose CorrectCost CorrectCosts
         PostOpeningBalances CloseMonth SetUpstreamEnabled ResetUpstream SetToolEnabled DeleteHomes EraseSubject HoldSubject
-        WantGeneration AdoptKeys SetRetention RunRetention PurgeTenant;
+        WantGeneration AdoptKeys SetRetention RunRetention PurgeTenant UpdateLease;
     of_records:
         CreateTenant UpdateTenant CreatePrincipal UpdatePrincipal DeletePrincipal CreateApiKey PutRole DeleteRole CreateGrant
         RevokeGrant PutRestriction DeleteRestriction PutDeny DeleteDeny PutBudget DeleteBudget PutPrice ImportPrice DeletePrice
@@ -299,6 +299,14 @@ fn near_a_stop(dice: &mut Dice<'_>, world: &World, step: usize) -> (Actor, Comma
             let mut new = login(link.as_str(), &owner, &fresh, &["engineering"], is_new);
             new.key.expires_at = Some(state.log_time.plus_ms(HOUR_MS));
             return (node(1), Command::LogIn(Box::new(new)));
+        }
+        6 if dice.roll(2) == 0 => {
+            let (provider, principal) = (crate::logins::provider(), principal_id(who));
+            let fence = state.lease(&provider, &principal).map_or(0, |lease| lease.revision);
+            let step = if enabled { LeaseStep::Confirmed } else { LeaseStep::Refused };
+            let (provider, groups) = (provider.id, vec!["engineering".to_owned()]);
+            let update = LeaseUpdate { tenant, provider, principal, fence, step, groups, secrets: None };
+            return (node(1), Command::UpdateLease(Box::new(update)));
         }
         6 => {
             let key = any_key(dice);

@@ -10,6 +10,7 @@ mod groups;
 mod import;
 mod invite;
 mod keys;
+mod lease;
 mod list;
 mod new_key;
 mod permissions;

@@ -11,7 +11,7 @@ use only1mcp_text::visible;
 use tonic::Code;
 
 use super::grants::{Grants, Side};
-use super::{account, groups, keys};
+use super::{account, groups, keys, lease};
 use crate::context::Context;
 use crate::error::ConsoleError;
 use crate::page::Page;
@@ -167,6 +167,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
         Box::pin(groups::list(ctx, pb::ListGroupsRequest { principal: id.to_owned(), ..Default::default() })),
     )?;
     let attribution = Box::pin(attribution(ctx, principal, &groups)).await?;
+    let lease_warnings = Box::pin(lease::warnings(ctx, principal)).await?;
     let content = html! {
         div.with-aside {
             div.stack { (grants.card(ctx, Card::new("Roles"))) (keys) }
@@ -190,7 +191,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
                 button.button.danger name="action" value="offboard" { "Offboard" }
             },
         ))
-        .add(html! { @if !principal.enabled { (disabled) } })
+        .add(html! { @if !principal.enabled { (disabled) } (lease_warnings) })
         .add(content)
         .reply()
 }

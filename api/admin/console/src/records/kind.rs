@@ -110,7 +110,7 @@ impl RecordKind {
             "upstream" => ctx.may(&pb::upstreams_methods::DELETE_UPSTREAM),
             // Tenants are closed instead.
             "tenant" => false,
-            "upstream_login" | "exposure" | "stop" => self.may_write(ctx),
+            "lease" | "upstream_login" | "exposure" | "stop" => self.may_write(ctx),
             _ => self.may_create(ctx),
         };
         is_permitted && self.may_read(ctx)

@@ -63,7 +63,7 @@ impl<'v> Values<'v> {
             "grant" => {
                 person("principal").zip(text("role")).map(|(person, role)| format!("{person}: {role}"))
             }
-            "link" | "upstream_login" | "exposure" => person("principal").map(str::to_owned),
+            "lease" | "link" | "upstream_login" | "exposure" => person("principal").map(str::to_owned),
             "credential" | "scim_user" => person("id").map(str::to_owned),
             "attribution" => name.strip_prefix("principal/").map(|id| self.names.text(id).to_owned()),
             // Their `title` and `currency` describe something else.

@@ -84,7 +84,19 @@ const PHRASES: [(&str, &str, &str); 41] = [
 ];
 
 /// Actions that their last part does not describe, likewise. The resource follows as the object.
-const ACTIONS: [(&str, &str, &str); 22] = [
+const ACTIONS: [(&str, &str, &str); 26] = [
+    (
+        "lease.confirm",
+        "followed the identity provider's groups of",
+        "follow the identity provider's groups of",
+    ),
+    ("lease.warn", "warned that a login is due for", "warn that a login is due for"),
+    ("lease.lapse", "paused the identity provider's roles of", "pause the identity provider's roles of"),
+    (
+        "lease.suspend",
+        "recorded that the identity provider refused",
+        "record that the identity provider refused",
+    ),
     ("node.set_role", "changed the role of", "change the role of"),
     ("node.set_signing_key", "set the signing key of", "set the signing key of"),
     ("node.seal_journal", "closed the journal of", "close the journal of"),

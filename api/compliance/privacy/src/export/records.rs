@@ -164,7 +164,14 @@ impl Records<'_> {
         let links = links.filter_map(|link| state.plain.links.get(&(tenant.clone(), link.clone())));
         let links = links.map(|link| json!({"kind": "provider", "at": link.value.provider.as_str()}));
         let logins = of_tenant(&state.plain.upstream_logins, tenant).filter(|login| login.principal == *id);
-        links.chain(logins.map(|login| json!({"kind": "upstream", "at": login.upstream.as_str()}))).collect()
+        let leases = state.leases_of(tenant, id).map(|lease| {
+            let (status, last_login) = (lease.status.name(), time_text(lease.logged_in_at_ms));
+            json!({"kind": "lease", "at": lease.provider.as_str(), "status": status, "last_login": last_login})
+        });
+        links
+            .chain(leases)
+            .chain(logins.map(|login| json!({"kind": "upstream", "at": login.upstream.as_str()})))
+            .collect()
     }
 
     fn grants(&self) -> Vec<Value> {

@@ -1,13 +1,14 @@
 //! Renews a console's login once in each lifetime of an access token, which rechecks the person at the provider.
 //!
 //! A browser sends many requests at once, to different nodes. A provider that rotates its refresh tokens ends the login
-//! if two of them use the same one. So a node first claims the renewal in the log, and only the winner asks the provider.
-//! The other requests continue meanwhile. The cookie holds no counter, so it cannot be out of date.
+//! if two of them use the same one. So a node first claims the lease in the log, or below feature level 37 the renewal,
+//! and only the winner asks the provider. The other requests continue meanwhile. The cookie holds no counter, so it cannot be
+//! out of date.
 
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::CommandId;
 use only1mcp_domain::model::Renewal;
-use only1mcp_domain::secret;
+use only1mcp_domain::{limits, secret};
 
 use super::{Browser, ConsoleLogins, SessionError};
 use crate::http_request::HttpRequest;
@@ -38,7 +39,7 @@ impl ConsoleLogins {
         let site = self.site_of_login(tenant, id).ok_or(SessionError::Ended)?;
         let Some((key, login)) = site.login(id).filter(|_| site.is_renewal_due(id)) else { return Ok(()) };
         let session = ProviderSession::open(&site.cipher, login);
-        if session.refresh_token.is_none() {
+        if session.refresh_token.is_none() || site.state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS {
             self.issuer.commit_renewal(&site, id, login.renewals, request).await?;
             return Ok(());
         }

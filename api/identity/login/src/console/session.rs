@@ -7,12 +7,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use only1mcp_domain::State;
-use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::{ApiKeyId, McpSessionId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Provider;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::ADMINISTRATION;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 use super::{Browser, ConsoleLogins};
 use crate::auth_request::random;
@@ -68,6 +70,11 @@ pub struct ConsoleSession {
 }
 
 impl ConsoleSession {
+    /// The id under which the cluster remembers the logout of an API key's session. It does not reveal the CSRF token.
+    fn id(&self) -> McpSessionId {
+        McpSessionId(Sha256::digest(self.csrf_token.as_bytes()).first_chunk().copied().unwrap_or_default())
+    }
+
     /// Such a session has ended, because its times may lie beyond every timeout and logout. INVARIANT: P4
     fn predates_rewind(&self, state: &State, now: TimestampMs) -> bool {
         let rewinds = &state.clock.rewinds;
@@ -181,7 +188,8 @@ impl ConsoleLogins {
             (TenantId::new(&session.tenant).ok()?, PrincipalId::new(&session.principal).ok()?);
         let provider = match &session.credential {
             Credential::ApiKey(_)
-                if state.has_session_ended(&tenant, &principal, TimestampMs(session.started_at)) =>
+                if state.has_session_ended(&tenant, &principal, TimestampMs(session.started_at))
+                    || state.closed_sessions.contains_key(&session.id()) =>
             {
                 return None;
             }
@@ -221,16 +229,29 @@ impl ConsoleLogins {
         signed.map(|(token, _)| token).map_err(|_| SessionError::Unavailable)
     }
 
-    /// Revokes the session's login. An API key stays valid.
+    /// Ends the session, and revokes its login. An API key stays valid.
     /// Errors: `Unavailable`.
     pub async fn log_out(&self, session: &ConsoleSession, browser: &Browser) -> Result<(), SessionError> {
-        let Credential::Login(key) = &session.credential else { return Ok(()) };
+        let Credential::Login(key) = &session.credential else { return self.close(session, browser).await };
         let site = match self.newest_site_of_login(&session.tenant, key).await {
             Err(SessionError::Ended) => return Ok(()),
             site => site?,
         };
         let Some((key, _)) = site.login(key) else { return Ok(()) };
         self.issuer.store.end(key, &browser.request()).await.map_err(|_| SessionError::Unavailable)
+    }
+
+    /// Has the cluster remember the session for as long as any policy could let it last.
+    async fn close(&self, session: &ConsoleSession, browser: &Browser) -> Result<(), SessionError> {
+        let expires_at = TimestampMs(session.started_at).plus_ms(limits::LOGIN_MS_MAX);
+        let (Some(_), Ok(tenant), Ok(principal)) =
+            (self.timeouts(session), TenantId::new(&session.tenant), PrincipalId::new(&session.principal))
+        else {
+            return Ok(());
+        };
+        let close = Command::CloseMcpSession { tenant: tenant.clone(), session: session.id(), expires_at };
+        let entry = self.issuer.store.entry(&tenant, &principal, &browser.request(), close);
+        self.issuer.port.propose(entry).await.map(drop).map_err(|_| SessionError::Unavailable)
     }
 }
 

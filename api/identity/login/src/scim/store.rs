@@ -98,7 +98,9 @@ impl ScimStore<'_> {
         let returns = |id: &PrincipalId| may_return && state.is_deleted_by(provider, id);
         let is_present = |id: &PrincipalId| {
             let record = state.principals.get(&(provider.tenant.clone(), id.clone()));
-            state.has_logged_in_at(provider, id)
+            // As at a first login, every provider at which the person has an account must be trusted for the address.
+            let mut accounts = state.accounts_of(&provider.tenant, id);
+            (state.has_logged_in_at(provider, id) || accounts.all(|(at, _)| people::is_trusted(at, address)))
                 && (may_return || record.is_some_and(|one| one.value.enabled))
         };
         let links = self.links_named(state, user);
@@ -112,7 +114,22 @@ impl ScimStore<'_> {
             .into_iter()
             .find(returns)
             .or_else(|| came.find(|id| is_free(id) || returns(id)))
-            .or_else(|| self.store.by_mail(state, provider, address, may_be))
+            .or_else(|| {
+                self.store.holders(state, provider, address).into_iter().map(|one| one.id).find(may_be)
+            })
+    }
+
+    /// Refuses a new person beside one whom no directory manages. Its own users are the directory's business.
+    fn check_address_is_free(&self, state: &State, address: &str) -> Result<(), StoreError> {
+        let Provider { tenant, id: provider, .. } = &self.provider;
+        let mut holders = self.store.holders(state, &self.provider, address).into_iter();
+        let is_unmanaged =
+            |one: &Principal| !state.plain.scim_users.contains_key(&(tenant.clone(), (&one.id).into()));
+        let Some(Principal { id, .. }) = holders.find(is_unmanaged) else { return Ok(()) };
+        Err(StoreError::Taken(format!(
+            "the address belongs to {id}. To provision that person, enable them and add the domain to the mail_domains \
+             of provider {provider}. Otherwise remove their address"
+        )))
     }
 
     /// The person's record, as the user describes it.
@@ -120,7 +137,10 @@ impl ScimStore<'_> {
         let (provider, (state, now)) = (&self.provider, self.store.port.state());
         let record = match PrincipalId::new(&user.id).ok().or_else(|| self.known(&state, user)) {
             Some(id) => self.store.person(&state, &provider.tenant, &id),
-            None => people::new_person(provider, now),
+            None => {
+                self.check_address_is_free(&state, user.email())?;
+                people::new_person(provider, now)
+            }
         };
         let mut record = record.ok_or_else(sealed)?;
         // What SCIM set before is replaced as a whole. Everything else may come from a login.

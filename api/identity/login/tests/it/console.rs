@@ -192,3 +192,15 @@ async fn session_of_an_api_key_ends_when_log_time_is_set_back() {
         assert!(new.request(&world, true).await.is_ok());
     }
 }
+
+#[tokio::test]
+async fn logout_ends_the_session_of_an_api_key_and_no_other() {
+    let world = World::new();
+    let week_ms = 7 * 24 * 60 * MINUTE_MS;
+    let (mut own, mut other) = (Cookies::of_operator(&world), Cookies::of_operator(&world));
+    world.console.log_out(&world.console.open(&own.session, "").unwrap(), &source()).await.unwrap();
+    assert!(other.request(&world, true).await.is_ok());
+    assert_eq!(own.request(&world, true).await, Err(SessionError::Ended));
+    world.pass_ms(week_ms);
+    assert_eq!(world.cluster.state().0.closed_sessions.len(), 1, "a policy can let a session last this long");
+}

@@ -76,6 +76,8 @@ pub struct Script {
     pub secrets_in_form: Vec<bool>,
     /// Of each authorization request.
     pub scopes: Vec<String>,
+    /// If set, each refresh token works once, and this counts those that were issued.
+    pub rotations: Option<u32>,
     nonce: String,
 }
 
@@ -152,7 +154,9 @@ impl Script {
                 json!({"error": "invalid_client", "error_description": "wrong secret"}).to_string(),
             );
         }
-        if field("code") != "good" && field("refresh_token") != "again" {
+        let current =
+            |rotations: Option<u32>| rotations.map_or("again".to_owned(), |count| format!("again{count}"));
+        if field("code") != "good" && field("refresh_token") != current(self.rotations) {
             return (400, json!({"error": "invalid_grant"}).to_string());
         }
         let usual = json!({
@@ -161,7 +165,9 @@ impl Script {
         });
         let claims = changed(usual, &self.claims);
         let id_token = self.sign.as_ref().map_or_else(|| self.key.sign(&claims), |sign| sign(&claims));
-        let usual = json!({"access_token": "opaque", "token_type": "Bearer", "refresh_token": "again", "id_token": id_token});
+        self.rotations = self.rotations.map(|count| count + 1);
+        let next = current(self.rotations);
+        let usual = json!({"access_token": "opaque", "token_type": "Bearer", "refresh_token": next, "id_token": id_token});
         (200, changed(usual, &self.tokens).to_string())
     }
 }
@@ -198,6 +204,10 @@ impl Setup {
     }
 
     pub async fn with(provider: Provider) -> Self {
+        Self::in_world(World::at(NOW_S * 1_000), provider).await
+    }
+
+    pub async fn in_world(world: World, provider: Provider) -> Self {
         let idp = Arc::new(Idp(Mutex::new(Script {
             key: Key::new("first"),
             metadata: Value::Null,
@@ -209,9 +219,10 @@ impl Setup {
             responses: BTreeMap::new(),
             secrets_in_form: Vec::new(),
             scopes: Vec::new(),
+            rotations: None,
             nonce: String::new(),
         })));
-        let world = World::at(NOW_S * 1_000).reaching(idp.clone());
+        let world = world.reaching(idp.clone());
         world.cluster.put(provider);
         Self { client: world.client("v").await, world, idp }
     }
@@ -276,6 +287,10 @@ impl World {
     pub fn is_developer(&self) -> bool {
         let (state, person) = (self.cluster.state().0, self.person());
         let mut grants = state.grants.values().map(|grant| &grant.value);
-        grants.any(|grant| grant.principal == person.id && grant.role.as_str() == "developer")
+        grants.any(|grant| {
+            grant.principal == person.id
+                && grant.role.as_str() == "developer"
+                && !state.has_lapsed(grant, None)
+        })
     }
 }

@@ -8,6 +8,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod addresses;
 mod approvals;
 mod assertions;
 mod attacks;
@@ -17,6 +18,7 @@ mod clients;
 mod console;
 mod factors;
 mod idp;
+mod leases;
 mod oauth_clients;
 mod openid;
 mod openid_sessions;

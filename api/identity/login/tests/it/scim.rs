@@ -3,12 +3,14 @@
 use axum::body::Body;
 use http::Request;
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::limits::{LEASE_CHECK_MS, LEASE_UNCHECKED_MS};
 use only1mcp_domain::model::{ApiKey, Principal, PrincipalKind, Provider};
 use only1mcp_domain::secret;
 use only1mcp_login::LoginPort as _;
 use serde_json::{Value, json};
 
 use crate::idp::{Setup, provider};
+use crate::leases::Office;
 use crate::records::{key, operator, principal, principal_id, tenant_id};
 use crate::world::{ISSUER, World};
 
@@ -165,4 +167,34 @@ async fn removed_attributes_leave_the_principal() {
         assert_eq!(Vec::from_iter(person().attributes.into_keys()), ["team"], "{method}");
         assert_eq!(person().email, "");
     }
+}
+
+#[tokio::test]
+async fn last_report_stands() {
+    let office = Office::new(Value::Null).await;
+    let directory = Directory::new(&office.setup.world);
+    let ann = directory.create("Users", json!({"userName": "ann", "externalId": "u1"})).await;
+    let group = directory.create("Groups", json!({"displayName": "engineering", "members": [ann]})).await;
+    let set_members = async |members: Value| {
+        let body = json!({"displayName": "engineering", "members": members});
+        assert_eq!(directory.send("PUT", &format!("Groups/{group}"), body).await.0, 200);
+    };
+    set_members(json!([])).await;
+    assert_eq!(office.after(LEASE_CHECK_MS).await, 1);
+    assert!(office.access()[0].is_err(), "the provider's token still lists the group");
+    set_members(json!([ann])).await;
+    office.refuse();
+    for ms in [LEASE_CHECK_MS, LEASE_UNCHECKED_MS] {
+        office.after(ms).await;
+        assert_eq!(office.access(), [Ok(()), Ok(())]);
+    }
+}
+
+#[tokio::test]
+async fn new_user_is_no_twin_of_an_unmanaged_person() {
+    let world = World::new();
+    world.cluster.put(Principal { email: "ada@example.com".to_owned(), ..principal("system", "ada") });
+    let user = json!({"userName": "ada", "emails": [{"value": "ada@example.com"}]});
+    let (status, refusal) = Directory::new(&world).send("POST", "Users", user).await;
+    assert!(status == 409 && refusal.to_string().contains("mail_domains"), "{refusal}");
 }

@@ -52,6 +52,11 @@ impl Cluster {
         self.command(records::operator(), Command::Change(Changes { source: None, take_over: false, list }));
     }
 
+    pub fn set_level(&self, feature_level: u32) {
+        let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
+        self.command(records::operator(), Command::SetSettings { settings, if_revision: None });
+    }
+
     /// Sets the clock back after a jump, and log time with it.
     pub fn rewind_ms(&self, ms: u64) {
         *self.now_ms.lock() -= ms;
@@ -266,11 +271,14 @@ impl World {
     }
 
     pub fn at(now_ms: u64) -> Self {
+        Self::at_level(now_ms, FEATURE_LEVEL_MAX)
+    }
+
+    pub fn at_level(now_ms: u64, feature_level: u32) -> Self {
         let cluster =
             Cluster { state: Mutex::default(), now_ms: Mutex::new(now_ms), causes: Mutex::default() };
         cluster.command(records::local(), records::form());
-        let settings = ClusterSettings { feature_level: FEATURE_LEVEL_MAX, ..ClusterSettings::new("test") };
-        cluster.command(records::operator(), Command::SetSettings { settings, if_revision: None });
+        cluster.set_level(feature_level);
         let text = str::to_owned;
         let provider = Provider {
             issuer: format!("http://127.0.0.1:{COMPANY_PORT}{PEOPLE_PATH}"),

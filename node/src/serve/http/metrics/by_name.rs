@@ -153,7 +153,11 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
                 let record = state.plain.schedules.get(&(tenant.clone(), schedule.clone()))?;
                 ("schedule", tenant, schedule.as_str(), record.value.enabled)
             }
-            JobId::Backup | JobId::Controls | JobId::Retention | JobId::Watch { .. } => return None,
+            JobId::Backup
+            | JobId::Controls
+            | JobId::Provider { .. }
+            | JobId::Retention
+            | JobId::Watch { .. } => return None,
         };
         let is_due = is_enabled && state.tenants.get(tenant)?.value.status != TenantStatus::Closed;
         is_due.then(|| {
