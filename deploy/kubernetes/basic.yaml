@@ -446,7 +446,7 @@ spec:
               app.kubernetes.io/component: node
       initContainers:
         - name: make-keys
-          image: "only1mcp:0.36.0"
+          image: "only1mcp:0.37.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -465,7 +465,7 @@ spec:
             - { name: keys, mountPath: /var/lib/only1mcp-keys }
       containers:
         - name: only1mcp
-          image: "only1mcp:0.36.0"
+          image: "only1mcp:0.37.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

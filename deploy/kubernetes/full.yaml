@@ -581,7 +581,7 @@ spec:
                   - only1mcp-4
       containers:
         - name: only1mcp
-          image: "registry.example.com/only1mcp:0.36.0"
+          image: "registry.example.com/only1mcp:0.37.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -752,7 +752,7 @@ spec:
                 - --key-file=/etc/only1mcp/backup/key
                 - --keys=/etc/only1mcp/config/backup-keys.yaml
                 - "--to=s3://example-backups/only1mcp"
-              image: "registry.example.com/only1mcp:0.36.0"
+              image: "registry.example.com/only1mcp:0.37.0"
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false
