@@ -5,12 +5,12 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{Approval, Grant, Principal, Stop};
+use only1mcp_domain::model::{AnyRecord, Approval, Grant, Principal, Stop};
 use only1mcp_domain::records::{Key as _, Keyed as _, Record as _};
 use only1mcp_domain::state::State;
 
 use crate::change::Change;
-use crate::records::Kind;
+use crate::records::{Kind, RecordVisitor, visit_record};
 use crate::validate::{Check, invalid};
 
 /// The parts of a record that can be disabled.
@@ -28,6 +28,19 @@ impl<'r> Switches<'r> {
 
 pub(crate) fn is_supported(state: &State) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+}
+
+/// Whether the record is of a kind that can be disabled, and is not.
+pub fn is_enabled(record: &AnyRecord) -> bool {
+    struct IsEnabled;
+    impl RecordVisitor for IsEnabled {
+        type Output = bool;
+
+        fn visit<T: Kind>(self, record: &T) -> bool {
+            record.clone().switches().enabled.is_some_and(|enabled| *enabled)
+        }
+    }
+    visit_record(record, IsEnabled)
 }
 
 /// Returns the stored stop, or a new one by the entry's actor.

@@ -19,6 +19,7 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{Consistency, View};
+use crate::subjects::open_principal;
 use crate::write::{Write, request_digest};
 
 /// How long a read waits for the newest state to look for an address in. Then it uses this node's.
@@ -162,6 +163,14 @@ impl Resolver<'_> {
         ));
     }
 
+    /// Somebody who was deleted while disabled keeps their id, and with it their stop. INVARIANT: P12
+    fn id_for_new(&self, tenant: &TenantId, address: &str) -> Option<PrincipalId> {
+        let (core, state) = (&*self.core, &*self.view.state);
+        let stop = state.stop_of_address(tenant, address, |one| Some(open_principal(core, state, one).email));
+        stop.and_then(|stop| stop.principal.clone())
+            .or_else(|| core.mail_index.new_id(state, tenant, address))
+    }
+
     /// Whether the audit trail may know the address as an id already. A budget can name a principal before it exists.
     fn is_in_use_as_id(&self, tenant: &TenantId, address: &str) -> bool {
         let (state, Ok(id)) = (&self.view.state, PrincipalId::new(address)) else { return false };
@@ -230,7 +239,7 @@ impl Visitor for Resolver<'_> {
             }
             [id] => id.clone(),
             [] if has_other_address || self.is_in_use_as_id(&tenant, &address) => return,
-            [] => match self.core.mail_index.new_id(&self.view.state, &tenant, &address) {
+            [] => match self.id_for_new(&tenant, &address) {
                 Some(id) => id,
                 None => return self.fail(AdminError::Internal { detail: "no id is left for a person" }),
             },

@@ -263,6 +263,9 @@ impl Applier {
             let person =
                 if let AnyRecord::Principal(person) = &built.0 { Some(person.clone()) } else { None };
             groups.extend(WantedGroup::of(position, &built.0, wanted).filter(|_| !stays));
+            if let Some(stop) = context.stop_lifted_by(wanted, &built.0).filter(|_| !stays) {
+                self.add_deletion(&mut plan, stop, None)?;
+            }
             let (needed, differs) =
                 self.compare(name, position, self.expected_revision(position as usize), built)?;
             self.add(&mut plan, needed, differs && !stays)?;
@@ -304,9 +307,11 @@ impl Applier {
         plan.needed.sort_by_cached_key(|needed| {
             let (rank, depth) = order.of(&needed.name);
             match needed.write {
-                RecordWrite::Put { .. } => (false, rank, depth),
+                RecordWrite::Put { .. } => (Some(false), rank, depth),
+                // The record that it concerns may be created next.
+                RecordWrite::Delete { .. } if needed.name.kind == "stop" => (None, rank, depth),
                 // Deletions come last, with referring records before the records that they refer to.
-                RecordWrite::Delete { .. } => (true, usize::MAX - rank, usize::MAX - depth),
+                RecordWrite::Delete { .. } => (Some(true), usize::MAX - rank, usize::MAX - depth),
             }
         });
         Ok(plan)

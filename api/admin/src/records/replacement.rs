@@ -1,8 +1,9 @@
 //! What a write keeps of the record that it replaces, and whose record it is if it names no tenant. `Records/Apply` and the
 //! typed RPCs both go through here. INVARIANT: P12
 
+use only1mcp_apply::is_enabled;
 use only1mcp_client::provisioning::quotas::change_tier;
-use only1mcp_domain::model::{RecordName, ResourceQuotas, TenantTier};
+use only1mcp_domain::model::{AnyRecord, RecordName, ResourceQuotas, Stop, TenantTier};
 use only1mcp_files::omissions::Mentions;
 use only1mcp_files::{kind_named, tenant_of};
 use only1mcp_proto::{admin as pb, model as m};
@@ -14,6 +15,16 @@ use crate::call::AdminCall;
 use crate::error::AdminError;
 
 impl RecordContext<'_> {
+    /// Returns the stop of a deleted record that a request creates again with an explicit `enabled: true`.
+    pub(super) fn stop_lifted_by(&self, wanted: &pb::WantedRecord, record: &AnyRecord) -> Option<RecordName> {
+        let (state, name) = (&*self.view.state, record.name());
+        let stop = state.stop(&name.tenant, Stop::id_of(&name.kind, &name.name))?;
+        let is_explicit = !wanted.only_if_missing && wanted.keep.iter().all(|path| path != "enabled");
+        let lifts =
+            is_explicit && stop.tools.is_empty() && state.record(&name).is_none() && is_enabled(record);
+        lifts.then(|| RecordName { kind: "stop".to_owned(), name: stop.id.to_string(), ..name })
+    }
+
     /// Gives `record` what it omits and the stored one keeps. Returns a warning that names the guards among that.
     pub(super) fn keep_omitted(
         &self,

@@ -25,6 +25,20 @@ impl LoginStore {
         holders
     }
 
+    /// Refuses a new person with the address of one whom an administrator has disabled. INVARIANT: P12
+    pub(crate) fn check_not_stopped(
+        &self,
+        state: &State,
+        provider: &Provider,
+        address: &str,
+    ) -> Result<(), String> {
+        let address_of = |one: &Principal| Some(self.port.open_person(state, one)?.email);
+        let stop = state.stop_of_address(&provider.tenant, address, address_of);
+        stop.map_or(Ok(()), |stop| {
+            Err(format!("the holder of this address was offboarded: {}", stop.remedy()))
+        })
+    }
+
     /// Returns the person whom a first login joins; `None` if nobody has its address.
     /// Errors: why it must not, and what an administrator can do. INVARIANT: P10
     pub(crate) fn holder_to_join(
@@ -37,7 +51,9 @@ impl LoginStore {
             return Ok(None);
         };
         let holders = self.holders(state, provider, address);
-        let Some(first) = holders.first() else { return Ok(None) };
+        let Some(first) = holders.first() else {
+            return self.check_not_stopped(state, provider, address).map(|()| None);
+        };
         let (id, at) = (&first.id, &provider.id);
         let taken = |remedy: String| format!("your address belongs to {id}. An administrator can {remedy}");
         if !first.enabled {

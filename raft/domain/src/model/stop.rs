@@ -65,15 +65,18 @@ impl State {
         stops.take_while(move |stop| stop.tenant == *tenant && stop.id.as_str().starts_with(Principal::NAME))
     }
 
-    /// Returns the stop of the person who had the email address. `open` decrypts a record.
+    /// Returns the stop of the deleted or deprovisioned person who had the email address. `address_of` decrypts one.
     pub fn stop_of_address<'s>(
         &'s self,
         tenant: &'s TenantId,
         address: &str,
-        open: impl Fn(&Principal) -> Option<Principal>,
+        address_of: impl Fn(&Principal) -> Option<String>,
     ) -> Option<&'s Stop> {
         let had_it = |stop: &&Stop| {
-            stop.person.as_ref().and_then(&open).is_some_and(|one| one.email.eq_ignore_ascii_case(address))
+            // The address of a record that still exists can be removed, which frees it.
+            let stored = stop.principal.clone().and_then(|id| self.principals.get(&(tenant.clone(), id)));
+            let person = stored.map(|record| &record.value).or(stop.person.as_ref());
+            person.and_then(&address_of).is_some_and(|own| own.eq_ignore_ascii_case(address))
         };
         self.stopped_principals(tenant).filter(|_| !address.is_empty()).find(had_it)
     }

@@ -122,6 +122,7 @@ impl ScimStore<'_> {
     /// Refuses a new person beside one whom no directory manages. Its own users are the directory's business.
     fn check_address_is_free(&self, state: &State, address: &str) -> Result<(), StoreError> {
         let Provider { tenant, id: provider, .. } = &self.provider;
+        self.store.check_not_stopped(state, &self.provider, address).map_err(StoreError::Taken)?;
         let mut holders = self.store.holders(state, &self.provider, address).into_iter();
         let is_unmanaged =
             |one: &Principal| !state.plain.scim_users.contains_key(&(tenant.clone(), (&one.id).into()));
