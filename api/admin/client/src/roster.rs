@@ -125,7 +125,13 @@ impl AdminClient {
             match stored.records(roster, &row).map(|(subject, kinds)| (lines.insert(subject, line), kinds)) {
                 Ok((None, kinds)) => records.extend(kinds.into_iter().map(|kind| {
                     let at = Position { line: *line, column: 1 };
-                    DesiredRecord::new(pb::Record { kind: Some(kind) }, file.into(), at)
+                    let is_omitted =
+                        matches!(kind, pb::record::Kind::Principal(_)) && row.get("enabled").is_none();
+                    let keep = Vec::from_iter(is_omitted.then(|| "enabled".to_owned()));
+                    DesiredRecord {
+                        keep,
+                        ..DesiredRecord::new(pb::Record { kind: Some(kind) }, file.into(), at)
+                    }
                 })),
                 Ok((Some(earlier), _)) => {
                     errors.push(format!("line {line} names the same as line {earlier}"))

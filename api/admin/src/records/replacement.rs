@@ -19,7 +19,13 @@ impl RecordContext<'_> {
     pub(super) fn stop_lifted_by(&self, wanted: &pb::WantedRecord, record: &AnyRecord) -> Option<RecordName> {
         let (state, name) = (&*self.view.state, record.name());
         let stop = state.stop(&name.tenant, Stop::id_of(&name.kind, &name.name))?;
-        let is_explicit = !wanted.only_if_missing && wanted.keep.iter().all(|path| path != "enabled");
+        let has = |paths: &[String], path: &str| paths.iter().any(|one| one == path);
+        let is_explicit = !wanted.only_if_missing
+            && match record {
+                AnyRecord::Webhook(_) => has(&wanted.clear, "disabled"),
+                // A form sends the whole record, and begins with it enabled.
+                _ => !has(&wanted.keep, "enabled") && !has(&wanted.clear, "*"),
+            };
         let lifts =
             is_explicit && stop.tools.is_empty() && state.record(&name).is_none() && is_enabled(record);
         lifts.then(|| RecordName { kind: "stop".to_owned(), name: stop.id.to_string(), ..name })

@@ -213,3 +213,17 @@ async fn only_operators_replace_or_enable_a_provider_with_the_nodes_identity() {
     assert_eq!(set_enabled(admin, true).await, Err(Code::PermissionDenied));
     assert_eq!(set_enabled(operator, true).await, Ok(()));
 }
+
+#[tokio::test]
+async fn only_an_explicit_value_enables_a_webhook_that_was_deleted_while_disabled() {
+    let world = world().await;
+    let file = |more: &str| format!("webhooks: [{{id: ops, url: 'https://a.test', {more}}}]");
+    for (more, disabled) in
+        [("disabled: true", json!(true)), ("", json!(true)), ("disabled: false", Value::Null)]
+    {
+        apply(&world, &world.root_key, &file(more)).await.unwrap();
+        assert_eq!(stored(&world, "webhook", "ops", "disabled").await, disabled, "{more}");
+        let delete = pb::DeleteWebhookRequest { options: None, tenant: "acme".into(), webhook: "ops".into() };
+        world.webhooks(&world.root_key).delete_webhook(delete).await.unwrap();
+    }
+}
