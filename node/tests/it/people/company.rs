@@ -52,12 +52,14 @@ async fn by_saml(office: &mut Office) -> (Script, Value) {
     office.add_provider(record.clone()).await.unwrap();
     has(http::get(&format!("{entity}/saml/sso"), None).await.unwrap().text(), &[&back]);
 
+    // The provider is not trusted for her mail domain, so the record that was prepared is not taken over.
+    office.connect("sso").await;
+    has(be(office, "carol").await, &["add acme.example to the mail_domains"]);
+    office.ctl("principal delete carol --wait").await;
     office.connect("sso").await;
     be(office, "carol").await;
     office.finish().await;
     has(office.ctl("principal list").await, &[r#""projects":["rocket"],"attributes":{"team":"research"}"#]);
-    // The provider is not trusted for her mail domain, so the record that was prepared is not taken over.
-    assert_eq!(office.ctl("key list --principal carol").await, json!([]));
     for name in ["wrapped", "transient"] {
         office.connect("sso").await;
         has(be(office, name).await, &["You cannot log in"]);
@@ -123,11 +125,13 @@ async fn by_directory(office: &mut Office) {
 async fn by_oauth_and_out_at_the_provider(office: &mut Office, provider: &Provider) {
     let at = |path: &str| format!("{}/{path}", provider.issuer());
     let scopes = ["openid", "email", "profile", "groups"];
-    for record in [
+    for mut record in [
         json!({"id": "company", "issuer": provider.issuer(), "client_id": "gateway", "client_secret": "secret", "scopes": scopes}),
         json!({"type": "oauth2", "id": "plain", "client_id": "plain", "client_secret": "secret", "scopes": scopes,
             "authorize_url": at("auth"), "token_url": at("token"), "userinfo_url": at("me")}),
     ] {
+        // Eve logs in at both, and is one person.
+        record["mail_domains"] = json!(["acme.example"]);
         office.add_provider(record).await.unwrap();
     }
     http::get(&at("people/eve?groups=engineering"), None).await.unwrap();

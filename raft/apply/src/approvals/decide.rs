@@ -6,11 +6,11 @@ use only1mcp_domain::model::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalSubject, Approvers, Confidential, Permission,
 };
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::query::holdings::Holdings;
+use only1mcp_domain::query::holdings::{self, Holdings};
 use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::state::State;
 
-use crate::approvals::step::{forbidden, is_asker, is_member, report, store};
+use crate::approvals::step::{forbidden, is_asker, report, store};
 use crate::approvals::{expiry, grants};
 use crate::audit::Report;
 use crate::change::Change;
@@ -24,15 +24,25 @@ fn find(change: &Change<'_>, request: &ApprovalChange) -> Result<Approval, Rejec
 }
 
 /// If the rule was deleted, anyone who may assign roles is an approver, so that the grant can still be revoked.
-fn check_approver(state: &State, approval: &Approval, (home, principal): (&TenantId, &PrincipalId)) -> Check {
+/// No evaluator has judged an approver whose decision `is_relayed`, so their lapsed roles are left out here.
+fn check_approver(
+    state: &State,
+    approval: &Approval,
+    (home, principal): (&TenantId, &PrincipalId),
+    is_relayed: bool,
+) -> Check {
     let (tenant, unnamed) = (&approval.tenant, Approvers::default());
     let approvers = state.approvers_of(approval).unwrap_or(&unnamed);
-    let holds = |permission| Holdings::of(state, home, principal, state.log_time).has(&permission);
+    let held = holdings::grants(state, home, principal, state.log_time);
+    let held = held.filter(|grant| !(is_relayed && state.has_lapsed(grant, None)));
+    let roles: Vec<_> = held.flat_map(|grant| holdings::reachable_roles(state, home, &grant.role)).collect();
+    let holds = |permission| Holdings::of_roles(state, home, &roles).has(&permission);
     let is_named = match (approvers.names_nobody(), home == tenant) {
         (true, true) => holds(Permission::RoleAssign),
         (true, false) => home.is_system() && holds(Permission::GlobalAdmin),
         (false, true) => {
-            approvers.principals.contains(principal) || is_member(state, tenant, principal, &approvers.roles)
+            approvers.principals.contains(principal)
+                || roles.iter().any(|role| approvers.roles.contains(role))
         }
         (false, false) => false,
     };
@@ -58,7 +68,7 @@ pub(super) fn decide(
     if is_at_home && [approver, &actor.principal].contains(&&old.principal) {
         return Err(forbidden("of somebody other than who asked".to_owned()));
     }
-    check_approver(change.state, &old, (&actor.tenant, approver))?;
+    check_approver(change.state, &old, (&actor.tenant, approver), on_behalf_of.is_some())?;
     ensure(old.status == ApprovalStatus::Waiting, "approval", &format!("is {} already", old.status.name()))?;
     erasable_text(change.state, "reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     ensure(approves || !reason.is_empty(), "reason", "is empty: say why it is refused")?;
@@ -92,7 +102,7 @@ pub(super) fn end(
             "is refused: only an approver can take that back",
         )?;
     } else if is_own_key {
-        check_approver(change.state, &old, (&actor.tenant, &actor.principal))?;
+        check_approver(change.state, &old, (&actor.tenant, &actor.principal), false)?;
     } else {
         return Err(forbidden(format!("of an approver of {}", old.rule)));
     }

@@ -1,6 +1,6 @@
 //! What all approval steps share: the check of the actor, and the event details.
 
-use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
+use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, Approval, ApprovalChange, ApprovalStep, ApprovalSubject};
 use only1mcp_domain::outcome::Rejection;
@@ -52,12 +52,6 @@ pub(crate) fn take_step(change: &mut Change<'_>, request: &ApprovalChange) -> Re
 
 pub(super) fn forbidden(permission: String) -> Rejection {
     Rejection::Forbidden { permission }
-}
-
-/// Whether the principal has one of the roles, whatever the conditions.
-pub(super) fn is_member(state: &State, tenant: &TenantId, principal: &PrincipalId, roles: &[RoleId]) -> bool {
-    grants(state, tenant, principal, state.log_time)
-        .any(|grant| reachable_roles(state, tenant, &grant.role).iter().any(|role| roles.contains(role)))
 }
 
 /// Whether the principal may use the offer. A role obtained by break-glass does not count, or it could renew itself.

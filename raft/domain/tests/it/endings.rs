@@ -148,11 +148,15 @@ fn scim_gives_roles_only_while_it_can_take_them() {
 }
 
 #[test]
-fn new_provider_reaches_no_old_principal() {
+fn new_provider_reaches_no_old_credential() {
     assert_closed(&logged_in(), |world| {
         world.must(delete("provider", "company"));
         world.must(put(company()));
-        ["l1", "l2"].iter().any(|link| log_in(world, login(link, "eve", "k3", &[], false)).is_ok())
+        let is_in =
+            ["l1", "l2"].iter().any(|link| log_in(world, login(link, "eve", "k3", &[], false)).is_ok());
+        // From feature level 37 a trusted provider adopts the person, which ends their credentials.
+        assert!(is_in || world.state.feature_level() < FEATURE_LEVEL_DEFAULTS);
+        is_in && (world.state.feature_level() < FEATURE_LEVEL_DEFAULTS || is_good(world, "k2"))
     });
 }
 
