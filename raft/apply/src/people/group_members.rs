@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::lookup::records_of_tenant;
-use only1mcp_domain::model::{Group, Protocol, Provider};
+use only1mcp_domain::model::{Group, Lease, Protocol, Provider};
 use only1mcp_domain::state::State;
 
 use crate::change::Change;
@@ -94,14 +94,18 @@ fn follow_login(
     Ok(())
 }
 
-/// Whether the person's latest login still stands. A provider that refuses somebody ends their logins and its grants, but
-/// their groups stay recorded. An external token starts a login with its new roles.
+/// Whether the provider's latest answer about the person may give them a role. A lapse of their lease covers that role
+/// too. But somebody whom the provider refused before feature level 37 has a lease and recorded groups, and only lacks
+/// grants and logins. An external token starts a login with its new roles.
 fn is_vouched_for(state: &State, provider: &Provider, id: &PrincipalId, has_grants: bool) -> bool {
     let key = (provider.tenant.clone(), id.clone());
     let mut logins = state.keys_of(&provider.tenant, id).filter(|one| one.provider() == Some(&provider.id));
+    let was_never_refused = |lease: &Lease| lease.can_ask() || provider.protocol() == Protocol::Saml;
     provider.enabled
         && provider.protocol() != Protocol::Tokens
         && state.principals.get(&key).is_some_and(|one| one.value.enabled)
         && !state.is_deprovisioned(&provider.tenant, id)
-        && (has_grants || logins.any(|login| login.check(state.log_time).is_ok()))
+        && (has_grants
+            || state.lease(provider, id).is_some_and(|lease| was_never_refused(&lease.value))
+            || logins.any(|login| login.check(state.log_time).is_ok()))
 }

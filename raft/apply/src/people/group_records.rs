@@ -258,20 +258,25 @@ pub(crate) fn restore_provisioned(change: &mut Change<'_>, deleted: &Group) {
     }
 }
 
-/// Takes the tools and models of a deleted upstream from groups, so that they do not get those of the next one with its id.
+/// Takes the tools and models of a deleted upstream from groups, and from the people who were given them one by one, so
+/// that nobody gets those of the next upstream with its id.
 pub(crate) fn follow_upstream_deletion(change: &mut Change<'_>, owner: &TenantId, upstream: &UpstreamId) {
     let (state, prefix) = (change.state.clone(), format!("{upstream}__"));
     let is_affected = |tenant: &TenantId| {
         tenant == owner
             || (owner.is_system() && !state.upstreams.contains_key(&(tenant.clone(), upstream.clone())))
     };
-    for tenant in state.tenants.keys().filter(|tenant| is_affected(tenant)) {
-        let ids = of_tenant(&state.plain.groups, tenant).filter_map(|group| group.role.clone());
-        for old in ids.filter_map(|id| state.roles.get(&(tenant.clone(), id))) {
-            let mut role: Role = old.value.clone();
+    let is_generated = |role: &&Role| {
+        let is_personal = role.id.as_str().starts_with(Role::PERSONAL_PREFIX)
+            && !state.sources.contains_key(&RecordName::of::<Role>(&role.key(), &role.tenant));
+        is_personal || state.group_owning(&role.tenant, &role.id).is_some()
+    };
+    for tenant in state.tenants.keys().filter(|tenant| state.has_group_records() && is_affected(tenant)) {
+        for old in of_tenant(&state.roles, tenant).filter(is_generated) {
+            let mut role = old.clone();
             role.permissions
                 .retain(|one| one.pattern().is_none_or(|items| !items.as_str().starts_with(&prefix)));
-            if role != old.value {
+            if role != *old {
                 change.put(role);
             }
         }

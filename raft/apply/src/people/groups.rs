@@ -88,7 +88,8 @@ pub(super) fn follow_login(
         .filter(|_| !change.state.is_match_unconfirmed(provider, person));
     let own = projects_of(change.state, provider, &[groups, &by_scim.unwrap_or_default()].concat());
     let projects = move_projects(change, provider, person, (&all, &own))?;
-    let reported = groups.iter().map(|group| provider.group_fingerprint(group)).collect();
+    let mut reported: Vec<u64> = groups.iter().map(|group| provider.group_fingerprint(group)).collect();
+    reported.extend(change.state.login_groups_elsewhere(provider, person));
     update_subject(change, (&provider.tenant, person), |subject| subject.login_groups = reported);
     Ok(MembershipChanges { projects, ..changes })
 }

@@ -6,7 +6,7 @@ use super::index::By;
 use crate::cost::matches_group;
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::lookup::{self, members_of_tenant, of_tenant};
-use crate::model::{BudgetScope, Constraints, Grant, Group};
+use crate::model::{BudgetScope, Constraints, Grant, Group, Provider};
 use crate::state::State;
 
 impl State {
@@ -45,6 +45,16 @@ impl State {
         };
         group.reported_as.iter().any(is_reported)
             && (self.scim_user(provider, principal).is_none() || self.scim_groups_of(group).is_empty())
+    }
+
+    /// Returns the fingerprints of the principal's groups at other providers, which a login at this one leaves alone.
+    pub fn login_groups_elsewhere(&self, provider: &Provider, principal: &PrincipalId) -> Vec<u64> {
+        let subject = self.subjects.get(&(provider.tenant.clone(), principal.clone()));
+        let is_elsewhere = |fingerprint: &u64| {
+            let groups = self.groups_by(&provider.tenant, By::Login(*fingerprint));
+            groups.iter().any(|group| group.provider.as_ref() != Some(&provider.id))
+        };
+        subject.into_iter().flat_map(|subject| &subject.login_groups).copied().filter(is_elsewhere).collect()
     }
 
     /// Whoever has a group's role counts against its budgets, unless a provider maps other groups to that role too.

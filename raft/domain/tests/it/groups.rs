@@ -109,8 +109,8 @@ fn members_get_the_role_at_once_and_keep_it_when_the_provider_is_written() {
 }
 
 #[test]
-fn person_whom_the_provider_refused_gets_no_new_role() {
-    let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
+fn person_whom_the_provider_refused_before_the_upgrade_gets_no_new_role() {
+    let mut world = world_at(FEATURE_LEVEL_TRANSPARENCY);
     log_in_at(&mut world, "company", "eve", &["payroll"]);
     let refusal = Renewal {
         refused: true,
@@ -121,9 +121,24 @@ fn person_whom_the_provider_refused_gets_no_new_role() {
         provider_token: Vec::new(),
     };
     world.submit(&node(1), only1mcp_domain::command::Command::RenewLogin(Box::new(refusal))).outcome.unwrap();
+    set_level(&mut world, FEATURE_LEVEL_DEFAULTS);
     let payroll = new_group(&world, "company", "payroll");
     give_role(&mut world, payroll);
     assert!(!has(&world, "eve", "group-payroll"));
+}
+
+#[test]
+fn login_at_one_provider_keeps_the_groups_at_another() {
+    let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
+    world.must(put(partner()));
+    world.must(put(for_group("ours", "engineering")));
+    log_in_at(&mut world, "company", "eve", &["engineering"]);
+    let (tenant, id) = (tenant_id("acme"), RecordId::new("second").unwrap());
+    world.must(put(Link { tenant, id, provider: partner().id, principal: principal_id("eve") }));
+    let mut second = login("second", "eve", "k2", &["audit"], false);
+    second.key.login.as_mut().unwrap().provider = partner().id;
+    log_in(&mut world, second).unwrap();
+    assert_eq!(accounts(&world, "eve"), ["ours"]);
 }
 
 #[test]
@@ -205,7 +220,10 @@ fn deleted_upstream_leaves_the_group() {
     let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
     world.must(put_role("acme", "crew", &["ToolExecute(files__*)", "ToolExecute(files-2__read)"], &[]));
     world.must(put(Group { role: RoleId::new("crew").ok(), ..new_group(&world, "", "crew") }));
+    world.must(put_role("acme", "tools-of-dev", &["ToolExecute(files__read)"], &[]));
     world.must(delete("upstream", "files"));
+    let personal = &world.state.roles[&(tenant_id("acme"), RoleId::new("tools-of-dev").unwrap())].value;
+    assert!(personal.permissions.is_empty());
     let role = &world.state.roles[&(tenant_id("acme"), RoleId::new("crew").unwrap())].value;
     assert_eq!(Vec::from_iter(role.permissions.iter().map(Permission::text)), ["ToolExecute(files-2__read)"]);
 }

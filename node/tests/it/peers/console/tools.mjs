@@ -48,7 +48,7 @@ await choose('Give access', 'read', 'search', 'comment');
 await field('Group').fill('engineering');
 await checkWidths('tools-give');
 await press('Give access');
-await sees(/Access was given to tickets__\w+ and 2 more\. It applies from each member's next login/);
+await sees(/Access was given to tickets__\w+ and 2 more\. The group is new here.*It applies at once/);
 assert.match(await row('read'), /Enabled[^]*engineering/);
 assert.match(await row('purge'), /Blocked[^]*no-purge[^]*Nobody/);
 const ann = await newPage();
