@@ -52,6 +52,10 @@ impl RecordContext<'_> {
                     new.sandbox.get_or_insert_default();
                 }
             }
+            // With an end that has passed, the new rule would deny nothing.
+            (_, Some(Kind::Deny(old))) => {
+                old.expires_at_ms.take_if(|end| *end <= self.view.now.0);
+            }
             (_, Some(Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Sink(old)) }))) => {
                 old.enabled |= super::sink_defaults::is_placeholder(old);
             }

@@ -227,3 +227,16 @@ async fn only_an_explicit_value_enables_a_webhook_that_was_deleted_while_disable
         world.webhooks(&world.root_key).delete_webhook(delete).await.unwrap();
     }
 }
+
+#[tokio::test]
+async fn deny_keeps_its_end_only_until_it_has_passed() {
+    let world = world().await;
+    let file = |more: &str| format!("denies: [{{id: stop, tools: a__*, subject: everyone, {more}}}]");
+    let now_ms = world.memory.state().log_time.0;
+    for (end_ms, is_kept) in [(now_ms + 86_400_000, true), (now_ms - 60_000, false)] {
+        let end = format!("expires_at: '{}'", only1mcp_files::values::time_text(end_ms));
+        apply(&world, &world.root_key, &file(&end)).await.unwrap();
+        apply(&world, &world.root_key, &file("")).await.unwrap();
+        assert_eq!(stored(&world, "deny", "stop", "expires_at").await.is_string(), is_kept);
+    }
+}
