@@ -7,7 +7,7 @@ use arc_swap::ArcSwapOption;
 use only1mcp_domain::State;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Upstream;
-use only1mcp_domain::secret_reference::{HasSecrets, SecretFormat};
+use only1mcp_domain::secret_reference::{HasSecrets, SecretFormat, is_stored_reference};
 use zeroize::Zeroizing;
 
 use crate::format::webhook_key;
@@ -52,8 +52,14 @@ impl Snapshot {
         if let Some((_, resolved)) = memo.load().as_deref().filter(|(known, _)| *known == stored) {
             return resolved.clone();
         }
-        let resolved =
-            resolve(&self.of_upstreams, tenant, id, &*stored).map_or_else(|| stored.clone(), Arc::new);
+        let resolved = resolve(&self.of_upstreams, tenant, id, &*stored).map(|mut resolved| {
+            let mut unresolved = Upstream::clone(&stored);
+            let references =
+                unresolved.secret_fields().into_iter().filter(|field| is_stored_reference(field.text));
+            resolved.handling.resolved_fields = references.map(|field| field.name).collect();
+            Arc::new(resolved)
+        });
+        let resolved = resolved.unwrap_or_else(|| stored.clone());
         memo.store(Some(Arc::new((stored, resolved.clone()))));
         resolved
     }

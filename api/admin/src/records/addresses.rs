@@ -36,7 +36,7 @@ pub(crate) trait Addresses {
         if own.is_empty() {
             return Ok(());
         }
-        let problem = "has a URL or an argument with [redacted] that differs from the stored one. Give all of them whole";
+        let problem = "has a URL or an argument with [redacted], but it or its destination has changed. Give all of them whole";
         let mut stored = stored.ok_or_else(|| AdminError::invalid(field, problem))?;
         let mut shown = stored.clone();
         shown.hide_secrets();

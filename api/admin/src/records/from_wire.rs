@@ -190,13 +190,14 @@ impl RecordContext<'_> {
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
         crate::upstream_limits::fill(&mut message, stored, self.view.state.feature_level());
+        let personal = &self.core.ports.personal;
+        let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         // Others read more of it redacted, and can only compare it.
         let Self { core, call, view } = *self;
         if stored.is_none_or(|stored| RecordBuilder { core, call, view }.may_change(stored)) {
+            let stored = readable.as_ref().or(stored).filter(|stored| message.has_receiver_of(stored));
             message.restore_secrets("upstream", stored.map(m::Upstream::redacted))?;
         }
-        let personal = &self.core.ports.personal;
-        let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         if let Some(readable) = &readable {
             message.fill_secrets_from(readable);
         }

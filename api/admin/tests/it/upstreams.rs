@@ -227,7 +227,12 @@ async fn key_in_an_address_is_hidden_from_administrators_and_survives_an_edit() 
     let edited = m::Upstream { description: "edited".into(), ..with_url(shown) };
     world.upstreams(&admin).put_upstream(put(edited)).await.unwrap();
     assert!(world.memory.state().upstreams.values().any(|stored| stored.value.urls().eq([whole])));
-    let moved = put(with_url(&shown.replace("h.example", "other.example")));
-    let refused = world.upstreams(&admin).put_upstream(moved).await.unwrap_err();
-    assert!(refused.message().contains("[redacted]"), "{refused}");
+    let mut other_host = with_url(shown);
+    other_host.headers.push(Default::default());
+    let header = other_host.headers.last_mut().unwrap();
+    (header.name, header.value) = ("Host".into(), Some("other.example".into()));
+    for moved in [with_url(&shown.replace("h.example", "other.example")), other_host] {
+        let refused = world.upstreams(&admin).put_upstream(put(moved)).await.unwrap_err();
+        assert!(refused.message().contains("[redacted]"), "{refused}");
+    }
 }

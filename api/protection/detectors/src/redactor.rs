@@ -88,6 +88,7 @@ impl Redactor {
         let hides_anchors = !self.is_empty() && has_escaped_letter(text);
         for secret in self.0.iter().filter(|secret| hides_anchors || secret.anchor.find(text).is_some()) {
             found.extend(secret.starts(text).filter_map(|(at, start)| match start {
+                Start::Whole(bytes) if is_json_number(text, at..at + bytes) => Some((at..at + bytes, "0")),
                 Start::Whole(bytes) => Some((at..at + bytes, secret.replacement)),
                 Start::Part | Start::Nothing => None,
             }));
@@ -200,6 +201,12 @@ fn after_spelling(text: &[u8], wanted: char, is_escaped: bool) -> Option<&[u8]> 
 /// Whether `rest` is empty, or the start of an escape.
 fn is_cut(rest: &[u8], is_escaped: bool) -> bool {
     rest.len() < ESCAPE_BYTES_MAX - 1 && rest.first().is_none_or(|first| is_escaped || *first == b'%')
+}
+
+/// Whether `range` is a member's whole value, outside of quotes.
+fn is_json_number(text: &[u8], range: Range<usize>) -> bool {
+    let before = text.get(..range.start).unwrap_or_default().trim_ascii_end();
+    before.ends_with(b"\":") && text.get(range).is_some_and(|value| value.iter().all(u8::is_ascii_digit))
 }
 
 fn has_escaped_letter(text: &[u8]) -> bool {

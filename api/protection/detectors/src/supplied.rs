@@ -29,6 +29,13 @@ pub(crate) fn of_upstream(upstream: &Upstream) -> Vec<String> {
     let mut all = Vec::new();
     for (name, value) in settings(upstream) {
         collect(name, value, DEPTH_MAX, &mut all);
+        let is_field =
+            |field: &String| field.split_once('.').is_some_and(|(_, own)| own.eq_ignore_ascii_case(name));
+        // Secret managers hold regions and hosts too.
+        let is_setting = names_identifier(name) && !looks_generated(value) && !is_chosen(value);
+        if upstream.handling.resolved_fields.iter().any(is_field) && !is_setting {
+            collect("password", value, DEPTH_MAX, &mut all);
+        }
     }
     all.extend(upstream.urls().chain(upstream.handling.openapi_url()).flat_map(of_url));
     if let Transport::Stdio { args, .. } = &upstream.transport {
@@ -87,7 +94,12 @@ fn collect(name: &str, value: &str, depth_left: usize, all: &mut Vec<String>) {
         classify(name, value).or((token != value && !token.contains(' ')).then_some(CredentialName::Token));
     match class {
         Some(class) => add(class, token, all),
-        None if !names_identifier(name) && is_generated(value) => all.push(value.to_owned()),
+        None if names_identifier(name) => {}
+        None if is_generated(value) => all.push(value.to_owned()),
+        // Without a name, a UUID is more often an id.
+        None if is_chosen(value) || (is_uuid(value) && !name.is_empty()) => {
+            add(CredentialName::Password, value, all)
+        }
         None => {}
     }
     if token != value
@@ -172,7 +184,15 @@ fn names_identifier(name: &str) -> bool {
     })
 }
 
-/// Whether a value is a secret by its form alone. Most UUIDs are ids.
+/// Whether a value has the digits and symbols that rules for passwords demand.
+fn is_chosen(value: &str) -> bool {
+    value.contains(['!', '#', '$', '%', '^'])
+        && value.contains(char::is_numeric)
+        && value.contains(char::is_alphabetic)
+        && !value.contains([' ', '/', '.', ':'])
+}
+
+/// Whether a value is a secret by its form alone.
 fn is_generated(value: &str) -> bool {
     let consists_of = |symbols: &str| {
         value.trim_end_matches('=').chars().all(|c| c.is_ascii_alphanumeric() || symbols.contains(c))

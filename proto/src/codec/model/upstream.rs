@@ -141,6 +141,13 @@ impl model::Upstream {
         wire
     }
 
+    /// Whether the same URL would lead to the same server: the `Host` header, the CA and the pins are the stored ones.
+    pub fn has_receiver_of(&self, stored: &Upstream) -> bool {
+        let host = self.headers.iter().find(|header| header.name.eq_ignore_ascii_case("host"));
+        host.and_then(|host| host.value.as_deref().or(stored.virtual_host())) == stored.virtual_host()
+            && upstream_tls::same_trust(self.tls.as_deref(), stored.handling.tls.as_deref())
+    }
+
     /// Fills in missing secrets from the stored record, as needed for an edited answer of the API. Headers match by
     /// name and by position among headers of that name, environment variables by name. This happens only if the URL, or
     /// command and arguments, are the stored ones. Otherwise someone who may edit an upstream could have its secrets
@@ -152,11 +159,7 @@ impl model::Upstream {
         if !self.same_destination(&stored.transport) || self.openapi != stored.handling.openapi {
             return;
         }
-        let host = self.headers.iter().find(|header| header.name.eq_ignore_ascii_case("host"));
-        if host.and_then(|host| host.value.as_deref().or(stored.virtual_host())) != stored.virtual_host() {
-            return;
-        }
-        if !upstream_tls::same_trust(self.tls.as_deref(), stored.handling.tls.as_deref()) {
+        if !self.has_receiver_of(stored) {
             return;
         }
         if let (Some(new), Some(old)) = (&mut self.tls, &stored.handling.tls)
@@ -240,6 +243,7 @@ impl TryFrom<model::Upstream> for Upstream {
                 forward_headers: wire.forward_headers,
                 identity_header: wire.identity_header,
                 sandbox: boxed_message::read("Upstream.sandbox", wire.sandbox)?,
+                resolved_fields: Vec::new(),
             },
             created_at: TimestampMs(wire.created_at_ms),
             updated_at: TimestampMs(wire.updated_at_ms),

@@ -85,6 +85,7 @@ fn check_no_mcp_settings(upstream: &Upstream, level: u32) -> Check {
         silence_timeout_ms: _,
         tls: _,
         models: _,
+        resolved_fields: _,
     } = &upstream.handling;
     ensure(
         replicas.is_empty(),

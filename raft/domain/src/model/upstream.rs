@@ -65,6 +65,8 @@ pub struct Handling {
     pub tls: Option<Box<super::UpstreamTls>>,
     /// Set for a model provider, which MCP never lists or calls. Needs feature level 32.
     pub models: Option<Box<super::ModelProvider>>,
+    /// The secret fields whose values came from a secret manager. Only a node's resolved copy has any, so it is never stored.
+    pub resolved_fields: Vec<String>,
 }
 
 impl std::fmt::Debug for Handling {
@@ -81,6 +83,7 @@ impl std::fmt::Debug for Handling {
             .field("sandbox", &self.sandbox)
             .field("tls", &self.tls)
             .field("models", &self.models)
+            .field("resolved_fields", &self.resolved_fields)
             .finish()
     }
 }

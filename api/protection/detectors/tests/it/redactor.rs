@@ -52,13 +52,36 @@ fn ordinary_settings_are_no_secrets() {
         ("TOKEN_URL", &format!("https://login.example/{UUID}/token")),
         ("GOOGLE_APPLICATION_CREDENTIALS", "keys/service-1.json"),
         ("SERVER", "a1b2c3d4e5f6.api.example"),
-        ("X-Anything", UUID),
+        ("X-Workspace", UUID),
         ("NOTION_DATABASE", KEY),
         ("WORKSPACE_ID", KEY),
         ("NESTED", &"a=".repeat(30_000)),
     ] {
         assert!(of_variable(name, value).is_empty(), "{name}");
     }
+}
+
+#[test]
+fn a_referenced_value_is_a_secret_under_any_name() {
+    for (name, value, is_secret) in [
+        ("X-Tenant", UUID, true),
+        ("X-Other", "harbor2031", true),
+        ("X-Other", "sunshine", false),
+        ("X-Region", "eu-central-1", false),
+    ] {
+        let mut upstream =
+            upstream(Transport::Http { url: "https://h.example".into() }, &[(name, value)]).as_ref().clone();
+        assert!(Redactor::of_upstream(&upstream).is_empty());
+        upstream.handling.resolved_fields = vec![format!("headers.{}", name.to_lowercase())];
+        assert_eq!(Redactor::of_upstream(&upstream).redact(value.as_bytes()).is_some(), is_secret, "{value}");
+    }
+}
+
+#[test]
+fn a_number_stays_a_number() {
+    let shown =
+        Redactor::of_token("482910573861").text(r#"{"a": 482910573861,"b":"pin 482910573861"}"#.to_owned());
+    assert_eq!(shown, r#"{"a": 0,"b":"pin [redacted]"}"#);
 }
 
 #[test]
