@@ -7,8 +7,8 @@ use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::{self, of_tenant};
 use only1mcp_domain::model::{
-    Confidential, Lease, LeaseStatus, LeaseStep, LeaseUpdate, Link, Permission, PrincipalKind, Protocol,
-    Provider,
+    ApiKey, Confidential, Lease, LeaseStatus, LeaseStep, LeaseUpdate, Link, Permission, PrincipalKind,
+    Protocol, Provider,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::administrators::{can_administer, is_lasting_administrator};
@@ -188,7 +188,12 @@ fn refuse(change: &mut Change<'_>, provider: &Provider, lease: &mut Lease) -> us
         lapse(state, provider, lease, status);
         lease.secrets = Confidential::default();
     }
-    ending::end_keys(change, (tenant, id), |key| key.login.is_some() && key.provider() == Some(&provider.id))
+    end_logins(change, lease)
+}
+
+fn end_logins(change: &mut Change<'_>, lease: &Lease) -> usize {
+    let is_its = |key: &ApiKey| key.login.as_ref().is_some_and(|login| login.provider == lease.provider);
+    ending::end_keys(change, (&lease.tenant, &lease.principal), is_its)
 }
 
 fn lapse(state: &State, provider: &Provider, lease: &mut Lease, status: LeaseStatus) {
@@ -201,9 +206,12 @@ fn lapse(state: &State, provider: &Provider, lease: &mut Lease, status: LeaseSta
 }
 
 /// Makes it a lease for which nobody can be asked, with time for a warning.
-fn forget_token(change: &Change<'_>, lease: &mut Lease) {
+fn forget_token(change: &mut Change<'_>, lease: &mut Lease) {
     lease.secrets = Confidential::default();
-    if !lease.has_lapsed() {
+    if lease.has_lapsed() {
+        // Without a token the lease would spare them.
+        end_logins(change, lease);
+    } else {
         let by_login = lease.logged_in_at_ms.saturating_add(limits::LEASE_UNCHECKED_MS);
         lease.ends_at_ms = by_login.max(change.now().plus_ms(limits::LEASE_OUTAGE_MS).0);
         lease.status = LeaseStatus::Active;
@@ -297,9 +305,7 @@ pub(crate) fn take_back(change: &mut Change<'_>, lease: &Lease, report: Report) 
     let Ok(provider) = login::find(change.state, &lease.tenant, &lease.provider) else { return report };
     let person = &lease.principal;
     withdrawal::leave_projects(change, (&provider, None), person);
-    ending::end_keys(change, (&lease.tenant, person), |key| {
-        key.login.is_some() && key.provider() == Some(&provider.id)
-    });
+    end_logins(change, lease);
     // Taking roles away exceeds no bound.
     let taken = groups::give_roles(change, &provider, person, &BTreeSet::new(), GroupSource::AtLogin);
     taken.unwrap_or_default().add_to_report(report)

@@ -108,3 +108,14 @@ fn lease_ends_with_its_person() {
     assert!(world.state.plain.leases.is_empty());
     world.assert_mirrored();
 }
+
+#[test]
+fn lost_token_gives_a_lapsed_login_nothing_back() {
+    let mut world = with_eve("engineering", Some("token"));
+    take(&mut world, LeaseStep::Lapsed);
+    take(&mut world, LeaseStep::TokenLost);
+    assert_eq!(
+        (call(&world, "session"), call(&world, "eves")),
+        (Err(Reason::KeyRevoked), Err(Reason::LoginRequired))
+    );
+}
