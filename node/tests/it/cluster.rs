@@ -67,7 +67,24 @@ impl Cluster {
         args: &[&str],
         variables: &[(&str, &str)],
     ) -> Self {
+        Self::start_on(tempfile::tempdir().unwrap(), program, base_port, args, variables).await
+    }
+
+    /// Resumes the cluster whose directory is in `archive`, and which was started with that `number`.
+    pub async fn resume(number: u16, archive: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
+        let unpacked = Command::new("tar").args(["-xzf", archive, "-C"]).arg(directory.path()).status();
+        assert!(unpacked.unwrap().success(), "{archive}");
+        Self::start_on(directory, BINARY, 20_000 + 100 * number, &[], &[]).await
+    }
+
+    async fn start_on(
+        directory: tempfile::TempDir,
+        program: &str,
+        base_port: u16,
+        args: &[&str],
+        variables: &[(&str, &str)],
+    ) -> Self {
         let log = std::fs::File::create(directory.path().join("dev.log")).unwrap();
         let dev = Command::new(program)
             .args(["dev", "--base-port", &base_port.to_string(), "--dir"])

@@ -114,6 +114,7 @@ mod quotas;
 mod recordings;
 mod records;
 mod regions;
+mod released_directories;
 mod residency;
 mod rolling;
 mod roster;
