@@ -11,6 +11,7 @@
 //! | 17 | 12bccda9 | scenarios and mutations of them, selected for the branches of `apply` that they reach |
 //! | 24 | a6e7d36f | likewise |
 //! | 35 | 26115ba4 | likewise |
+//! | 36 | 802c13c4 | scenarios, selected for the events, writes and rejections that they cause |
 //!
 //! A cluster can stay at any level below its release's. So each file from level 17 also has a run that ends at each level
 //! since the previous release.
@@ -178,6 +179,11 @@ fn level_24_computes_what_its_release_computed_for_every_command_and_record() {
 #[test]
 fn level_35_computes_what_its_release_computed_for_every_command_and_record() {
     assert_everything_as_released(35, 24, 91, 15);
+}
+
+#[test]
+fn level_36_computes_what_its_release_computed_for_every_command_and_record() {
+    assert_everything_as_released(36, 35, 94, 15);
 }
 
 #[test]
