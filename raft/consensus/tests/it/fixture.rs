@@ -156,6 +156,9 @@ async fn assert_present(handle: &Handle) {
         crate::fixture_homes::assert_present(handle);
         crate::fixture_runs::assert_present(handle);
     }
+    if level >= 37 {
+        crate::fixture_stops::assert_present(handle);
+    }
 }
 
 async fn open_fixture(version: &str, with_rows: bool) {
@@ -506,6 +509,7 @@ async fn write(to: &Path) {
     crate::fixture_held_calls::add(&mut world).await;
     crate::fixture_homes::add(&mut world).await;
     crate::fixture_runs::add(&mut world).await;
+    crate::fixture_stops::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();

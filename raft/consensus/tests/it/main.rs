@@ -41,6 +41,7 @@ mod fixture_redating;
 mod fixture_runs;
 mod fixture_sessions;
 mod fixture_sinks;
+mod fixture_stops;
 mod fixture_succession;
 mod fixture_upstreams;
 mod indexes;
