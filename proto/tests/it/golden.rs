@@ -266,6 +266,7 @@ fn plain_records_keep_their_bytes() {
         "tool_label",
         "exposure",
         "recording_rule",
+        "lease",
     ];
     let mut kinds = message("only1mcp.model.v1", "PlainRecord").field;
     kinds.retain(|kind| !typed.contains(&kind.name()));

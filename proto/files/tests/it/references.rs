@@ -20,7 +20,7 @@ const NOT_BLOCKING: [&str; 2] = [
      lease.principal link.principal role.inherits_from scim_user.id upstream_login.principal",
     // These only limit or observe whoever has the id.
     "access_review.roles api_key.roles budget.principal deny.role incident.principal incident.legal_holds inspection_rule.roles \
-     login_policy.mfa_roles mask.roles review_campaign.roles",
+     login_policy.mfa_roles mask.roles review_campaign.roles stop.principal stop.role",
 ];
 
 macro_rules! references {

@@ -1,6 +1,6 @@
 //! What all approval steps share: the check of the actor, and the event details.
 
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, Approval, ApprovalChange, ApprovalStep, ApprovalSubject};
 use only1mcp_domain::outcome::Rejection;

@@ -17,6 +17,7 @@ use crate::apply_random::{self, Dice};
 use crate::apply_world::*;
 use crate::approvals::{self, HOUR_MS, answer, by, delete, id, through_node};
 use crate::escalation::{reset, revoke_grant, role_for};
+use crate::login_policy::pass_ms;
 use crate::logins::{login, put, set_level};
 use crate::stops::set_enabled;
 use crate::{ledger, prices, scim};
@@ -153,6 +154,10 @@ impl Oracle {
     fn follow(&mut self, before: &State, command: &Command, after: &State) {
         let was_in_force = self.stops.clone();
         self.stops.retain(|stop| !Self::is_lifted_by(stop, before, command));
+        // No run lasts as long as a request, so only its requester's deletion ends one.
+        if !after.principals.contains_key(&(acme(), principal_id("ann"))) {
+            self.stops.retain(|stop| !matches!(stop, Stopped::Call(_)));
+        }
         let written = target(command).map(|(name, _)| name);
         for name in after.records_changed_since(before).into_iter().map(|(name, _)| name).chain(written) {
             let (was, is) =
@@ -229,15 +234,7 @@ impl Oracle {
         self.stops.extend(ended.map(|key| Stopped::Key(key.id.clone())));
     }
 
-    fn check(&mut self, before: &State, after: &State) -> Option<Stopped> {
-        // A request ends with its time or its requester.
-        self.stops.retain(|stop| match stop {
-            Stopped::Call(id) => before.approval(&acme(), id).is_some_and(|one| {
-                one.ends_at > after.log_time
-                    && after.principals.contains_key(&(acme(), one.principal.clone()))
-            }),
-            _ => true,
-        });
+    fn check(&self, after: &State) -> Option<Stopped> {
         let holds = |stop: &&Stopped| match stop {
             Stopped::Record(kind, name) => is_enabled(after, kind, name) != Some(true),
             Stopped::Tool(of, tool) => after
@@ -492,7 +489,7 @@ fn check_seeds(seeds: std::ops::Range<u64>) {
             (rolls(seed), start.clone(), Oracle::default(), Vec::new());
         let mut dice = Dice { rolls: &rolls, at: 0 };
         while dice.at < rolls.len() {
-            world.now_ms += dice.pick(&[0, 1_000, 1_000, 100_000]);
+            pass_ms(&mut world, dice.pick(&[0, 1_000, 1_000, 100_000]));
             let (actor, command) = match dice.roll(8) {
                 0 | 1 => (
                     dice.pick(&[operator, operator, operator, local])(),
@@ -510,7 +507,7 @@ fn check_seeds(seeds: std::ops::Range<u64>) {
                 oracle.follow(&before, &command, &world.state);
                 history.push(format!("{command:?}"));
             }
-            let lifted = oracle.check(&before, &world.state);
+            let lifted = oracle.check(&world.state);
             assert_eq!(lifted, None, "seed {seed}:\n{}", history.join("\n"));
             met.extend(
                 oracle.stops.iter().map(|stop| format!("{stop:?}").chars().take(3).collect::<String>()),
