@@ -14,8 +14,11 @@ const NO_GUARDS: [(&str, &str); 4] = [
         "allowed_roles allow_placeholders waive_mfa own_keys_max mfa_methods mfa_contexts scopes scope unauthenticated_only group_search_filter",
     ),
     ("has its own rule for being kept", "call_timeout_ms"),
-    ("limits nobody's access", "tools_max bytes_max files_max notices_max timeout_ms output_tokens_max"),
-    ("belongs to one version of a price", "valid_until_ms"),
+    (
+        "limits nobody's access",
+        "tools_max bytes_max files_max notices_max timeout_ms output_tokens_max sessions_only",
+    ),
+    ("describes a version of a price, or an incident", "valid_until_ms until_ms"),
 ];
 
 /// Returns the fields of a message that a write can mention one by one, other than guards.
@@ -38,7 +41,10 @@ fn every_field_that_sounds_like_a_stop_or_limit_is_a_guard() {
     let is_exempt = |name: &str| NO_GUARDS.iter().any(|(_, names)| names.split(' ').any(|one| one == name));
     let is_suspect = |field: &FieldDescriptor| {
         let sounds = WORDS.split(' ').any(|word| field.name().contains(word));
-        let holds_conditions = field.kind().as_message().is_some_and(|inner| inner.name().starts_with("Con"));
+        let holds_conditions = field
+            .kind()
+            .as_message()
+            .is_some_and(|inner| ["Constraints", "CallConditions"].contains(&inner.name()));
         (sounds || holds_conditions) && !is_exempt(field.name())
     };
     let missing = kinds().flat_map(|kind| unguarded(&kind.message)).filter(is_suspect);

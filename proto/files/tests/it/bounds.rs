@@ -14,7 +14,6 @@ fn every_way_to_repeat_a_value_is_bounded() {
     let secrets = Secrets([("SECRET".to_owned(), long.clone())].into());
     for (template, item) in [
         ("x-a: &a LONG\nx-b: [ITEMS]", "*a,"),
-        ("%TAG !a! LONG\n---\nx-b: [ITEMS]", "!a!b c,"),
         ("tenant: LONG\nroles: [ITEMS]", "{},"),
         ("tenant: LONG\ntests: [ITEMS]", "{principal: a, tool: b, expect: deny},"),
         ("roles: [{description: 'ITEMS'}]", "${SECRET}"),
@@ -29,6 +28,12 @@ fn every_way_to_repeat_a_value_is_bounded() {
         let found = problems(&text(400), &secrets);
         assert!(matches!(&*found, [only] if only.contains("YAML_TOO_LARGE")), "{template}: {found:?}");
     }
+}
+
+#[test]
+fn tag_is_refused_before_its_prefix_is_repeated() {
+    let text = format!("%TAG !a! {}\n---\nx-b: [{}]", "x".repeat(20_000), "!a!b c,".repeat(400));
+    assert!(matches!(&*problems(&text, &NoSources), [only] if only.contains("YAML tag")));
 }
 
 #[test]
