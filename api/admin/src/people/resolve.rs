@@ -165,7 +165,7 @@ impl Resolver<'_> {
 
     /// Somebody who was deleted while disabled keeps their id, and with it their stop. INVARIANT: P12
     fn id_for_new(&self, tenant: &TenantId, address: &str) -> Option<PrincipalId> {
-        let (core, state) = (&*self.core, &*self.view.state);
+        let (core, state) = (self.core, &*self.view.state);
         let stop = state.stop_of_address(tenant, address, |one| Some(open_principal(core, state, one).email));
         stop.and_then(|stop| stop.principal.clone())
             .or_else(|| core.mail_index.new_id(state, tenant, address))
