@@ -171,6 +171,15 @@ impl Complete for Budget {
     fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
         (self.created_at, self.created_by) =
             context.creation(stored.map(|old| (old.created_at, &old.created_by)));
+        // Another name of the same group is the same scope.
+        if let Some((new, old)) =
+            self.scope.group.as_mut().zip(stored.and_then(|old| old.scope.group.as_ref()))
+        {
+            let [meant, bound] = [&*new, old].map(|text| context.view.state.groups_meant(&self.tenant, text));
+            if !bound.is_empty() && meant == bound && !new.contains('*') && !old.contains('*') {
+                new.clone_from(old);
+            }
+        }
         // Checked here, because `apply` has no time zone tables.
         let (zones, now) = (&context.core.ports.zones, context.view.now);
         let unknown =

@@ -103,3 +103,21 @@ grants: [{id: old, principal: sam, role: group-a}]";
     let refused = edit(&world, "a", removal).await.unwrap_err();
     assert!(refused.message().contains("ctl grant revoke old"), "{refused}");
 }
+
+#[tokio::test]
+async fn budget_can_be_changed_under_any_name_of_its_group() {
+    let world = world(BASE).await;
+    let file = |name: &str, group: &str, amount: u32| {
+        format!(
+            "groups: [{{id: finance, name: {name}, members: []}}]
+budgets: [{{id: b, scope: {{group: {group}}}, measure: calls, period: month, amount: {amount}}}]"
+        )
+    };
+    apply(&world, &file("Finance", "Finance", 5)).await.unwrap();
+    apply(&world, &file("Money", "Finance", 5)).await.unwrap();
+    for (group, amount) in [("Money", 6), ("finance", 7)] {
+        assert_eq!(apply(&world, &file("Money", group, amount)).await.unwrap(), 1);
+    }
+    let other = apply(&world, &file("Money", "builders", 7)).await.unwrap_err();
+    assert!(other.message().contains("cannot change its scope"), "{other}");
+}

@@ -18,11 +18,11 @@ pub(crate) enum Command {
         after_help = "Example:\n  only1mcp ctl group create contractors --no-provider --allow 'wiki__*' --add-member sam@example.com"
     )]
     Create {
-        #[command(flatten)]
-        group: GroupArgs,
         /// All its members are added by hand, although the tenant has an identity provider.
         #[arg(long, conflicts_with = "provider")]
         no_provider: bool,
+        #[command(flatten)]
+        group: GroupArgs,
     },
     /// Lists the tenant's groups, with the roles and projects that they give.
     ///
@@ -38,9 +38,9 @@ pub(crate) enum Command {
     )]
     Update {
         #[command(flatten)]
-        group: GroupArgs,
-        #[command(flatten)]
         changes: ChangeArgs,
+        #[command(flatten)]
+        group: GroupArgs,
     },
     /// Deletes a group with its access, its budgets and its attribution.
     Delete {

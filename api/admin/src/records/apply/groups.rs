@@ -82,7 +82,7 @@ fn warning(state: &only1mcp_domain::State, group: &Group, message: &m::Group) ->
     let is_new = state.group(&group.tenant, group.id.as_str()).is_none();
     let text = if message.reported_as.iter().any(|name| !group.is_reported_as(name)) {
         "SCIM provisions it, so reported_as keeps its current value"
-    } else if is_new && group.provider.is_none() && message.provider.is_none() && message.members.is_none() {
+    } else if is_new && message.provider.is_none() && message.role.is_none() && message.members.is_none() {
         "it has no members: name the provider that reports them, or list them"
     } else {
         return None;
