@@ -65,11 +65,14 @@ fn written(
     let writer = Writer { id: &id, secrets, is_read_again };
     let mut value = writer.message(&message);
     for (_, name, default) in DEFAULTS.iter().filter(|(of, ..)| *of == kind.message.name()) {
-        let default = if *default == "id" { json!(id) } else { json!(default) };
+        let is_id = *default == "id";
+        let default = if is_id { json!(id) } else { json!(default) };
         let Some(fields) = value.as_object_mut() else { continue };
         match fields.get(*name) {
             // A flag that is off is not written, so where it is on by default it must be.
             None if default == "true" => drop(fields.insert((*name).to_owned(), json!(false))),
+            // Likewise an empty name, as of a person whose identity provider reports none.
+            None if is_id && is_read_again => drop(fields.insert((*name).to_owned(), json!(""))),
             Some(Value::Bool(true)) if default == "true" => drop(fields.shift_remove(*name)),
             Some(said) if *said == default => drop(fields.shift_remove(*name)),
             _ => {}

@@ -27,6 +27,13 @@ fn a_tenant_without_limits_does_not_get_those_of_its_tier() {
 }
 
 #[test]
+fn person_without_a_name_is_not_named_by_an_export() {
+    let read = records("principals: [{id: p1, display_name: ''}, {id: p2}]");
+    assert!(matches!(&read[0].kind, Some(Kind::Principal(person)) if person.display_name.is_empty()));
+    assert_eq!(records(&to_yaml(&read, SecretPlaceholder::Variables).unwrap()), read);
+}
+
+#[test]
 fn secrets_come_from_variables_and_files_and_are_written_as_variables() {
     let text = "upstreams:\n  - id: files\n    headers: {Authorization: 'Bearer ${NAME}', X-Token: 'file:token', \
                 X-Other: '$${NAME}', X-Kept: ~}\n";
