@@ -2,10 +2,11 @@
 //! once, and is never reported as failed if it may have been committed. INVARIANT: P8
 
 use futures_util::future::{BoxFuture, join};
-use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::command::{Command, Entry, RecordCommand};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
+use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use tokio::time::timeout_at;
@@ -154,6 +155,9 @@ impl Core {
             Err(error) => return self.authorize(call, &view, &tenant).and(Err(error)),
         };
         self.authorize_command(call, &view, &command)?;
+        if repeats_rule(&view.state, &command) && !view.state.commands_seen.contains_key(&draft.command_id) {
+            return self.finish(call, &draft, self.read_info(&view).unwrap_or_default().log_index).await;
+        }
         let entry = Entry {
             actor: self.actor_of_entry(call, &view),
             command_id: Some(draft.command_id),
@@ -271,6 +275,15 @@ impl Core {
         let command_id = draft.command_id.0.to_vec().into();
         Ok(Some(pb::WriteResult { log_index, command_id, wait: wait.into(), warnings: Vec::new() }))
     }
+}
+
+/// Whether the command stores a restriction as it is. A new revision would end the approvals under it.
+fn repeats_rule(state: &State, command: &Command) -> bool {
+    let Command::Record(RecordCommand::PutRestriction { rule, if_revision }) = command else { return false };
+    let stored = state.restrictions.get(&(rule.tenant.clone(), rule.id.clone()));
+    stored.is_some_and(|stored| {
+        stored.value == *rule && if_revision.is_none_or(|wanted| wanted == stored.revision)
+    })
 }
 
 /// Returns a digest of the caller, the method and the request's fields. Generated values and the option to wait are not

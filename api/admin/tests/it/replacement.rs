@@ -240,3 +240,17 @@ async fn deny_keeps_its_end_only_until_it_has_passed() {
         assert_eq!(stored(&world, "deny", "stop", "expires_at").await.is_string(), is_kept);
     }
 }
+
+#[tokio::test]
+async fn repeated_restriction_keeps_the_revision_that_its_approvals_belong_to() {
+    let world = world().await;
+    let set = async |tools: &str| {
+        let text =
+            format!("restrictions: [{{id: ask, tools: {tools}, everyone: true, require_approval: true}}]");
+        put(&world, &text, "acme", &[]).await.unwrap();
+        world.memory.state().restrictions.values().next().unwrap().revision
+    };
+    let first = set("a__*").await;
+    assert_eq!(set("a__*").await, first);
+    assert!(set("b__*").await > first);
+}
