@@ -10,8 +10,8 @@ use only1mcp_domain::records::Keyed as _;
 use only1mcp_domain::state::{State, Versioned};
 
 use crate::change::Change;
-use crate::people::group_members;
 use crate::people::person::update_subject;
+use crate::people::{group_members, withdrawal};
 use crate::records::{check_capacity, fits_row};
 use crate::validate::{Check, filled, invalid};
 
@@ -217,14 +217,32 @@ pub(super) fn follow_scim_deletion(change: &mut Change<'_>, provider: &Provider,
     Ok(())
 }
 
-/// Detaches the groups of a deleted provider, so that a later provider with its id does not fill them.
+/// Moves the groups of a deleted provider to the one that takes over its accounts. Without one they are detached, so that
+/// a later provider with its id does not fill them.
 pub(crate) fn follow_provider_deletion(change: &mut Change<'_>, provider: &Provider) {
     let state = change.state.clone();
+    let successor = withdrawal::successor(&state, provider);
     let all = of_tenant(&state.plain.groups, &provider.tenant);
     for group in all.filter(|group| group.provider.as_ref() == Some(&provider.id)) {
-        // The record shrinks, and no provider is left that could grant anything.
-        detach(change, group).ok();
+        // A deletion must not fail. It could only if a member had too many grants, and their login would then say so.
+        match successor {
+            Some(successor) => hand_over(change, &state, group, successor).ok(),
+            None => detach(change, group).ok(),
+        };
     }
+}
+
+/// The group replaces the empty records that the successor's mappings or SCIM have made for it in the meantime.
+fn hand_over(change: &mut Change<'_>, before: &State, group: &Group, successor: &Provider) -> Check {
+    let mut new = Group { provider: Some(successor.id.clone()), ..group.clone() };
+    let twins = group.reported_as.iter().flat_map(|name| before.groups_reported(successor, name));
+    for twin in twins.filter(|twin| !has_settings(before, twin)) {
+        let further: Vec<_> = twin.reported_as.iter().filter(|name| !new.is_reported_as(name)).collect();
+        new.reported_as.extend(further.into_iter().cloned());
+        change.remove::<Group>(&twin.key());
+    }
+    store(change, new.clone())?;
+    group_members::follow_group(change, Some(group), &new)
 }
 
 fn detach(change: &mut Change<'_>, group: &Group) -> Check {
@@ -237,15 +255,20 @@ fn detach(change: &mut Change<'_>, group: &Group) -> Check {
     group_members::follow_group(change, Some(group), &new)
 }
 
+/// Whether somebody has given the group anything, or a file owns it.
+fn has_settings(state: &State, group: &Group) -> bool {
+    group.role.is_some()
+        || state.is_referred_to(group)
+        || !state.overrides_of(&group.tenant, group.account()).is_empty()
+        || state.sources.contains_key(&RecordName::of::<Group>(&group.key(), &group.tenant))
+}
+
 /// Whether nothing is lost with the record.
 fn is_unused(state: &State, group: &Group) -> bool {
     let provider = state.provider_of(group);
-    group.role.is_none()
-        && !state.is_referred_to(group)
-        && state.overrides_of(&group.tenant, group.account()).is_empty()
+    !has_settings(state, group)
         && state.scim_groups_of(group).is_empty()
         && !provider.is_some_and(|provider| group.reported_as.iter().any(|name| provider.maps_group(name)))
-        && !state.sources.contains_key(&RecordName::of::<Group>(&group.key(), &group.tenant))
 }
 
 /// A deleted group that SCIM still provisions gets an empty record, so that budgets with a pattern go on counting it.

@@ -51,12 +51,16 @@ pub(crate) fn follow_provider(
         }
     }
     if new.is_none() {
-        let same_accounts = |other: &&Provider| other.realm() == old.realm();
-        let successor = of_tenant(&change.state.plain.providers, tenant).find(same_accounts).cloned();
+        let successor = successor(change.state, old).cloned();
         end_links(change, old, successor.as_ref());
     }
     let report = if given == 0 { report } else { report.detail("created_grant_count", given.to_string()) };
     report.detail("revoked_key_count", keys.to_string()).detail("deleted_grant_count", grants.to_string())
+}
+
+/// Returns the provider that has the same accounts as a deleted one, which is how a provider is renamed.
+pub(super) fn successor<'s>(state: &'s State, deleted: &'s Provider) -> Option<&'s Provider> {
+    of_tenant(&state.plain.providers, &deleted.tenant).find(|other| other.realm() == deleted.realm())
 }
 
 /// Ends the logins that hold a pattern which one of the provider's scopes has lost. INVARIANT: P4

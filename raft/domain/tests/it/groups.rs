@@ -216,6 +216,23 @@ fn deletion_takes_the_role_and_a_later_provider_fills_no_group() {
 }
 
 #[test]
+fn groups_move_to_the_renamed_provider() {
+    let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
+    let engineering = stored(&world, "engineering");
+    give_role(&mut world, engineering);
+    world.must(put(for_each("each", "eng*")));
+    world.must(put(Provider { id: RecordId::new("okta").unwrap(), ..provider() }));
+    log_in_at(&mut world, "okta", "eve", &["engineering"]);
+    world.must(delete("provider", "company"));
+    log_in_at(&mut world, "okta", "max", &["engineering"]);
+    for person in ["eve", "max"] {
+        assert!(has(&world, person, "group-engineering"), "{person}");
+        assert_eq!(accounts(&world, person), ["each/engineering"]);
+    }
+    assert_eq!(world.state.groups_named(&tenant_id("acme"), "engineering").len(), 1);
+}
+
+#[test]
 fn deleted_upstream_leaves_the_group() {
     let mut world = world_at(FEATURE_LEVEL_DEFAULTS);
     world.must(put_role("acme", "crew", &["ToolExecute(files__*)", "ToolExecute(files-2__read)"], &[]));
