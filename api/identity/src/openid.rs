@@ -85,9 +85,11 @@ impl OpenId<'_> {
             Ok(more) => merge(&mut claims, more)?,
             // A login removes the attributes that it lacks, and a deny rule may depend on one.
             Err(error) if !person::has_attributes(self.provider, &claims) => return Err(error),
-            // The ID token proves the user. Groups that are missing grant nothing.
+            // The ID token proves the user. Groups that are missing neither grant nor take anything.
             Err(error) => {
                 tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %self.provider.id, %error, "userinfo request failed; using only the ID token");
+                let lacks_groups = !person::has_groups(self.provider, &claims);
+                return Ok(Person { lacks_groups, ..self.describe(tokens, &claims)? });
             }
         }
         self.describe(tokens, &claims)

@@ -30,6 +30,8 @@ pub struct Person {
     /// An address that it has not verified. It is never stored.
     pub unverified_email: Option<String>,
     pub groups: Vec<String>,
+    /// The request that would have reported the groups has failed.
+    pub lacks_groups: bool,
     pub attributes: BTreeMap<String, String>,
     /// Other identifiers that only the provider assigns, and that it may have provisioned by SCIM.
     pub aliases: Vec<String>,
@@ -119,6 +121,7 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
         email: first("email").filter(|address| is_verified(provider, claims, address)),
         unverified_email: first("email").filter(|address| !is_verified(provider, claims, address)),
         groups: groups(provider, claims)?,
+        lacks_groups: false,
         attributes: mapped_attributes(provider).filter_map(attribute).collect(),
         aliases,
         second_factor: methods.any(|method| preset::is_second_factor(provider, &method)),

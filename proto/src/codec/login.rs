@@ -6,7 +6,10 @@ use super::messages::messages;
 use crate::log;
 
 messages! {
-    NewLogin <=> log::NewLogin { link: text, groups, person: optional_message, key: message, secrets: optional_message }
+    NewLogin <=> log::NewLogin {
+        link: text, groups, person: optional_message, key: message, secrets: optional_message,
+        lacks_groups,
+    }
     LeaseUpdate <=> log::LeaseUpdate {
         tenant: text, provider: text, principal: text, fence, step: text, groups, secrets: optional_message,
     }

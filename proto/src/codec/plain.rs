@@ -88,7 +88,7 @@ messages! {
         accepted_invitation: boxed_message,
     }
     Lease <=> model::Lease {
-        tenant: text, id: text, principal: text, provider: text, status: text, secrets: message_or_empty,
+        tenant: text, id: text, principal: text, provider: text, status as state: text, secrets: message_or_empty,
         logged_in_at_ms, checked_at_ms, ends_at_ms, claim, is_failing, projects: text_list, was_disabled,
     }
     ScimUser <=> model::ScimUser {
@@ -99,7 +99,7 @@ messages! {
     }
     Stop <=> model::Stop {
         tenant: text, id: text, created_at as created_at_ms: number, created_by, principal: optional_text,
-        role: optional_text, grants: text_list, disabled, tools, links: text_list, person: optional_message,
+        role: optional_text, from_provider, disabled, tools, links: text_list, person: optional_message,
     }
     VirtualServer <=> model::VirtualServer {
         tenant: text, id: text, title, description, upstream, items, names, descriptions, tools_max, most_used,

@@ -24,7 +24,7 @@ impl Gen {
             secrets: g.option(Gen::confidential),
         };
         let (link, key, secrets) = (g.record_id(), g.login_key(), g.option(Gen::confidential));
-        let login = NewLogin { link, groups: Vec::new(), person: None, key, secrets };
+        let login = NewLogin { link, groups: Vec::new(), person: None, key, secrets, lacks_groups: false };
         [Command::UpdateLease(Box::new(update)), Command::LogIn(Box::new(login))].map(|one| g.entry(one))
     }
 

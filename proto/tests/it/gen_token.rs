@@ -74,6 +74,7 @@ impl Gen {
             person: g.option(Gen::principal),
             key: g.login_key(),
             secrets: None,
+            lacks_groups: false,
         };
         let renewal = Renewal {
             refused: false,

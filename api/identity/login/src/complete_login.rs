@@ -146,6 +146,7 @@ impl LoginStore {
             person: record,
             key,
             secrets,
+            lacks_groups: person.lacks_groups && state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS,
         })
     }
 

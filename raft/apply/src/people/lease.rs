@@ -59,6 +59,27 @@ pub(super) fn follow_login(
     Ok(())
 }
 
+/// Treats a login without its groups like an outage: the person keeps their roles, and the lease its end. Returns false if
+/// they have no groups to lose.
+pub(super) fn keep_unconfirmed(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    person: &PrincipalId,
+    token: Option<&Confidential>,
+) -> Result<bool, Rejection> {
+    let subject = change.state.subjects.get(&(provider.tenant.clone(), person.clone()));
+    let stored = change.state.lease(provider, person).map(|stored| stored.value.clone());
+    let has_groups = subject.is_some_and(|subject| !subject.login_groups.is_empty());
+    let Some(mut lease) = stored.filter(|lease| has_groups && !lease.has_lapsed()) else { return Ok(false) };
+    if let Some(token) = token {
+        (lease.secrets, lease.claim, lease.is_failing) = (token.clone(), 0, true);
+    }
+    fits_row(&lease)?;
+    lift_suspension(change, (&provider.tenant, person));
+    change.put(lease);
+    Ok(true)
+}
+
 /// Lets the person's credentials work again. The roles from a provider that has refused them stay lapsed.
 pub(crate) fn lift_suspension(change: &mut Change<'_>, person: PersonRef<'_>) {
     for lease in all_of(change.state, person) {

@@ -18,6 +18,7 @@ use crate::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::kinds::{api_key, principal};
 use crate::people::{ending, expiry, groups, lease, person, provision, withdrawal};
 use crate::records::{self, WriteConditions, WriteMode};
+use crate::stops;
 use crate::validate::{Check, ensure, invalid};
 
 /// Completes a user's login and grants the roles of their groups.
@@ -28,12 +29,18 @@ pub(crate) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, 
     ensure_open(change.state, tenant)?;
     let login = key.login.as_deref().ok_or_else(|| invalid("key", "is no login"))?;
     let provider = find(change.state, tenant, &login.provider)?;
-    crate::stops::check_account(change.state, tenant, &new.link)?;
+    stops::check_account(change.state, tenant, &new.link)?;
     let report = settle_link(change, new, &provider)?;
     ensure(is_enabled(change.state, tenant, person)?, "principal", "is disabled")?;
     let report = provision::confirm_match(change, &provider, person, report)?;
-    let roles = groups::follow_login(change, &provider, person, groups)?;
-    lease::follow_login(change, &provider, person, new.secrets.as_ref())?;
+    let roles =
+        if new.lacks_groups && lease::keep_unconfirmed(change, &provider, person, new.secrets.as_ref())? {
+            groups::MembershipChanges::default()
+        } else {
+            let roles = groups::follow_login(change, &provider, person, groups)?;
+            lease::follow_login(change, &provider, person, new.secrets.as_ref())?;
+            roles
+        };
     if provider.protocol() == Protocol::Tokens {
         forget_if_expired(change, key);
     }
@@ -251,6 +258,7 @@ fn settle_link(
         principal: owner.clone(),
     };
     records::put(change, &link, WriteConditions::default(), &())?;
+    stops::follow_account(change, (tenant, owner), |stop| stop.links.contains(id));
     Ok(report)
 }
 

@@ -21,7 +21,8 @@ pub async fn add(world: &mut World) {
     let mut provider =
         state.plain.providers[&(tenant.clone(), key.login.as_ref().unwrap().provider.clone())].value.clone();
     let (link, group) = (RecordId::new("extended").unwrap(), "engineering".to_owned());
-    let login = NewLogin { link, groups: vec![group.clone()], person: None, key, secrets: None };
+    let login =
+        NewLogin { link, groups: vec![group.clone()], person: None, key, secrets: None, lacks_groups: false };
     world.command(1, Command::LogIn(Box::new(login)), Via::Node(NodeId(1))).await;
 
     let id = RoleId::new("group-engineering").unwrap();

@@ -29,6 +29,7 @@ pub async fn add(world: &mut World) {
         person: None,
         key,
         secrets: None,
+        lacks_groups: false,
     };
     world.command(1, Command::LogIn(Box::new(login)), Via::Node(NodeId(1))).await;
     world.command(1, Command::Change(Changes { source: None, take_over: false, list }), Via::ApiKey).await;

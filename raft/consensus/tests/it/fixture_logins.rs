@@ -70,7 +70,14 @@ pub async fn add_tokens(world: &mut World) {
     let id = ApiKeyId::new("key-login").unwrap();
     let key = ApiKey { id: id.clone(), token: None, login: Some(Box::new(login)), ..key };
     let link = RecordId::new("a1").unwrap();
-    let login = NewLogin { link, groups: vec![text("engineering")], person: None, key, secrets: None };
+    let login = NewLogin {
+        link,
+        groups: vec![text("engineering")],
+        person: None,
+        key,
+        secrets: None,
+        lacks_groups: false,
+    };
     let renewal = Renewal {
         refused: false,
         tenant: TenantId::system(),

@@ -219,7 +219,7 @@ impl Record for Lease {
     const INFO: KindInfo = KindInfo::new("lease", "lease")
         .summary("Until when people keep what an identity provider gave them.")
         .listed(KindGroup::People, 55)
-        .columns("principal provider status ends_at")
+        .columns("principal provider state ends_at")
         .read_only("Logins and the identity provider renew a lease.")
         .on_delete("The person loses the provider's roles and projects until they log in, and is no longer suspended.")
         .impact(ReplayImpact::Everything);

@@ -53,6 +53,8 @@ pub struct NewLogin {
     pub key: ApiKey,
     /// For the user's [`crate::model::Lease`], if the provider can be asked. Feature level 37.
     pub secrets: Option<Confidential>,
+    /// The provider failed to report the groups, so `groups` says nothing. Feature level 37.
+    pub lacks_groups: bool,
 }
 
 /// A client has used up a refresh token.

@@ -75,6 +75,7 @@ pub fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool)
     let expires_at = Some(TimestampMs(START_MS + LOGIN_MS_DEFAULT));
     NewLogin {
         secrets: None,
+        lacks_groups: false,
         link: RecordId::new(link).unwrap(),
         groups: groups.iter().map(|group| (*group).to_owned()).collect(),
         person: created.then(|| principal("acme", person)),

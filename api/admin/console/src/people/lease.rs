@@ -22,7 +22,7 @@ pub(super) async fn warnings(ctx: &Context, principal: &m::Principal) -> Result<
         let record = Box::pin(person::plain_record(ctx, "lease", id.as_str())).await?;
         let Some(m::plain_record::Kind::Lease(lease)) = record else { continue };
         let (name, at) = (person::name(principal), visible(&provider.id));
-        let text = match LeaseStatus::parse(&lease.status) {
+        let text = match LeaseStatus::parse(&lease.state) {
             Some(LeaseStatus::Ending) => {
                 html! { (name) " must log in by " (format::time(lease.ends_at_ms)) " to keep the roles from " (at) "." }
             }

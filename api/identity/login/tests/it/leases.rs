@@ -184,6 +184,18 @@ async fn outage_gets_a_day_and_its_end_revives() {
 }
 
 #[tokio::test]
+async fn login_whose_groups_cannot_be_fetched_takes_no_role_and_extends_nothing() {
+    let office = Office::new(Value::Null).await;
+    office.setup.script().claims = json!({"exp": 2 * NOW_S, "groups": null});
+    office.setup.script().respond("/userinfo", 503, "");
+    office.setup.world.pass_ms(LEASE_OUTAGE_MS - 1);
+    office.setup.succeeds().await;
+    assert_eq!(office.access(), WORKS);
+    office.after(1).await;
+    assert_eq!(office.access(), LAPSED);
+}
+
+#[tokio::test]
 async fn without_a_refresh_token_keys_get_eight_days_and_a_warning() {
     let office = Office::new(json!({"refresh_token": null})).await;
     office.setup.world.cluster.put(Sender {
