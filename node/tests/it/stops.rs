@@ -34,6 +34,7 @@ pub async fn offboarding_ends_keys_issued_to_people_and_lists_those_of_services(
         lead,
     ];
     let done = cluster.try_ctl(1, &admin, &["principal", "offboard", "stop-lead"]).await.unwrap();
+    assert!(!done["warnings"].to_string().contains(id(&keys[0])), "{done}");
     assert_eq!(done["issued_keys"], json!([id(&keys[1])]), "{done}");
     for (key, status) in keys.iter().zip([401, 200, 200, 401]) {
         assert_eq!(Client::new(&cluster.mcp_url(2), key).initialize().await.status, status, "{}", id(key));

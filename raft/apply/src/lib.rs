@@ -72,5 +72,4 @@ pub use escalation::rotation::successor_expiry_max;
 pub use kinds::alert::check_for_replay;
 pub use kinds::upstream::header_values;
 pub use records::{KindSummary, dry_run, first_level_of, kind_summaries, since_level, would_sweep};
-pub use stops::is_enabled;
 pub use unlinked::{HashedEvent, Unlinked, UnlinkedEvent};

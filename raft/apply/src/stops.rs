@@ -5,12 +5,12 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
-use only1mcp_domain::model::{AnyRecord, Approval, Grant, Principal, Stop};
+use only1mcp_domain::model::{Approval, Grant, Principal, Stop};
 use only1mcp_domain::records::{Key as _, Keyed as _, Record as _};
 use only1mcp_domain::state::State;
 
 use crate::change::Change;
-use crate::records::{Kind, RecordVisitor, visit_record};
+use crate::records::Kind;
 use crate::validate::{Check, invalid};
 
 /// The parts of a record that can be disabled.
@@ -30,19 +30,6 @@ pub(crate) fn is_supported(state: &State) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
 }
 
-/// Whether the record is of a kind that can be disabled, and is not.
-pub fn is_enabled(record: &AnyRecord) -> bool {
-    struct IsEnabled;
-    impl RecordVisitor for IsEnabled {
-        type Output = bool;
-
-        fn visit<T: Kind>(self, record: &T) -> bool {
-            record.clone().switches().enabled.is_some_and(|enabled| *enabled)
-        }
-    }
-    visit_record(record, IsEnabled)
-}
-
 /// Returns the stored stop, or a new one by the entry's actor.
 fn stored_or_new(change: &Change<'_>, tenant: &TenantId, id: RecordId) -> Stop {
     let actor = change.actor();
@@ -53,7 +40,7 @@ fn stored_or_new(change: &Change<'_>, tenant: &TenantId, id: RecordId) -> Stop {
         created_by: format!("{}/{}", actor.tenant, actor.principal),
         principal: None,
         role: None,
-        grants: Vec::new(),
+        from_provider: false,
         disabled: false,
         tools: Vec::new(),
         links: Vec::new(),
@@ -164,19 +151,42 @@ pub(crate) fn keep_revocation(change: &mut Change<'_>, grant: &Grant) {
         twins.iter().for_each(|key| change.remove::<Grant>(key));
     }
     let mut stop = stored_or_new(change, tenant, Stop::id_of_role(principal, role));
-    stop.grants.retain(|id| *id != grant.id);
-    stop.grants.insert(0, grant.id.clone());
-    // The oldest one makes room, but never one from an identity provider.
-    stop.grants.sort_by_key(|id| !Grant::is_group_id(id.as_str()));
-    stop.grants.truncate(limits::LIST_MAX);
+    stop.from_provider |= grant.is_from_group();
     change.put(Stop { principal: Some(principal.clone()), role: Some(role.clone()), ..stop });
 }
 
-/// Ends the stop of a grant that a request has created again. A file never asks for that.
+/// Ends the stop of a role that a request has granted again. A file never asks for that, and a provider stays stopped.
 pub(crate) fn lift_revocation(change: &mut Change<'_>, grant: &Grant) {
-    let Some(mut stop) = change.state.stop_of_grant(grant).cloned() else { return };
-    stop.grants.retain(|id| *id != grant.id);
-    if stop.grants.is_empty() { change.remove::<Stop>(&stop.key()) } else { change.put(stop) }
+    if let Some(key) = change.state.stop_of_grant(grant).filter(|stop| !stop.from_provider).map(Stop::key) {
+        change.remove::<Stop>(&key);
+    }
+}
+
+/// Returns the stops of roles from identity providers that `chosen` selects.
+fn of_providers(state: &State, tenant: &TenantId, chosen: impl Fn(&Stop) -> bool) -> Vec<Stop> {
+    of_tenant(&state.plain.stops, tenant).filter(|stop| stop.from_provider && chosen(stop)).cloned().collect()
+}
+
+/// Notes the accounts of a principal that is being deleted with their revoked roles, for [`follow_account`].
+pub(crate) fn keep_accounts(change: &mut Change<'_>, tenant: &TenantId, id: &PrincipalId) {
+    let links = Vec::from_iter(change.state.lookup.links_of(tenant, id).take(limits::LIST_MAX).cloned());
+    for stop in of_providers(change.state, tenant, |stop| stop.principal.as_ref() == Some(id)) {
+        change.put(Stop { links: links.clone(), ..stop });
+    }
+}
+
+/// Moves the revoked roles of an earlier principal, which `is_earlier` selects, to the one that has its account now.
+pub(crate) fn follow_account(
+    change: &mut Change<'_>,
+    (tenant, id): (&TenantId, &PrincipalId),
+    is_earlier: impl Fn(&Stop) -> bool,
+) {
+    for old in of_providers(change.state, tenant, is_earlier) {
+        let Some(role) = &old.role else { continue };
+        change.remove::<Stop>(&old.key());
+        let (id, principal) = (Stop::id_of_role(id, role), Some(id.clone()));
+        change.put(Stop { id, principal, links: Vec::new(), ..old });
+    }
 }
 
 /// Deletes the stops of an erased person, whom nothing may identify any more.

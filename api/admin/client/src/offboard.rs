@@ -32,7 +32,10 @@ impl AdminClient {
         };
         let mut results = Vec::from_iter(self.call(request).await?.result);
         let (mut revoked_keys, mut issued_keys, mut names) = (Vec::new(), Vec::new(), Vec::new());
-        for key in self.keys_seen_by(&tenant, &id).await? {
+        let mut keys = self.keys_seen_by(&tenant, &id).await?;
+        // A revocation warns of the valid keys that were made with it, so the newest go first.
+        keys.sort_by_key(|key| std::cmp::Reverse(key.created_at_ms));
+        for key in keys {
             if key.principal == id || self.is_issued_to_person(&key).await? {
                 revoked_keys.push(key.id);
             } else {

@@ -1,9 +1,9 @@
 //! The tools, models, roles and members in a group's message. They are stored as its role and as grants of that role, so
 //! that every check, warning and review of those covers groups too.
 
-use only1mcp_domain::ids::{PrincipalId, SourceId};
+use only1mcp_domain::ids::SourceId;
 use only1mcp_domain::lookup;
-use only1mcp_domain::model::{AnyRecord, Approval, Grant, Group, Permission, RecordName, Role, Stop};
+use only1mcp_domain::model::{AnyRecord, Approval, Grant, Group, Permission, RecordName, Role};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin::{self as pb, record::Kind};
 use only1mcp_proto::model::{self as m, plain_record};
@@ -130,7 +130,6 @@ impl GroupParts {
         parts.wanted.extend(missing.into_iter().map(|principal| {
             let grant = m::Grant {
                 tenant: group.tenant.to_string(),
-                id: revoked_grant(state, group, principal).unwrap_or_default(),
                 principal: principal.clone(),
                 role: id.to_string(),
                 ..Default::default()
@@ -139,12 +138,6 @@ impl GroupParts {
         }));
         Ok(parts)
     }
-}
-
-/// Returns the id under which a removed member was added, so that a file does not add them under another. INVARIANT: P12
-fn revoked_grant(state: &State, group: &Group, principal: &str) -> Option<String> {
-    let id = Stop::id_of_role(&PrincipalId::new(principal).ok()?, group.role.as_ref()?);
-    state.stop(&group.tenant, id)?.grants.iter().map(ToString::to_string).find(|id| !Grant::is_group_id(id))
 }
 
 /// Returns the role with the lists that the message has. Its conditions and other permissions stay.

@@ -1,7 +1,6 @@
 //! What a write keeps of the record that it replaces, and whose record it is if it names no tenant. `Records/Apply` and the
 //! typed RPCs both go through here. INVARIANT: P12
 
-use only1mcp_apply::is_enabled;
 use only1mcp_client::provisioning::quotas::change_tier;
 use only1mcp_domain::model::{AnyRecord, RecordName, ResourceQuotas, Stop, TenantTier};
 use only1mcp_files::omissions::Mentions;
@@ -26,8 +25,10 @@ impl RecordContext<'_> {
                 // A form sends the whole record, and begins with it enabled.
                 _ => !has(&wanted.keep, "enabled") && !has(&wanted.clear, "*"),
             };
-        let lifts =
-            is_explicit && stop.tools.is_empty() && state.record(&name).is_none() && is_enabled(record);
+        let lifts = is_explicit
+            && stop.tools.is_empty()
+            && state.record(&name).is_none()
+            && record.is_enabled() == Some(true);
         lifts.then(|| RecordName { kind: "stop".to_owned(), name: stop.id.to_string(), ..name })
     }
 

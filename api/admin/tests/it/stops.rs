@@ -75,8 +75,8 @@ async fn whoever_has_rotated_a_key_keeps_its_successor() {
 async fn file_does_not_restore_a_revoked_grant_until_its_stop_is_deleted() {
     let world = world().await;
     let file = "principals: [{id: pat}]\ngrants: [{principal: pat, role: developer}]";
-    apply(&world, file).await;
-    delete(&world, "grant", "pat/developer").await;
+    apply(&world, "principals: [{id: pat}]\ngrants: [{id: by-hand, principal: pat, role: developer}]").await;
+    delete(&world, "grant", "by-hand").await;
     let again = apply(&world, file).await;
     assert!(again.differences.is_empty(), "{again:?}");
     assert!(again.warnings.concat().contains("ctl delete stop grant/pat/developer"), "{again:?}");

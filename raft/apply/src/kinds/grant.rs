@@ -88,12 +88,14 @@ impl Kind for Grant {
     fn after_put(
         &self,
         change: &mut Change<'_>,
-        _old: Option<&Self>,
+        old: Option<&Self>,
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
         sweep_surplus(change, &self.tenant, &self.principal);
-        stops::lift_revocation(change, self);
+        if old.is_none() {
+            stops::lift_revocation(change, self);
+        }
         let report = with_holder(self, report);
         Ok(if self.waive_mfa { report.detail("waives", "mfa").severity(Severity::Warning) } else { report })
     }

@@ -42,6 +42,7 @@ impl Kind for Principal {
 
     /// What a directory has disabled, it can create again.
     fn keep_stop(&self, change: &mut Change<'_>) {
+        stops::keep_accounts(change, &self.tenant, &self.id);
         if stops::is_stopped(change.state, &self.tenant, &self.id)
             || !change.state.is_deprovisioned(&self.tenant, &self.id)
         {

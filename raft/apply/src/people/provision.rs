@@ -93,6 +93,14 @@ fn put_user(
     if created_at.is_some() && stored.is_none() && change.state.lookup.links_of(tenant, id).next().is_none() {
         report = ending::adopt(change, (tenant, id), report);
     }
+    if stored.is_none() {
+        let mut earlier: Vec<_> =
+            names.iter().flat_map(|name| change.state.lookup.named(tenant, name)).collect();
+        earlier.retain(|other| change.state.is_deleted_by(provider, other));
+        stops::follow_account(change, (tenant, id), |stop| {
+            stop.principal.as_ref().is_some_and(|of| earlier.contains(of))
+        });
+    }
     let links: Vec<&RecordId> = change.state.lookup.links_of(tenant, id).collect();
     let is_unconfirmed = (change.state.is_match_unconfirmed(provider, id)
         || (stored.is_none() && !links.is_empty()))

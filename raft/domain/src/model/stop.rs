@@ -1,7 +1,7 @@
 //! Stops that no other record shows: what was revoked, and what was deleted while it was disabled. INVARIANT: P12
 
-use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, TenantId};
-use crate::model::{Grant, KindGroup, KindInfo, Principal, ReplayImpact};
+use crate::ids::{PrincipalId, RecordId, RoleId, TenantId};
+use crate::model::{AnyRecord, Grant, KindGroup, KindInfo, Principal, ReplayImpact};
 use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -18,13 +18,13 @@ pub struct Stop {
     /// Who was disabled, or lost the role.
     pub principal: Option<PrincipalId>,
     pub role: Option<RoleId>,
-    /// The revoked grants of that role.
-    pub grants: Vec<GrantId>,
+    /// Whether an identity provider gave that role. Otherwise only files are kept from granting it.
+    pub from_provider: bool,
     /// Whether the record as a whole was disabled.
     pub disabled: bool,
     /// The tools of an upstream that were disabled.
     pub tools: Vec<String>,
-    /// The accounts that a disabled person had at identity providers.
+    /// The accounts that the person had at identity providers.
     pub links: Vec<RecordId>,
     /// That person's record, for its encrypted address.
     pub person: Option<Principal>,
@@ -45,17 +45,31 @@ impl Stop {
     }
 }
 
+impl AnyRecord {
+    /// Returns `None` for a kind that cannot be disabled.
+    pub fn is_enabled(&self) -> Option<bool> {
+        match self {
+            Self::Principal(one) => Some(one.enabled),
+            Self::Upstream(one) => Some(one.enabled),
+            Self::Provider(one) => Some(one.enabled),
+            Self::Webhook(one) => Some(one.enabled),
+            Self::Sink(one) => Some(one.enabled),
+            Self::Alert(one) => Some(one.enabled),
+            Self::Schedule(one) => Some(one.enabled),
+            _ => None,
+        }
+    }
+}
+
 impl State {
     pub fn stop(&self, tenant: &TenantId, id: RecordId) -> Option<&Stop> {
         self.plain.stops.get(&(tenant.clone(), id)).map(|record| &record.value)
     }
 
-    /// Returns the stop of a grant that was revoked. A role that one identity provider gave stays revoked at all.
+    /// Returns the stop that keeps a file or an identity provider from creating the grant, whatever its id.
     pub fn stop_of_grant(&self, grant: &Grant) -> Option<&Stop> {
-        let is_same =
-            |id: &GrantId| *id == grant.id || (grant.is_from_group() && Grant::is_group_id(id.as_str()));
         let stop = self.stop(&grant.tenant, Stop::id_of_role(&grant.principal, &grant.role));
-        stop.filter(|stop| stop.grants.iter().any(is_same))
+        stop.filter(|stop| stop.from_provider || !grant.is_from_group())
     }
 
     /// Returns the stops of the tenant's disabled principals whose records are deleted, or kept only for their history.
@@ -99,7 +113,6 @@ impl Record for Stop {
             texts([self.tenant.as_str(), self.id.as_str(), &self.created_by]),
             texts(&self.principal),
             texts(&self.role),
-            texts(&self.grants),
             texts(&self.tools),
             texts(&self.links),
             self.person.as_ref().map_or(0, Principal::size_bytes),

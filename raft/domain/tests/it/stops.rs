@@ -118,6 +118,23 @@ fn revoked_role_does_not_return_from_the_identity_provider() {
 }
 
 #[test]
+fn revoked_role_follows_the_account_to_a_new_principal() {
+    assert_closed_from(LEVEL, &with_pat(), |world| {
+        world.must(revoke_grant(&developer_grant(world, "pat")));
+        world.must(delete("principal", "pat"));
+        log_in(world, login("l1", "new", "k2", &["engineering"], true)).unwrap();
+        is_developer(world, "new")
+    });
+    assert_closed_from(LEVEL, &scim::with_eve(), |world| {
+        world.must(revoke_grant(&developer_grant(world, "eve")));
+        provision(world, "eve", Provisioned::UserGone).unwrap();
+        provision(world, "new", user("new", true)).unwrap();
+        provision(world, "g1", scim::group("engineering", &["new"], &[])).unwrap();
+        is_developer(world, "new")
+    });
+}
+
+#[test]
 fn revoking_a_direct_grant_leaves_the_role_of_a_group_and_pruning_leaves_no_stop() {
     let mut world = with_pat();
     set_level(&mut world, LEVEL);

@@ -76,16 +76,7 @@ fn acme() -> TenantId {
 /// Returns whether a record of `acme` is enabled; `None` if there is none, or it cannot be disabled.
 fn is_enabled(state: &State, kind: &str, name: &str) -> Option<bool> {
     let name = RecordName { kind: kind.to_owned(), tenant: acme(), name: name.to_owned() };
-    match state.record(&name)?.value {
-        AnyRecord::Principal(one) => Some(one.enabled),
-        AnyRecord::Upstream(one) => Some(one.enabled),
-        AnyRecord::Provider(one) => Some(one.enabled),
-        AnyRecord::Webhook(one) => Some(one.enabled),
-        AnyRecord::Sink(one) => Some(one.enabled),
-        AnyRecord::Alert(one) => Some(one.enabled),
-        AnyRecord::Schedule(one) => Some(one.enabled),
-        _ => None,
-    }
+    state.record(&name)?.value.is_enabled()
 }
 
 /// Returns the record that a command writes or deletes.

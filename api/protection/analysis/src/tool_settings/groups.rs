@@ -210,8 +210,7 @@ impl GroupEditor {
         for id in mapped {
             // A member from whom it was revoked would get it back through the group's role. INVARIANT: P12
             let mut stops = of_tenant(&scope.view.state.plain.stops, &scope.tenant);
-            let is_reported = |grant: &GrantId| Grant::is_group_id(grant.as_str());
-            if stops.any(|stop| stop.role.as_ref() == Some(&id) && stop.grants.iter().any(is_reported)) {
+            if stops.any(|stop| stop.role.as_ref() == Some(&id) && stop.from_provider) {
                 draft.warn(format!(
                     "Added members do not get the role {id}, because it was revoked from a reported one. Grant it to them directly."
                 ));
