@@ -39,8 +39,8 @@ async fn extended_logins_follow_changes_at_the_provider() {
     company.groups_give_and_take_roles().await;
     company.stolen_refresh_token_ends_the_login().await;
     company.whoever_leaves_the_company_is_out().await;
-    company.offboarding_an_address_ends_its_twins().await;
     company.expected_person_is_known_by_mail_address().await;
+    company.offboarding_an_address_ends_its_twins().await;
 }
 
 /// Makes `provider` an identity provider of the tenant `acme`.
@@ -291,14 +291,32 @@ impl Company<'_> {
         assert_eq!(self.call(2, &key).await.text(), Some("hello"));
     }
 
+    /// Only a directory can still give one address to two people.
     async fn offboarding_an_address_ends_its_twins(&self) {
-        let own = async |args: &[&str]| self.cluster.ctl(1, &[args, &["--tenant", "acme"]].concat()).await;
-        let tokens = self.log_in("eve").await;
-        own(&["principal", "create", "twin", "--email", "Eve@acme.example"]).await;
-        let key = own(&["key", "create", "--principal", "twin"]).await;
-        let done = own(&["principal", "offboard", "eve@acme.example"]).await;
-        assert!(done["revoked_keys"].as_array().unwrap().contains(&key["id"]), "{done} {key}");
-        self.is_out(&tokens).await;
+        let (cluster, address) = (self.cluster, self.cluster.http_url(1));
+        let ctl = async |line: &str| crate::mail_addresses::in_acme(cluster, line).await;
+        let records = json!({
+            "principals": [{"id": "directory", "kind": "service"}],
+            "providers": [{"id": "own", "type": "password", "address": address, "scim_principal": "directory"}],
+        });
+        let file = cluster.path("directory.json");
+        std::fs::write(&file, records.to_string()).unwrap();
+        ctl(&format!("apply -f {} --wait", file.display())).await.unwrap();
+        let key = ctl("key create --principal directory --wait").await.unwrap();
+        let (url, bearer) =
+            (format!("{address}/t/acme/scim/own/Users"), format!("Bearer {}", key["key"].as_str().unwrap()));
+        let mut keys = Vec::new();
+        for name in ["one", "two"] {
+            let user = json!({"userName": name, "emails": [{"value": "twins@acme.example"}]}).to_string();
+            let created =
+                http::send(Method::POST, &url, &[("authorization", &bearer)], user).await.unwrap().json();
+            let line = format!("key create --principal {} --wait", created["id"].as_str().unwrap());
+            keys.push(ctl(&line).await.unwrap()["id"].clone());
+        }
+        let refused = ctl("key create --principal twins@acme.example").await.unwrap_err();
+        assert!(refused.contains("use one of these ids"), "{refused}");
+        let done = ctl("principal offboard twins@acme.example").await.unwrap();
+        assert!(keys.iter().all(|id| done["revoked_keys"].as_array().unwrap().contains(id)), "{done}");
     }
 
     async fn expected_person_is_known_by_mail_address(&self) {

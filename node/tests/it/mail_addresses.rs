@@ -69,11 +69,14 @@ pub async fn unknown_or_shared_address_is_an_error(cluster: &Cluster) {
             assert!(refused.contains("NOT_FOUND") && refused.contains(name), "{command}: {refused}");
         }
     }
-    for id in ["twin-1", "twin-2"] {
-        in_acme(cluster, &format!("principal create {id} --email twins@example.com")).await.unwrap();
+    for line in ["principal create twin-1 --email twins@example.com", "principal create twin-2"] {
+        in_acme(cluster, line).await.unwrap();
     }
-    let refused = in_acme(cluster, "key create --principal twins@example.com").await.unwrap_err();
-    assert!(refused.contains("twin-1, twin-2"), "{refused}");
+    for command in ["create twin-3", "update twin-2"] {
+        let refused =
+            in_acme(cluster, &format!("principal {command} --email Twins@example.com")).await.unwrap_err();
+        assert!(refused.contains("belongs to twin-1"), "{refused}");
+    }
 
     // A caller without permission cannot tell an address that exists from one that does not.
     for name in ["twins@example.com", "nobody@example.com"] {

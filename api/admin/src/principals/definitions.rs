@@ -52,7 +52,9 @@ pub(crate) async fn create_principal(
     let principal = Principal { enabled: true, ..from_wire(call, message.principal.clone())? };
     let id = principal.id.to_string();
     let write = core.write(call, &message, principal.tenant.clone(), |_, view| {
-        let principal = RecordContext { core, call, view }.complete_new(principal)?;
+        let context = RecordContext { core, call, view };
+        context.check_no_new_twin(&[&principal], &Default::default())?;
+        let principal = context.complete_new(principal)?;
         Ok(Command::Record(RecordCommand::CreatePrincipal(principal)))
     });
     Ok(pb::CreatePrincipalResponse { result: write.await?, principal: id })
@@ -77,6 +79,7 @@ pub(crate) async fn update_principal(
                 return Err(AdminError::not_found_in("principal", (&key.0, &key.1)));
             }
             context.check_address(&principal)?;
+            context.check_no_new_twin(&[&principal], &Default::default())?;
             let principal = context.complete(principal)?;
             Ok(RecordCommand::UpdatePrincipal { principal, if_revision: draft.if_revision })
         });

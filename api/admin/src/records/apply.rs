@@ -275,6 +275,7 @@ impl Applier {
         }
         self.plan_deletions(&named, &mut plan)?;
         self.plan_groups(&groups, &named, &mut plan)?;
+        context.check_no_new_twin_in(plan.needed.iter().map(|needed| &needed.write))?;
         for needed in &plan.needed {
             if let RecordWrite::Put { record, .. } = &needed.write {
                 plan.warnings.extend(retention::sink_shortening(&view.state, record));

@@ -19,6 +19,7 @@ pub(crate) mod retention;
 pub(crate) mod secret_references;
 mod sink_defaults;
 mod to_wire;
+mod twins;
 mod typed;
 mod upstream_tls;
 pub(crate) mod watch;

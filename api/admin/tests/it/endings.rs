@@ -4,7 +4,7 @@ use axum::http::Request;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY;
+use only1mcp_domain::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DEFAULTS};
 use only1mcp_domain::model::{Confidential, Principal, Provision, Provisioned};
 use only1mcp_proto::admin as pb;
 use tonic::codegen::Service as _;
@@ -182,4 +182,24 @@ async fn help_desk_changes_the_address_only_of_those_it_could_invite() {
         .await
         .unwrap();
     apply(&world, redirect).await;
+}
+
+#[tokio::test]
+async fn file_makes_no_new_twin_and_old_ones_stay_editable() {
+    let world = world().await;
+    apply(&world, "principals: [{id: twin, email: ann@acme.example}, {id: bob, email: bob@acme.example}]")
+        .await;
+    set_level(&world, FEATURE_LEVEL_DEFAULTS);
+    for people in [
+        "{id: new, email: Bob@acme.example}",
+        "{id: bob, email: ann@acme.example}",
+        "{id: one, email: x@acme.example}, {id: two, email: x@acme.example}",
+    ] {
+        let text = format!("principals: [{people}]");
+        let refusal = apply_as(&world, world.key("acme/admin"), &text).await.unwrap_err();
+        assert!(refusal.message().contains("belongs to"), "{people}: {refusal}");
+    }
+    apply(&world, "principals: [{id: twin, email: ann@acme.example, display_name: Ann}]").await;
+    apply(&world, "principals: [{id: new, email: bob@acme.example}, {id: bob, email: robert@acme.example}]")
+        .await;
 }

@@ -1,0 +1,75 @@
+//! One person per email address. It is checked here, because `apply` cannot read addresses.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use only1mcp_domain::command::RecordWrite;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{AnyRecord, Permission, Principal, PrincipalKind};
+
+use super::RecordContext;
+use crate::authority::RequiredAuthority;
+use crate::error::AdminError;
+
+impl RecordContext<'_> {
+    pub(super) fn check_no_new_twin_in<'w>(
+        &self,
+        writes: impl Iterator<Item = &'w RecordWrite>,
+    ) -> Result<(), AdminError> {
+        let (mut written, mut deleted) = (Vec::new(), BTreeSet::new());
+        for write in writes {
+            match write {
+                RecordWrite::Put { record, .. } => {
+                    if let AnyRecord::Principal(person) = &**record {
+                        written.push(person);
+                    }
+                }
+                RecordWrite::Delete { kind, tenant, name, .. } => {
+                    deleted.extend((kind == "principal").then_some((tenant, name.as_str())));
+                }
+            }
+        }
+        self.check_no_new_twin(&written, &deleted)
+    }
+
+    /// Refuses to give a person an address that another has once `written` are stored and `deleted` are gone. People who
+    /// share one already stay editable.
+    pub(crate) fn check_no_new_twin(
+        &self,
+        written: &[&Principal],
+        deleted: &BTreeSet<(&TenantId, &str)>,
+    ) -> Result<(), AdminError> {
+        let Self { core, call, view } = *self;
+        if view.state.feature_level() < limits::FEATURE_LEVEL_DEFAULTS {
+            return Ok(());
+        }
+        let replaced: BTreeSet<_> = written.iter().map(|one| (&one.tenant, one.id.as_str())).collect();
+        let mut by_address: BTreeMap<(&TenantId, String), Vec<&PrincipalId>> = BTreeMap::new();
+        for one in written.iter().filter(|one| one.kind == PrincipalKind::Person && one.email.contains('@')) {
+            by_address.entry((&one.tenant, one.email.to_lowercase())).or_default().push(&one.id);
+        }
+        for ((tenant, address), ids) in by_address {
+            let stored = core.mail_index.find(&*core.ports.personal, &view.state, tenant, &address);
+            let Some(new) = ids.iter().rfind(|id| !stored.contains(id)) else { continue };
+            let stays = |id: &&PrincipalId| {
+                !replaced.contains(&(tenant, id.as_str())) && !deleted.contains(&(tenant, id.as_str()))
+            };
+            let Some(holder) = stored.iter().filter(stays).chain(ids.iter().copied()).find(|id| id != new)
+            else {
+                continue;
+            };
+            // Anybody else is refused the write itself, and must not learn who has the address.
+            let may_write = RequiredAuthority::Either(Permission::UserCreate, Permission::UserModify);
+            let may_learn = [may_write, RequiredAuthority::InTenant(Permission::GlobalRead)]
+                .iter()
+                .any(|need| core.may(call, view, tenant, need));
+            if may_learn || !view.state.tenants.contains_key(tenant) {
+                let problem = format!(
+                    "of {new} belongs to {holder}: use that person, enable them if they return, or remove their address first"
+                );
+                return Err(AdminError::invalid("email", problem));
+            }
+        }
+        Ok(())
+    }
+}
