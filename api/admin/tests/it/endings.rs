@@ -203,3 +203,15 @@ async fn file_makes_no_new_twin_and_old_ones_stay_editable() {
     apply(&world, "principals: [{id: new, email: bob@acme.example}, {id: bob, email: robert@acme.example}]")
         .await;
 }
+
+#[tokio::test]
+async fn offboarded_address_does_not_return_under_another_id() {
+    let (world, again) = (world().await, "principals: [{id: other, email: Ann@acme.example}]");
+    let admin = world.key("acme/admin");
+    set_level(&world, FEATURE_LEVEL_DEFAULTS);
+    apply(&world, "principals: [{id: ann, email: ann@acme.example, enabled: false}]").await;
+    let delete = pb::DeletePrincipalRequest { principal: "ann".into(), ..Default::default() };
+    world.principals(admin).delete_principal(delete).await.unwrap();
+    let refusal = apply_as(&world, admin, again).await.unwrap_err();
+    assert!(refusal.message().contains("delete stop principal/ann"), "{refusal}");
+}
