@@ -5,6 +5,7 @@
 
 mod budgeted;
 mod clean_names;
+mod connection_strings;
 mod cost;
 mod error;
 mod formats;

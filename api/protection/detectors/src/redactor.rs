@@ -16,7 +16,9 @@ use crate::supplied::{of_addresses, of_setting, of_upstream};
 /// `[redacted]` and two spaces, in whole groups of base64.
 const REDACTED_BASE64: &str = "W3JlZGFjdGVkXSAg";
 /// The base64 of a secret lacks up to two bytes at each end. Of a shorter one, the rest could be a word.
-const BASE64_SECRET_BYTES_MIN: usize = 16;
+const BASE64_SECRET_BYTES_MIN: usize = 12;
+/// Shorter than any line of wrapped base64, so that a line break splits at most one half of an anchor.
+const BASE64_ANCHOR_BYTES_MAX: usize = 32;
 /// The longest spelling of a character, without backslashes.
 const ESCAPE_BYTES_MAX: usize = 6;
 
@@ -28,7 +30,8 @@ pub struct Redactor(Vec<Arc<Secret>>);
 
 struct Secret {
     text: String,
-    anchor: Finder<'static>,
+    /// A text with the secret has at least one of them.
+    anchors: Vec<Finder<'static>>,
     replacement: &'static str,
 }
 
@@ -86,7 +89,8 @@ impl Redactor {
     pub fn find(&self, text: &[u8]) -> Vec<(Range<usize>, &'static str)> {
         let mut found = Vec::new();
         let hides_anchors = !self.is_empty() && has_escaped_letter(text);
-        for secret in self.0.iter().filter(|secret| hides_anchors || secret.anchor.find(text).is_some()) {
+        let has_anchor = |secret: &Secret| secret.anchors.iter().any(|anchor| anchor.find(text).is_some());
+        for secret in self.0.iter().filter(|secret| hides_anchors || has_anchor(secret)) {
             found.extend(secret.starts(text).filter_map(|(at, start)| match start {
                 Start::Whole(bytes) if is_json_number(text, at..at + bytes) => Some((at..at + bytes, "0")),
                 Start::Whole(bytes) => Some((at..at + bytes, secret.replacement)),
@@ -139,8 +143,15 @@ impl Redactor {
 impl Secret {
     fn new(text: &str, replacement: &'static str) -> Arc<Self> {
         let runs = text.split(|c: char| !c.is_ascii_alphanumeric());
-        let anchor = Finder::new(runs.max_by_key(|run| run.len()).unwrap_or_default()).into_owned();
-        Arc::new(Self { text: text.to_owned(), anchor, replacement })
+        let run = runs.max_by_key(|run| run.len()).unwrap_or_default().as_bytes();
+        let parts = if replacement == REDACTED_BASE64 {
+            let run = run.get(..BASE64_ANCHOR_BYTES_MAX).unwrap_or(run);
+            <[_; 2]>::from(run.split_at(run.len() / 2)).to_vec()
+        } else {
+            vec![run]
+        };
+        let anchors = parts.into_iter().map(|part| Finder::new(part).into_owned()).collect();
+        Arc::new(Self { text: text.to_owned(), anchors, replacement })
     }
 
     /// A run of backslashes counts as a whole, so that a replacement never splits an escape.
@@ -158,6 +169,9 @@ impl Secret {
         let mut rest = text;
         for wanted in self.text.chars() {
             let is_first = rest.len() == text.len();
+            if !is_first && self.replacement == REDACTED_BASE64 {
+                rest = after_line_breaks(rest);
+            }
             // Each level of JSON within JSON doubles the backslashes.
             let is_escaped = rest.starts_with(b"\\");
             while let [b'\\', after @ ..] = rest {
@@ -196,6 +210,17 @@ fn after_spelling(text: &[u8], wanted: char, is_escaped: bool) -> Option<&[u8]> 
         .or_else(|| code(b"%", 2))
         .or_else(|| text.strip_prefix(other).filter(|_| !other.is_empty()))
         .or_else(|| text.strip_prefix(wanted.encode_utf8(&mut [0; 4]).as_bytes()))
+}
+
+/// Skips the line breaks of wrapped base64, which may be escaped, and the indentation after them.
+fn after_line_breaks(mut text: &[u8]) -> &[u8] {
+    loop {
+        let backslashes = text.iter().take_while(|byte| **byte == b'\\').count();
+        text = match (backslashes, text.get(backslashes..).unwrap_or_default()) {
+            (0, [b'\n' | b'\r', after @ ..]) | (1.., [b'n' | b'r', after @ ..]) => after.trim_ascii_start(),
+            _ => return text,
+        };
+    }
 }
 
 /// Whether `rest` is empty, or the start of an escape.

@@ -8,6 +8,7 @@ use only1mcp_domain::model::{Transport, Upstream};
 use only1mcp_domain::redact::{CredentialName, looks_generated, name_words};
 use serde_json::Value;
 
+use crate::connection_strings::passwords;
 use crate::formats::is_uuid;
 use crate::upstream_secrets::{
     Candidate, classify, options, path_keys, settings, url_credentials, without_scheme,
@@ -82,6 +83,7 @@ fn collect(name: &str, value: &str, depth_left: usize, all: &mut Vec<String>) {
     {
         return collect_json(name, &json, depth_left, all);
     }
+    passwords(value).for_each(|password| add(CredentialName::Password, password, all));
     if value.contains("://") {
         collect_url(name, value, depth_left, all);
         // A connection string has further settings.

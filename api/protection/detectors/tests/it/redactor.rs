@@ -38,6 +38,40 @@ fn secrets_are_found_within_settings() {
 }
 
 #[test]
+fn passwords_are_found_in_connection_strings() {
+    for form in [
+        "app:§@tcp(db:3306)/customers?parseTime=true",
+        "scott/§@db:1521/customers",
+        "jdbc:oracle:thin:scott/§@//db:1521/customers",
+        "postgres://app:§@db/customers",
+        "jdbc:sqlserver://db;user=app;password=§;database=customers",
+        "Server=db;User Id=app;Password=§;Database=customers",
+        "Driver={ODBC};UID=app;PWD={§};Database=customers",
+        "host=db password=§ dbname=customers",
+        "host=db password = '§' dbname=customers",
+    ] {
+        for password in [KEY, "Harbor2031", "q7&Lm,2x@Vb!"] {
+            let shown =
+                of_variable("DATABASE", &form.replace('§', password)).text(format!("{password} customers"));
+            assert_eq!(shown, "[redacted] customers", "{form}: {password}");
+        }
+    }
+}
+
+#[test]
+fn wrapped_base64_is_redacted_wherever_the_line_ends() {
+    for (columns, line_break) in [(76, "\r\n"), (76, r"\n"), (64, r"\\r\\n"), (64, "\n    ")] {
+        for before in 0..60 {
+            let encoded = BASE64_STANDARD.encode(format!("{}{KEY} rest", "-".repeat(before)));
+            let lines: Vec<_> = encoded.as_bytes().chunks(columns).map(String::from_utf8_lossy).collect();
+            let shown = Redactor::of_token(KEY).text(lines.join(line_break)).replace(line_break, "");
+            let text = String::from_utf8(BASE64_STANDARD.decode(shown).unwrap()).unwrap();
+            assert!(text.contains("[redacted]") && text.ends_with(" rest"), "{text}");
+        }
+    }
+}
+
+#[test]
 fn ordinary_settings_are_no_secrets() {
     for (name, value) in [
         ("DB_PASSWORD", "postgres"),
@@ -53,6 +87,10 @@ fn ordinary_settings_are_no_secrets() {
         ("GOOGLE_APPLICATION_CREDENTIALS", "keys/service-1.json"),
         ("SERVER", "a1b2c3d4e5f6.api.example"),
         ("X-Workspace", UUID),
+        ("PACKAGE", "owner/some-tool-2026@v2"),
+        ("IMAGE", "registry/exporter2026@sha256:00"),
+        ("PROFILE", "https://h.example:8443/users/ann2031@example.com"),
+        ("DSN", "app:sunshine@tcp(db:3306)/customers"),
         ("NOTION_DATABASE", KEY),
         ("WORKSPACE_ID", KEY),
         ("NESTED", &"a=".repeat(30_000)),
