@@ -1,5 +1,5 @@
 //! An access review as the manual describes it: managers without a role decide in the console and with `ctl`, and the
-//! report finds the use of a grant that a file has restored.
+//! report finds the use of a role that an administrator has given back.
 
 use serde_json::{Value, json};
 
@@ -81,6 +81,8 @@ async fn managers_review_grants_and_the_report_finds_later_use() {
     assert!(std::fs::read(path("pdf")).unwrap().starts_with(b"%PDF"));
 
     in_acme(&cluster, &apply).await.unwrap();
+    assert_eq!(in_acme(&cluster, "grant list --principal worker").await.unwrap(), json!([]));
+    in_acme(&cluster, "grant create --wait --principal worker --role echo").await.unwrap();
     cluster.client(1, &worker).await.call_until_sealed("demo__echo", json!({"text": "again"})).await;
     let report = review(&cluster, &admin, &format!("report {id} --file {}", path("csv"))).await.unwrap();
     assert!(

@@ -81,7 +81,8 @@ async fn old_export_restores_nothing_of_a_directory() {
         0
     );
     let answer = apply(&world, &export).await;
-    assert_eq!((answer.differences.len(), answer.warnings.len()), (0, 4), "{answer:?}");
+    assert_eq!((answer.differences.len(), answer.warnings.len()), (0, 5), "{answer:?}");
+    assert!(answer.warnings[4].starts_with("principal ann stays disabled"), "{answer:?}");
     apply(&world, "principals: [{id: ann, projects: [other]}]").await;
     assert_eq!((ann(&world).projects.len(), ann(&world).enabled), (1, false));
 }
