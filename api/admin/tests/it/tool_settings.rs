@@ -83,7 +83,7 @@ async fn plan_and_apply(
     for write in plan.writes.clone() {
         match write.record {
             None => request.delete.extend(write.name),
-            record => request.records.push(pb::WantedRecord { record, ..Default::default() }),
+            Some(record) => request.records.push(only1mcp_files::omissions::whole_record(record)),
         }
     }
     world.records(world.key(key)).apply(request).await.unwrap();

@@ -106,7 +106,13 @@ impl<'s> CallerFinder<'s> {
                 conditions,
             })
         };
-        positions.into_iter().filter_map(caller).collect()
+        // A group can reach the tool through its own role and through a mapped one.
+        let mut listed = BTreeSet::new();
+        let is_new = |one: &pb::ToolCaller| match one.grantee.as_ref().and_then(|one| one.kind.as_ref()) {
+            Some(Kind::Group(group)) => listed.insert((group.id.clone(), one.conditions.clone())),
+            _ => true,
+        };
+        positions.into_iter().filter_map(caller).filter(is_new).collect()
     }
 }
 
