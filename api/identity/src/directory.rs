@@ -100,12 +100,35 @@ impl Directories {
             Err(LdapError::Refused(why)) => return Err(ProviderError::Refused(why)),
             Err(LdapError::Unusable(why)) => return Err(ProviderError::Unusable(why)),
         };
-        let named = provider.mapped_names().filter(|named| account.is_member_of(named));
-        let groups: Value = Vec::from_iter(BTreeSet::from_iter(named.chain(&account.groups).cloned())).into();
-        let reported = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
-        let mut claims: Map<String, Value> = reported.map(|(name, values)| (name, values.into())).collect();
-        claims.insert("groups".to_owned(), groups);
-        claims.insert("sub".to_owned(), account.id.into());
-        Ok(Some(Person { refresh_token: Some(name.to_owned()), ..person::read(provider, &claims)? }))
+        describe(provider, account, name).map(Some)
     }
+
+    /// Returns the user with that [`Person::entry_id`], under their present name; `None` if they have left.
+    pub(crate) async fn ask_again(
+        &self,
+        provider: &Provider,
+        name: &str,
+        entry_id: &str,
+    ) -> Result<Option<Person>, ProviderError> {
+        provider.ensure_resolved().map_err(ProviderError::Unusable)?;
+        match Box::pin(of(provider).find_again(name, entry_id)).await {
+            Ok((account, name)) => describe(provider, account, &name).map(Some),
+            Err(LdapError::Unknown | LdapError::Locked) => Ok(None),
+            Err(LdapError::Refused(why) | LdapError::Unusable(why)) => Err(ProviderError::Unusable(why)),
+        }
+    }
+}
+
+fn describe(provider: &Provider, account: Account, name: &str) -> Result<Person, ProviderError> {
+    let named = provider.mapped_names().filter(|named| account.is_member_of(named));
+    let groups: Value = Vec::from_iter(BTreeSet::from_iter(named.chain(&account.groups).cloned())).into();
+    let reported = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
+    let mut claims: Map<String, Value> = reported.map(|(name, values)| (name, values.into())).collect();
+    claims.insert("groups".to_owned(), groups);
+    claims.insert("sub".to_owned(), account.id.clone().into());
+    Ok(Person {
+        refresh_token: Some(name.to_owned()),
+        entry_id: Some(account.id),
+        ..person::read(provider, &claims)?
+    })
 }

@@ -39,6 +39,8 @@ pub struct Person {
     /// The credential for querying the provider again: its refresh token, or the name in a directory.
     pub refresh_token: Option<String>,
     pub refresh_expires_in_s: Option<u64>,
+    /// The id of the user's entry in a directory, which outlasts the name. The subject may be mapped to something else.
+    pub entry_id: Option<String>,
     /// Names the login when the user logs out at the provider.
     pub id_token: Option<String>,
     /// The provider's session, by which it may report a logout.
@@ -127,6 +129,7 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
         second_factor: methods.any(|method| preset::is_second_factor(provider, &method)),
         refresh_token: None,
         refresh_expires_in_s: None,
+        entry_id: None,
         id_token: None,
         session_id: None,
         issued_at: None,

@@ -151,24 +151,29 @@ impl Providers {
 
     /// Queries the user again with [`Person::refresh_token`]. Fails with `Refused` if the provider no longer accepts
     /// the user. `token` is replaced as soon as the provider rotates it, even if a later step fails, because the old
-    /// one is consumed.
+    /// one is consumed. With [`Person::entry_id`], a directory also finds a user who was renamed.
     pub fn refresh_person<'a>(
         &'a self,
         provider: &'a Provider,
         token: &'a mut String,
+        entry_id: Option<&'a str>,
         now: TimestampMs,
     ) -> Pending<'a, Person> {
-        Box::pin(self.refresh(provider, token, now))
+        Box::pin(self.refresh(provider, token, entry_id, now))
     }
 
     async fn refresh(
         &self,
         provider: &Provider,
         token: &mut String,
+        entry_id: Option<&str>,
         now: TimestampMs,
     ) -> Result<Person, ProviderError> {
         if provider.protocol() == Protocol::Ldap {
-            let found = self.directories.ask(provider, token, None).await?;
+            let found = match entry_id {
+                Some(id) => self.directories.ask_again(provider, token, id).await?,
+                None => self.directories.ask(provider, token, None).await?,
+            };
             return found
                 .ok_or_else(|| ProviderError::Refused("the directory knows the person no more".to_owned()));
         }

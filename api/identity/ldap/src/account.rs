@@ -75,6 +75,16 @@ pub(crate) fn lasting_id(person: &Entry) -> Option<String> {
     guid(person).or_else(|| uuid().map(str::to_ascii_lowercase))
 }
 
+/// Returns the filter for the entry with this [`lasting_id`]; `None` for a DN.
+pub(crate) fn filter_by_id(id: &str) -> Option<String> {
+    let digits: Vec<char> = id.chars().filter(|c| *c != '-').collect();
+    let pairs = digits.chunks(2).map(|pair| format!("\\{}", String::from_iter(pair)));
+    let [a, b, c, d, e, f, g, h, rest @ ..] = <[String; 16]>::try_from(pairs.collect::<Vec<_>>()).ok()?;
+    let stored = [d, c, b, a, f, e, h, g].concat() + &rest.concat();
+    (digits.len() == 32 && digits.iter().all(char::is_ascii_hexdigit))
+        .then(|| format!("(|({UUID}={id})({GUID}={stored}))"))
+}
+
 /// Whether the account is disabled, or has expired by the server's own clock.
 pub(crate) fn is_gone(person: &Entry, root: &Entry) -> Result<bool, LdapError> {
     let number = |name| person.text(name).and_then(|text| text.parse::<i64>().ok());
@@ -104,4 +114,19 @@ fn guid(person: &Entry) -> Option<String> {
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn guid_is_searched_in_its_stored_byte_order() {
+        let filter = filter_by_id("03020100-0504-0706-0809-0a0b0c0d0e0f").unwrap();
+        assert!(
+            filter.contains(r"(objectGUID=\00\01\02\03\04\05\06\07\08\09\0a\0b\0c\0d\0e\0f)"),
+            "{filter}"
+        );
+        assert_eq!(filter_by_id("uid=alice,ou=people,dc=acme,dc=x"), None);
+    }
 }

@@ -16,6 +16,7 @@ mod filter;
 mod fuzz_tests;
 mod groups;
 mod problems;
+mod recheck;
 
 pub use account::Account;
 pub use directory::Directory;

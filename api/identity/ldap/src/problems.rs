@@ -8,6 +8,8 @@ use crate::error::{LdapError, unusable};
 use crate::groups::{MEMBER_OF, Way, is_active_directory};
 use crate::{Directory, account, filter};
 
+pub(crate) const FINDS_NOBODY: &str = "the bind account finds no user with search_filter below search_base";
+
 /// What an administrator should look at, each in a sentence.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Problems {
@@ -48,7 +50,7 @@ impl Directory<'_> {
         let anybody = filter::for_anybody(self.search_filter);
         let person = sample(connection, self.search_base, &anybody, &account::ATTRIBUTES)
             .await?
-            .ok_or_else(|| unusable("the bind account finds no user with search_filter below search_base"))?;
+            .ok_or_else(|| unusable(FINDS_NOBODY))?;
         let warnings = [
             (
                 account::lasting_id(&person).is_none(),
@@ -90,7 +92,7 @@ fn reason(error: LdapError) -> String {
     }
 }
 
-async fn sample(
+pub(crate) async fn sample(
     connection: &mut Connection,
     base: &str,
     filter: &str,

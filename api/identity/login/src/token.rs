@@ -339,7 +339,7 @@ impl TokenIssuer {
     ) -> Option<Refreshed> {
         let session = ProviderSession::open(&site.cipher, login);
         let mut token = session.refresh_token?;
-        let groups = match self.providers.refresh_person(provider, &mut token, site.now).await {
+        let groups = match self.providers.refresh_person(provider, &mut token, None, site.now).await {
             Ok(person) => {
                 if people::linked(&site.state, provider, &person.subject) != Some(&key.principal) {
                     tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "the provider returned a different user; ending the login");

@@ -142,6 +142,12 @@ impl Slapd {
         self.admin.clone().modify(&group(group_name), changes).await.unwrap().success().unwrap();
     }
 
+    pub async fn rename_person(&self, name: &str, new_name: &str) {
+        let renamed = person(new_name);
+        let rdn = renamed.split(',').next().unwrap();
+        self.admin.clone().modifydn(&person(name), rdn, true, None).await.unwrap().success().unwrap();
+    }
+
     pub async fn delete_person(&self, name: &str) {
         self.admin.clone().delete(&person(name)).await.unwrap().success().unwrap();
     }

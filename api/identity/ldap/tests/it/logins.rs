@@ -62,3 +62,20 @@ async fn a_later_look_sees_who_has_left() {
     slapd.set(&person("bob"), "pwdAccountLockedTime", &["000001010000Z"]).await;
     assert_eq!(directory.find("bob").await, Err(LdapError::Unknown));
 }
+
+#[tokio::test]
+async fn recheck_follows_a_rename_and_takes_an_empty_directory_for_an_outage() {
+    let slapd = Slapd::start().await;
+    let directory = directory(&slapd);
+    let id = directory.find("alice").await.unwrap().id;
+    slapd.rename_person("alice", "alicia").await;
+    assert_eq!(sendable(directory.find_again("alice", &id)).await.unwrap().1, "alicia");
+    slapd.add_person("alice").await;
+    assert_eq!(directory.find_again("alice", &id).await.unwrap().0.id, id, "a newcomer has her old name");
+    slapd.delete_person("alicia").await;
+    assert_eq!(directory.find_again("alice", &id).await, Err(LdapError::Unknown));
+    for name in ["alice", "bob"] {
+        slapd.delete_person(name).await;
+    }
+    assert!(matches!(directory.find_again("alice", &id).await, Err(LdapError::Unusable(_))));
+}

@@ -32,12 +32,18 @@ struct StoredToken {
     token: String,
     /// Only some providers say when their refresh tokens expire.
     expires_at_ms: Option<u64>,
+    /// See [`Person::entry_id`].
+    entry_id: Option<String>,
 }
 
 impl StoredToken {
     fn new(token: String, person: &Person, now: TimestampMs) -> Self {
         let lifetime_ms = person.refresh_expires_in_s.map(|seconds| seconds.saturating_mul(1_000));
-        Self { token, expires_at_ms: lifetime_ms.map(|ms| now.plus_ms(ms).0) }
+        Self {
+            token,
+            expires_at_ms: lifetime_ms.map(|ms| now.plus_ms(ms).0),
+            entry_id: person.entry_id.clone(),
+        }
     }
 
     fn secrets(&self) -> Option<Confidential> {
@@ -73,7 +79,7 @@ impl Leases {
                 .port
                 .open(&state, &stored.value.secrets)
                 .and_then(|text| serde_json::from_str(&text).ok()),
-            false => of_login.map(|token| StoredToken { token, expires_at_ms: None }),
+            false => of_login.map(|token| StoredToken { token, expires_at_ms: None, entry_id: None }),
         };
         let Some(token) = token else { return };
         let (leases, provider) = (self.clone(), provider.clone());
@@ -114,13 +120,14 @@ impl Leases {
         // A node that stopped during an earlier claim may have used the token up.
         let may_be_spent =
             lease.claim != 0 || token.expires_at_ms.is_some_and(|at| at <= now.plus_ms(EXPIRY_MARGIN_MS).0);
-        let answer = self.providers.refresh_person(provider, &mut token.token, now).await;
+        let answer =
+            self.providers.refresh_person(provider, &mut token.token, token.entry_id.as_deref(), now).await;
         let (state, now) = self.port.state();
         let (missed, mut groups) = (lease.step_without_answer(now), Vec::new());
         let step = match answer {
             Ok(person) if people::linked(&state, provider, &person.subject) == Some(&lease.principal) => {
                 groups = recorded_groups(&state, provider, &person.groups);
-                token = StoredToken::new(token.token, &person, now);
+                token = StoredToken::new(person.refresh_token.clone().unwrap_or(token.token), &person, now);
                 LeaseStep::Confirmed
             }
             Ok(_) => {
