@@ -2,7 +2,7 @@
 //! typed RPCs both go through here. INVARIANT: P12
 
 use only1mcp_client::provisioning::quotas::change_tier;
-use only1mcp_domain::model::{AnyRecord, RecordName, ResourceQuotas, Stop, TenantTier};
+use only1mcp_domain::model::{AnyRecord, RecordName, ResourceQuotas, Stop, TenantTier, WebhookEvent};
 use only1mcp_files::omissions::Mentions;
 use only1mcp_files::{kind_named, tenant_of};
 use only1mcp_proto::{admin as pb, model as m};
@@ -52,6 +52,16 @@ impl RecordContext<'_> {
                 if let Some(m::Transport { kind: Some(m::transport::Kind::Stdio(_)) }) = new.transport {
                     new.sandbox.get_or_insert_default();
                 }
+            }
+            // All events are stored as a list, which is no limit.
+            (_, Some(Kind::Webhook(old))) if old.events.len() == WebhookEvent::ALL.len() => {
+                old.events.clear();
+            }
+            // Nor is the default environment.
+            (_, Some(Kind::Plain(m::PlainRecord { kind: Some(m::plain_record::Kind::Project(old)) })))
+                if old.environment == "production" =>
+            {
+                old.environment.clear();
             }
             // With an end that has passed, the new rule would deny nothing.
             (_, Some(Kind::Deny(old))) => {

@@ -54,7 +54,8 @@ async fn settings_not_enforced_yet_are_listed() {
     regional.data_region = "eu".into();
     regional.quotas.as_mut().unwrap().max_tokens_per_day = None;
     let root = world.root_key.clone();
-    let update = pb::UpdateTenantRequest { options: None, tenant: Some(regional) };
+    let options = Some(pb::WriteOptions { clear: vec!["*".into()], ..Default::default() });
+    let update = pb::UpdateTenantRequest { options, tenant: Some(regional) };
     world.tenants(&root).update_tenant(update).await.unwrap();
     let request = pb::GetTenantRequest::default();
     let tenant = world.tenants(&admin).get_tenant(request).await.unwrap().into_inner().record.unwrap();

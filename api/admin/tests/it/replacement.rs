@@ -254,3 +254,12 @@ async fn repeated_restriction_keeps_the_revision_that_its_approvals_belong_to() 
     assert_eq!(set("a__*").await, first);
     assert!(set("b__*").await > first);
 }
+
+#[tokio::test]
+async fn defaults_are_not_reported_as_kept() {
+    let world = world().await;
+    let file = "projects: [{id: alpha}]\nwebhooks: [{id: ops, url: 'https://a.test'}]";
+    apply(&world, &world.root_key, file).await.unwrap();
+    let again = apply(&world, &world.root_key, file).await.unwrap();
+    assert_eq!((again.unchanged, again.warnings), (2, Vec::new()));
+}

@@ -58,6 +58,7 @@ async fn retention_days_are_set_by_class_and_shown() {
         ("compliance", 3_650),
     ];
     assert_eq!((days_by_class, shown.revision), (listed.to_vec(), 0));
+    set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_GROWTH);
     for class in ["security", "costs"] {
         let unconfirmed = pb::SetRetentionRequest { allow_shorter_retention: false, ..days(class, 400) };
         let refused = world.audit(&root).set_retention(unconfirmed).await.unwrap_err();

@@ -53,7 +53,8 @@ async fn webhook_secret_is_returned_only_when_made() {
     assert!(!format!("{record:?}").contains("whsec_"));
     assert_eq!(
         record.webhook.unwrap().events,
-        [m::WebhookEvent::BudgetLevel, m::WebhookEvent::Overrun].map(i32::from)
+        [i32::from(m::WebhookEvent::Overrun)],
+        "the last write named none"
     );
 }
 

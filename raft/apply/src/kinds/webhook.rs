@@ -50,7 +50,8 @@ impl Kind for Webhook {
 
     fn switches(&mut self) -> Switches<'_> {
         // Nobody has stopped one that its receiver refused.
-        if self.disabled.is_some() { Switches::default() } else { Switches::of(&mut self.enabled) }
+        let is_refused = self.disabled.as_ref().is_some_and(|disabled| disabled.why != BY_HAND);
+        if is_refused { Switches::default() } else { Switches::of(&mut self.enabled) }
     }
 
     fn describe(&self, level: u32) -> String {
