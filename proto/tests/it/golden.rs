@@ -299,6 +299,8 @@ fn plain_records_keep_their_bytes() {
         let number = u32::try_from(kind.number()).unwrap();
         let mut form = message("only1mcp.model.v1", name);
         form.field.truncate(fields);
+        // A group's lists are stored in its role and in grants.
+        form.field.retain(|field| name != "Group" || !field.type_name().ends_with(".TextList"));
         let content = full_message(&form, if fields == usize::MAX { fields } else { 7 });
         prost::encoding::bytes::encode(number, &content, &mut record);
         prost::encoding::uint64::encode(1, &7, &mut row);
