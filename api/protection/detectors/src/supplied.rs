@@ -18,10 +18,13 @@ use crate::upstream_secrets::{
 const DEPTH_MAX: usize = 6;
 const UNNAMED_BYTES_MIN: usize = 16;
 /// A generated value under such a name identifies something, and results repeat it.
-const IDENTIFIERS: &str = "account agent app application arn base beta branch bucket build calendar channel client \
-    cluster commit database dataset db deployment digest dir doc document domain drive email endpoint file folder \
-    group hash host hostname id index instance issuer model name namespace org organization page path project ref \
-    region repo revision sha sheet site space spreadsheet table tag team tenant url user username version workspace zone";
+const IDENTIFIERS: &str = "account agent app application arn base beta board branch bucket build calendar \
+    catalog channel client cluster collection commit company container customer database dataset db \
+    deployment digest dir doc document domain drive email endpoint environment file folder group guid hash \
+    host hostname id image index instance issuer location merchant model name namespace org organization \
+    page parent path portal project property realm ref region release repo resource revision root schema sha \
+    sheet shop site space spreadsheet store subscription table tag team tenant url user username uuid \
+    version view warehouse workspace zone";
 /// Servers that need no key are given values such as `sk-no-key-required`.
 const PLACEHOLDERS: [&str; 6] = ["changeme", "dummy", "no", "not", "placeholder", "your"];
 const KEY_FILES: [&str; 6] = [".json", ".key", ".p12", ".pem", ".txt", ".yaml"];
@@ -92,16 +95,14 @@ fn collect(name: &str, value: &str, depth_left: usize, all: &mut Vec<String>) {
         return settings.for_each(|(name, value)| collect(name, value, depth_left, all));
     }
     let token = without_scheme(value);
-    let class =
-        classify(name, value).or((token != value && !token.contains(' ')).then_some(CredentialName::Token));
+    let class = classify(name, value)
+        .or(is_bearer_id(name).then_some(CredentialName::Ambiguous))
+        .or((token != value && !token.contains(' ')).then_some(CredentialName::Token));
     match class {
         Some(class) => add(class, token, all),
         None if names_identifier(name) => {}
-        None if is_generated(value) => all.push(value.to_owned()),
-        // Without a name, a UUID is more often an id.
-        None if is_chosen(value) || (is_uuid(value) && !name.is_empty()) => {
-            add(CredentialName::Password, value, all)
-        }
+        None if is_generated(value) => add(CredentialName::Ambiguous, value, all),
+        None if is_chosen(value) => add(CredentialName::Password, value, all),
         None => {}
     }
     if token != value
@@ -113,6 +114,8 @@ fn collect(name: &str, value: &str, depth_left: usize, all: &mut Vec<String>) {
     let is_key_file = token.starts_with("-----");
     for part in token.split([';', ',', '&', '\n']).filter(|_| !is_key_file) {
         match part.trim_end_matches('=').split_once(['=', ':']) {
+            // What follows is a host and a database.
+            Some(_) if passwords(part).next().is_some() && part.contains('@') => {}
             Some((inner, _)) => {
                 let rest = part.get(inner.len() + 1..).unwrap_or_default().trim_matches(['"', '\'', ' ']);
                 let is_named = class.is_none() || classify(inner, rest).is_some() || names_identifier(inner);
@@ -175,15 +178,35 @@ fn add(class: CredentialName, value: &str, all: &mut Vec<String>) {
     let directory = value.strip_prefix('/').and_then(|path| path.split_once('/')).map(|(first, _)| first);
     let is_path = directory.is_some_and(|first| first.len() > 2 && first.chars().all(char::is_lowercase))
         || KEY_FILES.iter().any(|extension| value.ends_with(extension));
-    if (Candidate { name: "", class, value }).is_searched() && !is_placeholder && !is_path {
+    let is_name = class == CredentialName::Ambiguous && is_resource_name(value);
+    if (Candidate { name: "", class, value }).is_searched() && !(is_placeholder || is_path || is_name) {
         all.push(value.to_owned());
     }
 }
 
 fn names_identifier(name: &str) -> bool {
-    name_words(name).last().is_some_and(|last| {
+    let words = name_words(name);
+    let is_identifier = |last: &String| {
         IDENTIFIERS.split(' ').any(|word| word == last || Some(word) == last.strip_suffix('s'))
-    })
+    };
+    (words.last().is_some_and(is_identifier) || words.iter().any(|word| word == "id")) && !is_bearer_id(name)
+}
+
+/// Whether the name is that of an id which grants access, such as `VAULT_SECRET_ID` or `JSESSIONID`.
+fn is_bearer_id(name: &str) -> bool {
+    let joined = name_words(name).concat();
+    ["secretid", "session", "sessionid", "sessid"].iter().any(|ending| joined.ends_with(ending))
+}
+
+/// Whether a value consists of a word and other short parts, as `orders-prod-7d9f8b6c5-x2k4j` does.
+fn is_resource_name(value: &str) -> bool {
+    let parts = || value.split(['-', '_', '.']);
+    let is_word = |part: &str| part.len() > 3 && part.chars().all(char::is_alphabetic);
+    let has_one_case = !(value.contains(char::is_lowercase) && value.contains(char::is_uppercase));
+    has_one_case
+        && !is_uuid(value)
+        && parts().any(is_word)
+        && parts().all(|part| part.len() < UNNAMED_BYTES_MIN)
 }
 
 /// Whether a value has the digits and symbols that rules for passwords demand.

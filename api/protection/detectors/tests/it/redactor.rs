@@ -21,6 +21,8 @@ fn secrets_are_found_within_settings() {
     for (name, form) in [
         ("API_KEY", "§"),
         ("ANYTHING", "§"),
+        ("VAULT_SECRET_ID", "§"),
+        ("X-Session-Id", "§"),
         ("Authorization", "Splunk §"),
         ("Authorization", &basic),
         ("Cookie", "theme=dark; sid=§"),
@@ -72,6 +74,11 @@ fn wrapped_base64_is_redacted_wherever_the_line_ends() {
 }
 
 #[test]
+fn an_id_that_grants_access_is_a_secret() {
+    assert_eq!(of_variable("VAULT_SECRET_ID", UUID).text(UUID.to_owned()), "[redacted]");
+}
+
+#[test]
 fn ordinary_settings_are_no_secrets() {
     for (name, value) in [
         ("DB_PASSWORD", "postgres"),
@@ -92,6 +99,13 @@ fn ordinary_settings_are_no_secrets() {
         ("PROFILE", "https://h.example:8443/users/ann2031@example.com"),
         ("DSN", "app:sunshine@tcp(db:3306)/customers"),
         ("NOTION_DATABASE", KEY),
+        ("NOTION_PARENT", KEY),
+        ("PROJECT_ID_PROD", KEY),
+        ("X-Anything", UUID),
+        ("TARGET", "orders-prod-7d9f8b6c5-x2k4j"),
+        ("KEY_VAULT", "kv-prod-westeurope-01"),
+        ("AWS_SECRET_ID", "prod/orders/database"),
+        ("DSN", "app:password@tcp(db:3306)/app"),
         ("WORKSPACE_ID", KEY),
         ("NESTED", &"a=".repeat(30_000)),
     ] {
