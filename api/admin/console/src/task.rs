@@ -179,6 +179,10 @@ impl<'v> Task<'v> {
         let mut all = Vec::new();
         for difference in &dry_run.differences {
             let (Some(name), Some(_)) = (&difference.name, &difference.before) else { continue };
+            // No file undoes a revocation.
+            if name.kind == "grant" && difference.after.is_none() {
+                continue;
+            }
             let source = get(self.ctx, &name.kind, &name.name).await?.map(|known| known.source);
             if let Some(source) = source.filter(|source| is_of_files(source)) {
                 let (noun, id) = (kind_noun(&name.kind), &name.name);

@@ -1,6 +1,6 @@
 //! Lists groups, with what they give.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use imbl::OrdMap;
@@ -23,6 +23,12 @@ fn to_wire(state: &State, group: &Group, with_added: bool) -> pb::GroupInfo {
     let provisioned = state.scim_groups_of(group);
     let members = provisioned.iter().flat_map(|one| state.lookup.members(&one.tenant, &one.id));
     let added = if with_added { state.added_members(group) } else { Vec::new() };
+    let is_permanent =
+        |id: &PrincipalId| added.iter().any(|one| one.principal == *id && one.expires_at.is_none());
+    let mut ends: Vec<_> = added.iter().filter_map(|one| Some((&one.principal, one.expires_at?.0))).collect();
+    ends.retain(|(id, _)| !is_permanent(id));
+    // The latest end of each member comes last, and stays in the map.
+    ends.sort();
     let references = BTreeSet::from_iter(group.references_to_it().filter(|text| !text.contains('*')));
     pb::GroupInfo {
         provider: group.provider.as_ref().map(ToString::to_string).unwrap_or_default(),
@@ -32,6 +38,8 @@ fn to_wire(state: &State, group: &Group, with_added: bool) -> pb::GroupInfo {
         projects: BTreeSet::from_iter(projects).into_iter().cloned().collect(),
         members: BTreeSet::from_iter(members).len() as u64,
         added_members: added.iter().map(|grant| grant.principal.to_string()).collect(),
+        added_until: ends.into_iter().map(|(id, end)| (id.to_string(), end)).collect(),
+        member_count: None,
         former_names: references
             .into_iter()
             .filter(|text| *text != group.id.as_str())
@@ -101,9 +109,20 @@ pub(crate) async fn list(
     let (rows, next_page_token) =
         list.take(&core.pins, &chosen, start, |_| true, |_| true, |(_, position)| position.clone());
     let with_added = !message.name.is_empty() || !message.id.is_empty();
+    let mut counts = BTreeMap::<_, u64>::new();
+    for principal in state.principals_of(&tenant).take_while(|_| message.count_members) {
+        state
+            .group_ids_of(&tenant, &principal.id)
+            .into_iter()
+            .for_each(|id| *counts.entry(id).or_default() += 1);
+    }
+    let counted = |group: &Group| pb::GroupInfo {
+        member_count: message.count_members.then(|| counts.get(&group.id).copied().unwrap_or(0)),
+        ..to_wire(state, group, with_added)
+    };
     Ok(pb::ListGroupsResponse {
         read: core.read_info(&list.view),
-        groups: rows.into_iter().map(|group| to_wire(state, group, with_added)).collect(),
+        groups: rows.into_iter().copied().map(counted).collect(),
         next_page_token,
         total: chosen.len() as u64,
     })

@@ -121,3 +121,22 @@ budgets: [{{id: b, scope: {{group: {group}}}, measure: calls, period: month, amo
     let other = apply(&world, &file("Money", "builders", 7)).await.unwrap_err();
     assert!(other.message().contains("cannot change its scope"), "{other}");
 }
+
+#[tokio::test]
+async fn id_wins_over_a_namesake_and_a_timed_member_is_shown() {
+    let more = "groups: [{id: makers, name: builders, members: [kim]}]
+grants: [{principal: sam, role: group-makers, expires_at: 2099-01-01T00:00:00Z}]";
+    let world = world(BASE).await;
+    apply(&world, more).await.unwrap();
+    let request = pb::ListGroupsRequest { id: "makers".into(), count_members: true, ..Default::default() };
+    let listed = world.principals(world.key("acme/admin")).list_groups(request).await.unwrap().into_inner();
+    assert_eq!(listed.groups[0].member_count, Some(2));
+    assert_eq!(Vec::from_iter(listed.groups[0].added_until.keys()), ["sam"]);
+
+    let add_sam = pb::GroupEdit { add_members: vec!["sam".into()], ..Default::default() };
+    let plan = edit(&world, "makers", add_sam.clone()).await.unwrap();
+    assert!(plan.warnings.concat().contains("becomes a permanent one"), "{plan:?}");
+    let plan = edit(&world, "builders", add_sam).await.unwrap();
+    assert!(plan.warnings.concat().contains("and not makers"), "{plan:?}");
+    assert_eq!(groups_of(&world, "sam"), ["builders", "makers"]);
+}

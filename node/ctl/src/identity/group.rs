@@ -26,7 +26,7 @@ pub(crate) enum Command {
     },
     /// Lists the tenant's groups, with the roles and projects that they give.
     ///
-    /// It counts only the members that SCIM reports. `ctl principal list --members-of GROUP` lists all.
+    /// `ctl principal list --members-of GROUP` lists the members of one.
     List(ListArgs),
     /// Shows a group with its tools, models, roles and added members.
     Show(NameArgs),
@@ -201,6 +201,7 @@ pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
         search: args.search.unwrap_or_default(),
         principal: args.principal.unwrap_or_default(),
         role: args.role.unwrap_or_default(),
+        count_members: true,
         ..Default::default()
     };
     let records: Vec<_> = session.list_all(request).await?.iter().map(to_json).collect();
@@ -222,7 +223,7 @@ fn to_json(group: &pb::GroupInfo) -> Value {
         "provider": Some(&group.provider).filter(|id| !id.is_empty()),
         "roles": group.roles,
         "projects": group.projects,
-        "members": is_scim.then_some(group.members),
+        "members": group.member_count.or(is_scim.then_some(group.members)),
         "id": group.id,
         "scim_id": is_scim.then_some(&group.scim_id),
     })

@@ -1,7 +1,7 @@
 //! The members of a group, with what each has spent.
 
 use maud::html;
-use only1mcp_design::{Card, Empty, Field, Table, icons};
+use only1mcp_design::{Card, Empty, Field, Table, format, icons};
 use only1mcp_proto::admin as pb;
 
 use super::{group, person};
@@ -44,7 +44,11 @@ pub(super) async fn card(
         let (id, name) = (&member.id, person::name(member));
         let remove = html! { button.button.small name=(REMOVE) value=(id) aria-label={ "Remove " (name) } { "Remove" } };
         table.push([
-            html! { (ctx.anchor(&person::path(id), html! { bdi { (name) } })) @if !member.enabled { " " (person::status(member)) } },
+            html! {
+                (ctx.anchor(&person::path(id), html! { bdi { (name) } }))
+                @if !member.enabled { " " (person::status(member)) }
+                @if let Some(end) = group.added_until.get(id) { span.subtext { "Ends " (format::relative(*end, ctx.now_ms)) } }
+            },
             budgets.spend_of(ctx, id),
             html! { @if group.added_members.contains(id) { (group::form(ctx, remove)) } },
         ]);

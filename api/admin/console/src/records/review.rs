@@ -34,6 +34,7 @@ pub(super) async fn show(target: &Target<'_>, edit: Option<(&DraftState, &pb::Re
         Box::pin(crate::upstreams::review_test(ctx, record, difference, super::submit::field_link)).await;
     let removal = if kind.name() == "grant" { "Revoke" } else { "Delete" };
     let (verb, consequence) = match (edit, target.name) {
+        (None, _) if kind.name() == "grant" => (removal, "it is skipped with a warning"),
         (None, _) => (removal, "it is created again"),
         (Some(_), None) => ("Create", ""),
         (Some(_), Some(_)) => ("Change", "your change is undone"),

@@ -166,7 +166,7 @@ impl<'v> Target<'v> {
             @if let Some(stored) = self.stored.as_ref().filter(|stored| crate::task::is_of_files(&stored.source)) {
                 (callout(Tone::Warning, html! {
                     "This record is managed by the files of " strong { (stored.source) } ". The next time they are applied, "
-                    (consequence) ". To make the change last, make it in those files."
+                    (consequence) ". Make the change in those files too."
                 }))
             }
         }

@@ -24,8 +24,7 @@ fn stored(draft: &Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Option<Group>
         return state.group(tenant, &wanted.id).cloned().ok_or_else(missing).map(Some);
     }
     let by_id = state.group(tenant, name);
-    // Nothing else could tell a group without a provider from its namesakes.
-    if let Some(group) = by_id.filter(|group| group.provider.is_none() && wanted.provider.is_empty()) {
+    if let Some(group) = by_id.filter(|_| wanted.provider.is_empty()) {
         return Ok(Some(group.clone()));
     }
     let mut groups = state.groups_named(tenant, name);
@@ -34,7 +33,9 @@ fn stored(draft: &Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Option<Group>
         groups = state.groups_referred_to(tenant, name);
     }
     let is_at = |group: &&Group| group.provider.as_ref().is_some_and(|id| id.as_str() == wanted.provider);
-    if groups.iter().any(is_at) {
+    if let Some(group) = by_id.filter(is_at) {
+        return Ok(Some(group.clone()));
+    } else if groups.iter().any(is_at) {
         groups.retain(is_at);
     } else if !wanted.provider.is_empty() {
         groups.retain(|group| group.provider.is_none());
@@ -45,10 +46,7 @@ fn stored(draft: &Draft<'_>, wanted: &pb::ProviderGroup) -> Result<Option<Group>
             None => format!("{} (id {})", group.name, group.id),
         };
         let all: Vec<String> = groups.iter().map(describe).collect();
-        let problem = format!(
-            "{name} can mean {}: give another name or the id, or choose the identity provider",
-            all.join(" or ")
-        );
+        let problem = format!("{name} can mean {}: give the id", all.join(" or "));
         return Err(SettingsError::invalid("provider", problem));
     }
     Ok(groups.pop().cloned())
@@ -127,6 +125,14 @@ impl GroupEditor {
             None if !is_known => found.reported_as.clear(),
             Some(provider) if is_known => attach(draft, &mut found, provider),
             None | Some(_) => {}
+        }
+        let mut namesakes = draft.state.groups_named(tenant, name);
+        namesakes.retain(|other| other.id != found.id && wanted.provider.is_empty() && wanted.id.is_empty());
+        if let Some(other) = namesakes.first().map(|other| other.id.clone()) {
+            draft.warn(format!(
+                "This changes the group with the id {}, and not {other}, which has the name {name}.",
+                found.id
+            ));
         }
         let editor = Self { found, is_known };
         editor.warn(draft);
@@ -219,8 +225,14 @@ impl GroupEditor {
             }
         }
         draft.put(own);
-        let mut held = grants_to(scope, &role).filter(|one| one.principal == principal);
-        if !held.any(|one| !one.is_from_group() && one.expires_at.is_none()) {
+        let mut held = scope.view.state.added_members(&self.current(draft));
+        held.retain(|one| one.principal == principal);
+        if held.iter().all(|one| one.expires_at.is_some()) {
+            if !held.is_empty() {
+                draft.warn(format!(
+                    "{principal} is a member for a limited time, and becomes a permanent one."
+                ));
+            }
             let id = GrantId::new(draft.free_id("grant", "member-", &format!("{principal} {role}")));
             draft.put(grant(&scope.tenant, in_field("grant", id)?, &principal, &role));
         }
