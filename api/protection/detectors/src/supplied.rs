@@ -99,6 +99,7 @@ fn collect(name: &str, value: &str, depth_left: usize, all: &mut Vec<String>) {
         .or(is_bearer_id(name).then_some(CredentialName::Ambiguous))
         .or((token != value && !token.contains(' ')).then_some(CredentialName::Token));
     match class {
+        Some(_) if names_document(name) => return,
         Some(class) => add(class, token, all),
         None if names_identifier(name) => {}
         None if is_generated(value) => add(CredentialName::Ambiguous, value, all),
@@ -178,7 +179,9 @@ fn add(class: CredentialName, value: &str, all: &mut Vec<String>) {
     let directory = value.strip_prefix('/').and_then(|path| path.split_once('/')).map(|(first, _)| first);
     let is_path = directory.is_some_and(|first| first.len() > 2 && first.chars().all(char::is_lowercase))
         || KEY_FILES.iter().any(|extension| value.ends_with(extension));
-    let is_name = class == CredentialName::Ambiguous && is_resource_name(value);
+    // `billing-db-credentials` says where a secret is kept.
+    let is_location = ["-credentials", "-creds", "-secrets"].iter().any(|ending| value.ends_with(ending));
+    let is_name = (class == CredentialName::Ambiguous || is_location) && is_resource_name(value);
     if (Candidate { name: "", class, value }).is_searched() && !(is_placeholder || is_path || is_name) {
         all.push(value.to_owned());
     }
@@ -190,6 +193,13 @@ fn names_identifier(name: &str) -> bool {
         IDENTIFIERS.split(' ').any(|word| word == last || Some(word) == last.strip_suffix('s'))
     };
     (words.last().is_some_and(is_identifier) || words.iter().any(|word| word == "id")) && !is_bearer_id(name)
+}
+
+/// Whether the name is that of a key which is part of a document's address, such as `FIGMA_FILE_KEY`.
+fn names_document(name: &str) -> bool {
+    let is_document =
+        |word: &str| ["board", "doc", "document", "file", "sheet", "spreadsheet"].contains(&word);
+    matches!(name_words(name).as_slice(), [.., noun, last] if last == "key" && is_document(noun))
 }
 
 /// Whether the name is that of an id which grants access, such as `VAULT_SECRET_ID` or `JSESSIONID`.
