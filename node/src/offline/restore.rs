@@ -134,7 +134,9 @@ async fn create_node(config: &NodeConfig, backup: &Backup, output: Output) -> an
         Output::Table => println!(
             "restored backup {} as cluster {}, epoch {}, of node {}; {} events, valid from the first: the last hash is \
              {}.\nStart it with `only1mcp serve`; other nodes join by `only1mcp ctl cluster join-token`, \
-             or with a list of peers once their former ids are in `cluster.readmit`.",
+             or with a list of peers once their former ids are in `cluster.readmit`.\nOpenID Connect and OAuth providers \
+             are not asked about a person until their next login: offboard whoever leaves, and have people with keys log \
+             in within eight days.",
             manifest.name(),
             cluster.id,
             cluster.epoch,

@@ -11,6 +11,14 @@ impl AdminClient {
     pub async fn offboard_all(&self, tenant: &str, name: &str) -> Result<Offboarded, Status> {
         let refusal = match Box::pin(self.offboard(tenant, name)).await {
             Err(status) if status.code() == Code::InvalidArgument && name.contains('@') => status,
+            Err(status) if status.code() == Code::NotFound && name.contains('@') => {
+                let message = format!(
+                    "{}. A changed address is learned at the next login: use the earlier one, or find the person in the list",
+                    status.message()
+                );
+                let (details, metadata) = (status.details().to_vec().into(), status.metadata().clone());
+                return Err(Status::with_details_and_metadata(Code::NotFound, message, details, metadata));
+            }
             done => return done,
         };
         let request = pb::ListPrincipalsRequest {

@@ -11,6 +11,7 @@ mod from_wire;
 mod group_parts;
 pub(crate) mod handlers;
 pub(crate) mod kinds;
+mod lease;
 mod order;
 mod people;
 pub(crate) mod read;

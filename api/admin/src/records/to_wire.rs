@@ -89,6 +89,7 @@ impl RecordPresenter<'_> {
                 shown.map(|webhook| Kind::Webhook(self.hidden(pb::Webhook { secret, ..webhook })))
             }
             AnyRecord::InspectionExemption(record) => Some(Kind::Plain(self.exemption(record))),
+            AnyRecord::Lease(record) => Some(Kind::Plain(super::lease::to_wire(&self.view.state, record))),
             plain => match only1mcp_proto::log::AnyRecord::from(plain).kind {
                 Some(Stored::Plain(mut record)) => {
                     record.replace_secrets(|value| match self.secrets {

@@ -46,14 +46,25 @@ pub(super) async fn list(ctx: &Context) -> Markup {
         approvals(ctx),
         keys(ctx),
         Box::pin(setup_gaps::unpriced(ctx)),
-        Box::pin(setup_gaps::silent_alerts(ctx))
+        Box::pin(setup_gaps::silent_alerts(ctx)),
+        Box::pin(setup_gaps::spared_administrator(ctx))
     );
-    let checks: [Findings; 9] = checks.into();
+    let checks: [Findings; 10] = checks.into();
     let mut findings = Vec::new();
-    for (subject, check) in
-        ["Upstreams", "Alerts", "Sinks", "Budgets", "Quotas", "Approvals", "Keys", "Prices", "Notifications"]
-            .into_iter()
-            .zip(checks)
+    for (subject, check) in [
+        "Upstreams",
+        "Alerts",
+        "Sinks",
+        "Budgets",
+        "Quotas",
+        "Approvals",
+        "Keys",
+        "Prices",
+        "Notifications",
+        "Administrators",
+    ]
+    .into_iter()
+    .zip(checks)
     {
         findings.extend(check.unwrap_or_else(|status| {
             let (title, detail) = (format!("{subject} could not be checked"), status.message().to_owned());

@@ -1,7 +1,9 @@
 //! Findings for "Needs attention" about configuration that is valid but incomplete.
 
 use only1mcp_design::{Tone, format, icons};
+use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_text::visible;
 
 use super::attention::{Finding, Findings};
@@ -57,6 +59,37 @@ pub(super) async fn unpriced(ctx: &Context) -> Findings {
         url: ctx.link("tools", &[]),
     }));
     Ok(findings)
+}
+
+/// Finds a last administrator whom the identity provider no longer confirms.
+pub(super) async fn spared_administrator(ctx: &Context) -> Findings {
+    if !ctx.has(&Permission::GlobalRead) {
+        return Ok(Vec::new());
+    }
+    let (tenant, spared) = (ctx.tenant.clone(), "spared");
+    let request = pb::ListRecordsRequest {
+        tenant,
+        kind: "lease".to_owned(),
+        search: spared.to_owned(),
+        ..Default::default()
+    };
+    let records = match ctx.admin.list_all(request).await {
+        // Below its feature level, the kind is unknown.
+        Err(status) if status.code() == tonic::Code::InvalidArgument => Vec::new(),
+        records => records?,
+    };
+    let finding = |known: pb::KnownRecord| {
+        let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
+        let Kind::Lease(lease) = plain.kind? else { return None };
+        (lease.state == spared).then(|| Finding {
+            tone: Tone::Danger,
+            icon: icons::LuCircleAlert,
+            title: format!("{} does not confirm the last administrator", visible(&lease.provider)),
+            detail: "They keep their access until they log in or you appoint another.".to_owned(),
+            url: ctx.link(&format!("people/{}", crate::params::segment(&lease.principal)), &[]),
+        })
+    };
+    Ok(records.into_iter().filter_map(finding).collect())
 }
 
 /// Finds the enabled alerts without an enabled sink.

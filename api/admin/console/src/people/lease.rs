@@ -32,6 +32,9 @@ pub(super) async fn warnings(ctx: &Context, principal: &m::Principal) -> Result<
             Some(LeaseStatus::Suspended) => html! {
                 (at) " has refused " (name) ", whose keys do not work until they log in again. If they have left, offboard them."
             },
+            None if lease.state == "spared" => html! {
+                (at) " does not confirm " (name) ", who keeps access only as the last administrator. Appoint another."
+            },
             Some(LeaseStatus::Active) | None => continue,
         };
         found.push(callout(Tone::Warning, text));
