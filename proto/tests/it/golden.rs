@@ -235,6 +235,10 @@ fn full_message(message: &prost_types::DescriptorProto, issuer_fields: usize) ->
                 Type::Message if field.type_name().ends_with(".Wanted") => {
                     prost::encoding::bytes::encode(number, &b"\x0a\x04role\x12\x04lead".to_vec(), &mut bytes);
                 }
+                Type::Message if field.type_name().ends_with(".Principal") => {
+                    let person = b"\x0a\x04acme\x12\x03ann\x18\x01".to_vec();
+                    prost::encoding::bytes::encode(number, &person, &mut bytes);
+                }
                 Type::Message => {
                     let name = field.type_name().rsplit('.').next().unwrap();
                     let entry = message.nested_type.iter().find(|nested| nested.name() == name).cloned();
