@@ -194,9 +194,10 @@ impl RecordContext<'_> {
         let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         // Others read more of it redacted, and can only compare it.
         let Self { core, call, view } = *self;
+        let mut restored = Ok(());
         if stored.is_none_or(|stored| RecordBuilder { core, call, view }.may_change(stored)) {
             let stored = readable.as_ref().or(stored).filter(|stored| message.has_receiver_of(stored));
-            message.restore_secrets("upstream", stored.map(m::Upstream::redacted))?;
+            restored = message.restore_secrets("upstream", stored.map(m::Upstream::redacted));
         }
         if let Some(readable) = &readable {
             message.fill_secrets_from(readable);
@@ -206,10 +207,11 @@ impl RecordContext<'_> {
             Some(m::Transport { kind: Some(m::transport::Kind::Stdio(stdio)) })
                 if stdio.args.iter().any(|arg| arg.contains(REDACTED)) && stdio.env.iter().any(|variable| variable.value.is_none())
         );
-        if is_redacted {
+        if is_redacted && !call.identity.tenant.is_system() {
             let problem = "its arguments are redacted, because only operators may change a local process. Omit this upstream";
             return Err(AdminError::invalid("upstream", problem));
         }
+        restored?;
         let upstream: Upstream = wire::record("upstream", Some(message))?;
         self.complete(self.accept_references(upstream, readable.map(AnyRecord::from).as_ref())?)
     }
