@@ -95,7 +95,13 @@ pub(crate) fn run<'s>(
         let (candidates, mut first) = (filter.map(|all| all.candidates(view.text)).unwrap_or_default(), 0);
         let mut passes = Passes::default();
         for search in &mut *searches {
-            search.in_view(view, &mut passes, |pattern| candidates.contains(first + pattern), is_exempt);
+            search.in_view(
+                field,
+                view,
+                &mut passes,
+                |pattern| candidates.contains(first + pattern),
+                is_exempt,
+            );
             first += search.set.patterns.conditions().len();
         }
         read_labels(searches, view, is_exempt);
@@ -192,6 +198,7 @@ impl<'s> Search<'s> {
     /// view, because they may look for backslashes.
     fn in_view(
         &mut self,
+        field: &str,
         view: &View<'_>,
         passes: &mut Passes,
         may_match: impl Fn(usize) -> bool,
@@ -205,7 +212,10 @@ impl<'s> Search<'s> {
                 built_in.extend_from_slice(passes.secrets(secrets, view.text));
             }
             self.labels = formats.and(Some(self.progress.finish(&mut built_in)));
-            self.set.drop_doubtful("", view.text, &mut built_in);
+            // The member's name can say that a JWT is a page cursor, if that is its whole value.
+            let is_token = view.text.starts_with("eyJ")
+                && view.text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+            self.set.drop_doubtful(if is_token { field } else { "" }, view.text, &mut built_in);
             built_in.extend_from_slice(passes.numbers(detectors, view.text));
         }
         let mut found: Vec<Match<'s>> = built_in;
