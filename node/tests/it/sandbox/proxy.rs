@@ -93,6 +93,8 @@ pub(super) async fn launchers_use_the_nodes_proxy_and_ca(cluster: &mut Cluster) 
         "upstream",
         "add",
         "trusted",
+        "--tenant",
+        "system",
         "--replace",
         "--command",
         "sh",

@@ -56,6 +56,8 @@ pub(super) async fn server_starts_with_the_defaults_and_reaches_nothing_else(clu
         "upstream",
         "add",
         "python",
+        "--tenant",
+        "system",
         "--wait",
         "--no-try",
         "--arg",
