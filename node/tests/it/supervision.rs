@@ -56,6 +56,8 @@ const DIRECT_SPAWNS: &str = "
     api/identity/src/issuers.rs 1 one fetch
     api/identity/ldap/src/connection.rs 1 one connection
     api/identity/login/src/console/renewal.rs 1 one renewal
+    api/identity/login/src/lease/check.rs 1 one renewal
+    api/identity/login/src/lease/job.rs 1 one provider, started again by a supervised task
     api/identity/login/src/upstream/tokens.rs 1 one renewal
     api/delivery/sinks/src/receiver/postgres.rs 1 one connection
     api/protection/sandbox/src/watch.rs 1 in ESSENTIAL_THREADS
