@@ -1,4 +1,4 @@
-//! Warns when a change to an identity provider takes away roles that logins gave.
+//! Warns when a change to an identity provider or a group takes away roles that logins gave.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,12 +45,18 @@ pub(super) fn lost_roles(edits: &[&RecordEdit]) -> Vec<String> {
         }
     }
     let changed: Vec<_> = edits.iter().filter(|edit| edit.name.kind == "provider").collect();
-    lost.retain(|(provider, _), _| changed.iter().any(|edit| edit.name.name == *provider));
-    let texts = lost.into_iter().map(|((provider, role), count)| {
+    let texts = lost.into_iter().filter_map(|((provider, role), count)| {
         let people = if count == 1 { "1 person loses".to_owned() } else { format!("{count} people lose") };
-        format!(
-            "provider {provider}: {people} the role {role} at once. A newly mapped role arrives only with their next login or token renewal"
-        )
+        let is_owner = |edit: &&&RecordEdit| {
+            matches!(&edit.old, Some(AnyRecord::Group(group)) if group.role.as_ref() == Some(role))
+        };
+        if changed.iter().any(|edit| edit.name.name == provider) {
+            return Some(format!(
+                "provider {provider}: {people} the role {role} at once. A newly mapped role arrives only with their next login or token renewal"
+            ));
+        }
+        let group = &edits.iter().find(is_owner)?.name.name;
+        Some(format!("group {group}: {people} its tools, models and roles at once"))
     });
     texts.collect()
 }
