@@ -41,7 +41,7 @@ assert.equal((await moto.s3('head_object', first)).ServerSideEncryption, 'aws:km
 await moto.s3('delete_object', first);
 assert((await acme('sink reconcile secondary')).sent > 10);
 assert.equal((await acme('sink reconcile secondary')).missing, 0);
-await apply({ sinks: [{ id: 'secondary', type: 's3', url: 's3://cold', replicated: true, ...into(moto) }] });
+await apply({ sinks: [{ id: 'secondary', type: 's3', url: 's3://cold', replicated: true, retention_days: 0, ...into(moto) }] });
 await acme('sink test secondary');
 assert.equal((await moto.s3('get_bucket_lifecycle_configuration', { Bucket: 'cold' })).Rules.length, 1);
 
