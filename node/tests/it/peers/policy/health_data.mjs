@@ -53,7 +53,7 @@ await assert.rejects(read('treatment'), /no current agreement covers checker nam
 await agree({ checkers: ['names'], expires_at: '2020-01-01' });
 await assert.rejects(read('treatment'), coded('agreement_required'));
 assert.deepEqual(checked, []);
-await agree({ checkers: ['names'] });
+await agree({ checkers: ['names'], expires_at: 'unlimited' });
 for (const purpose of ['', 'curiosity']) await assert.rejects(read(purpose), /purposes are treatment, payment/);
 assert.deepEqual(reached, []);
 

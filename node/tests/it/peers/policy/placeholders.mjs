@@ -66,7 +66,7 @@ assert.deepEqual(reached, []);
 
 const rewriting = { id: 'rewrite', tools: '*', places: ['arguments'], patterns: ['HUSH-[0-9]+'], action: 'mask' };
 assert.doesNotMatch(JSON.stringify(await apply({ inspection_rules: [{ ...rewriting, only: 'models' }] }, tenant)), /rewrites arguments/);
-assert.match(JSON.stringify(await apply({ inspection_rules: [rewriting] }, tenant)), /rewrites arguments/);
+assert.match(JSON.stringify(await apply({ inspection_rules: [{ ...rewriting, only: 'unlimited' }] }, tenant)), /rewrites arguments/);
 const note = /the gateway changed the arguments.*pattern\.1 at \/content/;
 assert.equal((await call('old__write', 'plain')).content.length, 1);
 assert.match((await call('old__write', 'HUSH-2')).content[1].text, note);
