@@ -33,7 +33,7 @@ assert.deepEqual((await costs()).map(({ micros }) => micros).filter(Boolean), Ar
 await put({ upstreams: [provider('a', { silence_timeout: '1s' })] });
 script.push(() => {});
 assert.equal((await ok(chat(both))).model, 'b__m');
-await put({ upstreams: [provider('a')] });
+await put({ upstreams: [provider('a', { silence_timeout: 'unlimited' })] });
 
 const page = (type) => (response) => response.writeHead(200, { 'content-type': type }).end(`key ${SECRET}\n\n`);
 for (const [type, stream] of [['text/html', false], ['text/html', true], ['text/plain', false]]) {

@@ -11,7 +11,7 @@ const ask = (purpose = 'treatment') => chat({ model: 'both', metadata: { patient
 await refused(ask(), 403, 'agreement_required');
 await agree({ expires_at: '2020-01-01' });
 await refused(ask(), 403, 'agreement_required');
-await agree();
+await agree({ expires_at: 'unlimited' });
 assert.match(await (await ask('curiosity')).text(), /purposes are treatment/);
 assert.equal((await ok(ask())).model, 'b__m');
 await agree({ upstreams: ['a'] });

@@ -9,7 +9,7 @@ let changes = 0;
 const reset = (more = {}) => put({
   upstreams: ['a', 'b', 'c'].map((id) => {
     const record = provider(id, { description: `version ${changes++}` });
-    return { ...record, models: { ...record.models, ...more } };
+    return { ...record, models: { ...record.models, first_byte_timeout: 'unlimited', ...more } };
   }),
 });
 const limited = (seconds) => answers(429, { error: { message: 'slow down' } }, { 'retry-after': `${seconds}` });
