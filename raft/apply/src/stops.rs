@@ -99,8 +99,9 @@ pub(crate) fn keep_principal(change: &mut Change<'_>, principal: &Principal) {
     change.put(Stop { principal: Some(id.clone()), disabled: true, person: Some(person), ..stop });
 }
 
-/// Runs before a directory deactivates or deletes a principal, so that it can reverse only its own deactivation.
-pub(crate) fn before_deprovisioning(change: &mut Change<'_>, tenant: &TenantId, id: &PrincipalId) {
+/// Runs before a directory deactivates or deletes a principal, so that it can reverse only its own deactivation, and
+/// before their accounts are forgotten with their provider.
+pub(crate) fn keep_if_offboarded(change: &mut Change<'_>, tenant: &TenantId, id: &PrincipalId) {
     let stored = change.state.principals.get(&(tenant.clone(), id.clone())).map(|old| old.value.clone());
     if let Some(principal) = stored.filter(|_| !change.state.is_deprovisioned(tenant, id)) {
         keep_principal(change, &principal);
@@ -175,7 +176,8 @@ pub(crate) fn keep_accounts(change: &mut Change<'_>, tenant: &TenantId, id: &Pri
     }
 }
 
-/// Moves the revoked roles of an earlier principal, which `is_earlier` selects, to the one that has its account now.
+/// Extends the revoked roles of an earlier principal, which `is_earlier` selects, to the one that has its account now.
+/// The earlier stop stays for that principal's id and other accounts.
 pub(crate) fn follow_account(
     change: &mut Change<'_>,
     (tenant, id): (&TenantId, &PrincipalId),
@@ -183,7 +185,9 @@ pub(crate) fn follow_account(
 ) {
     for old in of_providers(change.state, tenant, is_earlier) {
         let Some(role) = &old.role else { continue };
-        change.remove::<Stop>(&old.key());
+        let mut rest = old.clone();
+        rest.links.retain(|link| change.state.linked_person(tenant, link) != Some(id));
+        change.put(rest);
         let (id, principal) = (Stop::id_of_role(id, role), Some(id.clone()));
         change.put(Stop { id, principal, links: Vec::new(), ..old });
     }

@@ -79,7 +79,7 @@ fn put_user(
         records::check_capacity::<Principal>(change.state, tenant)?;
     }
     if !active {
-        stops::before_deprovisioning(change, tenant, id);
+        stops::keep_if_offboarded(change, tenant, id);
     }
     let created_at = change.state.principals.get(&person.key()).map(|known| known.value.created_at);
     let mut report = if created_at == Some(person.created_at) {
@@ -134,7 +134,7 @@ fn delete_user(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -
     let before = projects(change.state, provider, id);
     let report = Report::changed(Some(old.describe(change.state.feature_level())), None);
     let record = person::find(change.state, &provider.tenant, id)?.clone();
-    stops::before_deprovisioning(change, &provider.tenant, id);
+    stops::keep_if_offboarded(change, &provider.tenant, id);
     change.put(Principal { enabled: false, ..record });
     change.put(ScimUser {
         profile: Confidential::default(),

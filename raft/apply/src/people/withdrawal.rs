@@ -13,6 +13,7 @@ use crate::audit::Report;
 use crate::change::Change;
 use crate::people::groups::{self, GroupSource};
 use crate::people::{ending, extended_roles};
+use crate::stops;
 
 /// Follows a provider's change from `old` to `new`; `None` if it was deleted. Grants by SCIM are left to `provision.rs`.
 pub(crate) fn follow_provider(
@@ -92,6 +93,7 @@ pub(crate) fn end_links(change: &mut Change<'_>, provider: &Provider, successor:
         if let Some(successor) = successor {
             change.put(Link { provider: successor.id.clone(), ..link });
         } else {
+            stops::keep_if_offboarded(change, &link.tenant, &link.principal);
             change.remove::<Link>(&link.key());
             change.put(Link::ended(provider, &link.principal));
         }

@@ -123,7 +123,8 @@ fn revoked_role_follows_the_account_to_a_new_principal() {
         world.must(revoke_grant(&developer_grant(world, "pat")));
         world.must(delete("principal", "pat"));
         log_in(world, login("l1", "new", "k2", &["engineering"], true)).unwrap();
-        is_developer(world, "new")
+        log_in(world, login("l2", "pat", "k3", &["engineering"], true)).unwrap();
+        is_developer(world, "new") || is_developer(world, "pat")
     });
     assert_closed_from(LEVEL, &scim::with_eve(), |world| {
         world.must(revoke_grant(&developer_grant(world, "eve")));
@@ -131,6 +132,17 @@ fn revoked_role_follows_the_account_to_a_new_principal() {
         provision(world, "new", user("new", true)).unwrap();
         provision(world, "g1", scim::group("engineering", &["new"], &[])).unwrap();
         is_developer(world, "new")
+    });
+}
+
+#[test]
+fn offboarded_account_stays_out_when_its_provider_is_created_again() {
+    assert_closed_from(LEVEL, &with_pat(), |world| {
+        let provider = world.state.plain.providers.values().next().unwrap().value.clone();
+        world.must(set_enabled(world, "pat", false));
+        world.must(delete("provider", provider.id.as_str()));
+        world.must(put(provider));
+        log_in(world, login("l1", "new", "k2", &["engineering"], true)).is_ok()
     });
 }
 

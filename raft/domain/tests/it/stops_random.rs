@@ -142,7 +142,8 @@ impl Oracle {
         }
     }
 
-    fn follow(&mut self, before: &State, command: &Command, after: &State) {
+    /// Returns the stop that the command has passed, if any.
+    fn follow(&mut self, before: &State, command: &Command, after: &State) -> Option<Stopped> {
         let was_in_force = self.stops.clone();
         self.stops.retain(|stop| !Self::is_lifted_by(stop, before, command));
         // No run lasts as long as a request, so only its requester's deletion ends one.
@@ -184,10 +185,9 @@ impl Oracle {
             Command::LogIn(login) => {
                 let earlier = self.accounts.insert(login.link.clone(), login.key.principal.clone());
                 let stop = earlier.map(|id| Stopped::Record("principal".to_owned(), id.to_string()));
-                assert!(
-                    stop.is_none_or(|stop| !self.stops.contains(&stop)),
-                    "a stopped person has logged in"
-                );
+                if let Some(stop) = stop.filter(|stop| self.stops.contains(stop)) {
+                    return Some(stop);
+                }
             }
             Command::Approval(request) if request.step.name() == "refuse" => {
                 self.stops.insert(Stopped::Call(request.id.clone()));
@@ -198,6 +198,7 @@ impl Oracle {
         let is_stopped =
             |id: &PrincipalId| self.stops.contains(&Stopped::Record("principal".to_owned(), id.to_string()));
         self.accounts.retain(|link, id| after.linked_person(&acme(), link) == Some(id) || is_stopped(id));
+        None
     }
 
     fn follow_keys(&mut self, command: &Command, after: &State) {
@@ -494,11 +495,12 @@ fn check_seeds(seeds: std::ops::Range<u64>) {
             };
             generated.insert(name(&command));
             let before = world.state.clone();
+            let mut passed = None;
             if world.submit(&actor, command.clone()).outcome.is_ok() {
-                oracle.follow(&before, &command, &world.state);
+                passed = oracle.follow(&before, &command, &world.state);
                 history.push(format!("{command:?}"));
             }
-            let lifted = oracle.check(&world.state);
+            let lifted = passed.or_else(|| oracle.check(&world.state));
             assert_eq!(lifted, None, "seed {seed}:\n{}", history.join("\n"));
             met.extend(
                 oracle.stops.iter().map(|stop| format!("{stop:?}").chars().take(3).collect::<String>()),
