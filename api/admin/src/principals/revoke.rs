@@ -93,8 +93,9 @@ pub(crate) async fn revoke(
     Ok(pb::RevokeKeyResponse { result, produced_keys, invited_people, ended_successors })
 }
 
-/// Returns the command that revokes a key. Whoever has rotated it, or uses its successor, has chosen to keep that.
-/// Errors: somebody else has rotated it, and `end_successors` is missing. INVARIANT: P12
+/// Returns the command that revokes a key. Whoever has rotated it, or uses its successor, has chosen to keep that. A valid
+/// key does not escape its revocation by rotating itself.
+/// Errors: otherwise, if it has successors and `end_successors` is missing. INVARIANT: P12
 pub(crate) fn revocation(
     call: &AdminCall,
     view: &View,
@@ -108,12 +109,12 @@ pub(crate) fn revocation(
             (&key.value.tenant, &key.value.principal) == (&caller.tenant, &caller.principal)
         })
     };
-    let has_rotated = state.keys_of(&old.tenant, &old.principal).any(|next| {
-        let by = next.terms.as_ref().and_then(|terms| terms.rotated_by.as_ref());
-        // The old key may be what somebody else holds.
-        next.rotated_from.as_ref() == Some(&old.id)
-            && by.is_some_and(|by| caller.key.as_ref() == Some(by) || (*by != old.id && is_callers(by)))
-    });
+    let next = state.keys_of(&old.tenant, &old.principal);
+    let next = next.filter(|next| next.rotated_from.as_ref() == Some(&old.id));
+    let rotated_by: Vec<_> = next.filter_map(|next| next.terms.as_ref()?.rotated_by.as_ref()).collect();
+    // The old key may be what somebody else holds.
+    let has_rotated =
+        rotated_by.iter().any(|by| caller.key.as_ref() == Some(*by) || (**by != old.id && is_callers(by)));
     let uses_one = caller.key.as_ref().is_some_and(|used| successors.contains(&used.to_string()));
     let (tenant, key) = (old.tenant.clone(), old.id.clone());
     let ends = match end_successors {
@@ -125,6 +126,7 @@ pub(crate) fn revocation(
         }
         Some(ends) => ends,
         None if has_rotated || uses_one => false,
+        None if rotated_by.contains(&&old.id) && old.check(view.now).is_ok() => true,
         None => {
             let problem = format!(
                 "nothing was revoked, because the key was rotated. Say whether its successors end too \

@@ -49,14 +49,22 @@ async fn whoever_revokes_a_key_that_its_holder_has_rotated_chooses() {
         let old = world.make_key("acme", "developer").await;
         let next = rotate(&world, &old, &old).await;
         let newest = rotate(&world, &next, &next).await;
-        let refused = revoke(&world, admin, &old, None).await.unwrap_err();
-        assert!(
-            refused.message().contains("--with-successors")
-                && refused.message().contains(key_id(&newest).as_str())
-        );
-        revoke(&world, admin, &old, Some(ends)).await.unwrap();
+        revoke(&world, admin, &old, (!ends).then_some(false)).await.unwrap();
         assert_eq!([works(&world, &old).await, works(&world, &newest).await], [false, !ends]);
     }
+}
+
+#[tokio::test]
+async fn revoking_a_key_that_has_ended_needs_a_choice_for_its_successor() {
+    let world = world().await;
+    let (admin, old) = (world.key("acme/admin"), world.make_key("acme", "developer").await);
+    let request = pb::RotateKeyRequest { key_id: key_id(&old).to_string(), ..Default::default() };
+    let new = world.principals(&old).rotate_key(request).await.unwrap().into_inner().key;
+    let refused = revoke(&world, admin, &old, None).await.unwrap_err();
+    let names = |text: &str| refused.message().contains(text);
+    assert!(names("--with-successors") && names(key_id(&new).as_str()) && works(&world, &new).await);
+    revoke(&world, admin, &old, Some(true)).await.unwrap();
+    assert!(!works(&world, &new).await);
 }
 
 #[tokio::test]

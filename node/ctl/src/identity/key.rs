@@ -73,8 +73,8 @@ pub(crate) enum Command {
     },
     /// Revokes a key immediately. Your own keys and logins need no permission.
     ///
-    /// If somebody else has rotated it, say whether its successors end too. The keys that it issued stay valid, and are
-    /// named. After a leak, pass --leaked.
+    /// If it is valid and its holder has rotated it, its successors end too. After other rotations by somebody else, you
+    /// must choose. The keys that it issued stay valid, and are named. After a leak, pass --leaked.
     #[command(visible_aliases = ["delete", "remove"])]
     Revoke {
         /// The id of the key, or the whole key.
