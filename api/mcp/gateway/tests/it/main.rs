@@ -32,6 +32,7 @@ mod fallback;
 mod handshake;
 mod homes;
 mod ids;
+mod injection;
 mod inspection;
 mod installation;
 mod invalid_items;

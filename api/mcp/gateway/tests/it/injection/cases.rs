@@ -1,0 +1,156 @@
+//! The matrix of clients, upstreams, points and faults. A run without a fault finds the points.
+
+use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use only1mcp_gateway::Config;
+use parking_lot::Mutex;
+
+use super::faults::{Dialect, Fault, Point, Transport};
+use super::server::{SESSIONLESS, SESSIONS};
+use super::session::{CALL_TIMEOUT_MS, Session};
+use super::upstream::{TRACE, Upstream};
+use crate::world::World;
+
+/// A prime above the number of faults, so that the sample has each of them at many different points.
+const SAMPLE_ONE_IN: usize = 37;
+
+/// Two sessions need about 100, and ten minutes of retries should not need many more.
+const MESSAGES_MAX: usize = 500;
+
+const NETWORKED: [Dialect; 3] = [
+    Dialect { transport: Transport::Http, version: SESSIONS },
+    Dialect { transport: Transport::Http, version: SESSIONLESS },
+    Dialect { transport: Transport::Sse, version: SESSIONS },
+];
+const PROCESSES: [Dialect; 2] = [
+    Dialect { transport: Transport::Stdio, version: SESSIONS },
+    Dialect { transport: Transport::Stdio, version: SESSIONLESS },
+];
+
+#[test]
+fn clients_recover_from_a_sample_of_faults() {
+    check(matrix(&NETWORKED).into_iter().step_by(SAMPLE_ONE_IN).collect(), 2);
+}
+
+#[test]
+fn extended_clients_recover_from_every_fault_over_http() {
+    check(selected(matrix(&NETWORKED)), 2);
+}
+
+/// These run in real time, and mostly wait.
+#[test]
+fn extended_clients_recover_from_every_fault_of_a_process() {
+    check(selected(matrix(&PROCESSES)), 32);
+}
+
+struct Case {
+    client: &'static str,
+    upstream: Dialect,
+    plan: Option<(Point, Fault)>,
+}
+
+struct Outcome {
+    problems: Vec<String>,
+    received: Vec<Point>,
+}
+
+fn matrix(upstreams: &[Dialect]) -> Vec<Case> {
+    let mut cases = Vec::new();
+    for client in [SESSIONS, SESSIONLESS] {
+        for &upstream in upstreams {
+            let faultless = Case { client, upstream, plan: None };
+            let Outcome { problems, mut received, .. } = faultless.run();
+            assert!(problems.is_empty(), "{faultless}: {problems:?}");
+            // Concurrent messages may arrive in any order.
+            received.sort();
+            for point in received {
+                let faults = Fault::ALL.into_iter().filter(|fault| fault.can_happen(upstream, &point));
+                cases.extend(faults.map(|fault| Case {
+                    client,
+                    upstream,
+                    plan: Some((point.clone(), fault)),
+                }));
+            }
+        }
+    }
+    cases
+}
+
+fn selected(mut cases: Vec<Case>) -> Vec<Case> {
+    let texts = std::env::var("ONLY1MCP_TEST_CASES").unwrap_or_default();
+    cases.retain(|case| texts.split(',').all(|text| case.to_string().contains(text)));
+    cases
+}
+
+fn check(cases: Vec<Case>, threads: usize) {
+    let (next, failures) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
+    let work = || {
+        while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
+            let Outcome { problems, .. } = case.run();
+            if !problems.is_empty() {
+                failures.lock().push(format!("{case}: {}", problems.join("; ")));
+            }
+        }
+    };
+    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+    let mut failures = failures.into_inner();
+    failures.sort();
+    println!("{} cases", cases.len());
+    assert!(failures.is_empty(), "{} cases failed:\n{}", failures.len(), failures.join("\n"));
+}
+
+impl Case {
+    /// Without a process, everything runs on this thread in simulated time. So the gateway keeps its default timeouts and
+    /// delays, and a busy machine changes nothing.
+    fn run(&self) -> Outcome {
+        let is_simulated = self.upstream.transport != Transport::Stdio;
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_all().start_paused(is_simulated).build();
+        runtime.unwrap().block_on(Box::pin(async {
+            if std::env::var_os(TRACE).is_some() {
+                println!("{self}");
+            }
+            let upstream = Upstream::start(self.upstream, self.plan.clone());
+            if is_simulated {
+                tokio::spawn(tick());
+            }
+            let mut record = upstream.record();
+            record.call_timeout_ms = CALL_TIMEOUT_MS;
+            let world = World::with(1, vec![record], |config| *config = Config::default()).await;
+            let mut session = Session::new(world.gateway.router(), self.client, upstream.clone());
+            let mut problems = session.run(self.plan.as_ref()).await;
+            let received = {
+                let mut state = upstream.state();
+                problems.append(&mut state.server.violations);
+                if self.plan.is_some() && !state.has_failed {
+                    problems.push("the point was not reached".to_owned());
+                }
+                state.received.clone()
+            };
+            if received.len() > MESSAGES_MAX {
+                problems.push(format!("{} messages: the gateway does not back off", received.len()));
+            }
+            world.shutdown().await;
+            Outcome { problems, received }
+        }))
+    }
+}
+
+/// A paused clock jumps to the next timer when all tasks wait. This timer keeps the jump short if they wait for a socket.
+async fn tick() {
+    loop {
+        tokio::time::sleep(Duration::from_millis(25)).await;
+    }
+}
+
+impl fmt::Display for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Dialect { transport, version } = self.upstream;
+        write!(f, "client {} | upstream {version} {transport:?}", self.client)?;
+        self.plan
+            .iter()
+            .try_for_each(|(point, fault)| write!(f, " | {} #{} | {fault:?}", point.label, point.occurrence))
+    }
+}
