@@ -415,7 +415,7 @@ spec:
         checksum/config: 08a0c9605d16baa983f79d7d7b02189c9214b19591f7d3141aa9a6718ec03efb
     spec:
       serviceAccountName: "only1mcp"
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: 50
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

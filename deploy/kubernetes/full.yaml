@@ -530,7 +530,7 @@ spec:
         checksum/config: 1cfa1901af5402fe2ca443d127ce17a7257d7b86983388e5c1d2ca642a67beb3
     spec:
       serviceAccountName: "only1mcp"
-      terminationGracePeriodSeconds: 45
+      terminationGracePeriodSeconds: 50
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

@@ -22,7 +22,8 @@ const LINUX_ONLY: &str = r#""/proc" "/proc/ "/sys" "/sys/ "/dev/shm "linux" os::
 const PORTABLE_RUSTIX: &str = "fs::Access fs::access fs::statvfs io::Errno process::Pid process::Resource \
     process::Rlimit process::Signal process::geteuid process::kill_process_group process::setpriority_process \
     process::setrlimit termios::LocalModes termios::OptionalActions termios::tcgetattr termios::tcsetattr \
-    time::ClockId time::clock_gettime fs::sync process::getpgrp process::kill_process termios::tcgetpgrp";
+    time::ClockId time::clock_gettime fs::sync process::getpgrp process::kill_process termios::tcgetpgrp \
+    process::WaitOptions process::test_kill_process_group process::waitpgid";
 
 /// Returns one sentence for each use of an interface that may be missing on other systems.
 pub fn broken_rules() -> Result<Vec<String>> {

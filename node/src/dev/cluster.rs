@@ -22,7 +22,8 @@ use crate::{pki, print};
 const READY: Duration = Duration::from_secs(30);
 /// The same with sample data, which a debug build on a busy machine copies slowly.
 const READY_WITH_SAMPLE_DATA: Duration = Duration::from_secs(300);
-const PATIENCE: Duration = Duration::from_secs(12);
+/// Longer than a node's `shutdown_ms` and the time that its stdio servers get to save.
+const PATIENCE: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(20);
 
 /// One node's process and addresses.

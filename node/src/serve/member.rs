@@ -577,7 +577,7 @@ impl Member {
     /// Stops the node: forwards new calls, drains running ones, flushes all activity, and transfers leadership.
     pub async fn stop(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
         let Self { handle, enforcer, service, gateway, recorder, mut tasks, ports_stop, .. } = self;
-        gateway.leave(for_calls(deadline), front.close()).await;
+        let deadline = stop_gateway(&gateway, deadline, front).await;
         recorder.close().await;
         let detail = format!("version {}", env!("CARGO_PKG_VERSION"));
         enforcer.notice(only1mcp_domain::activity::NoticeKind::Shutdown, detail);
@@ -594,8 +594,9 @@ impl Member {
     /// Flushes the journal and permanently leaves the cluster. Also succeeds if the node was already removed.
     pub async fn leave(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
         let Self { handle, service, gateway, recorder, ports_stop, personal, tasks: _tasks, .. } = self;
-        leave::wait_for_key_holder(&handle, deadline).await?;
-        gateway.leave(for_calls(deadline), front.close()).await;
+        let keys_held = leave::wait_for_key_holder(&handle, deadline).await;
+        let deadline = stop_gateway(&gateway, deadline, front).await;
+        keys_held?;
         recorder.close().await;
         if !recorder
             .wait_until_copied(for_calls(deadline).min(Instant::now() + RECORDINGS_COPY_TIMEOUT))
@@ -623,9 +624,17 @@ impl Member {
     }
 }
 
+const FLUSH_TIME: Duration = Duration::from_secs(2);
+
+/// Returns the deadline for the remaining steps, which get their time even if stdio servers were slow to exit.
+async fn stop_gateway(gateway: &Gateway, deadline: Instant, front: &Front) -> Instant {
+    gateway.leave(for_calls(deadline), front.close()).await;
+    deadline.max(Instant::now() + FLUSH_TIME)
+}
+
 /// Returns the deadline for running calls, which leaves time to flush their records.
 fn for_calls(deadline: Instant) -> Instant {
-    deadline.checked_sub(Duration::from_secs(2)).unwrap_or(deadline).max(Instant::now())
+    deadline.checked_sub(FLUSH_TIME).unwrap_or(deadline).max(Instant::now())
 }
 
 /// Starts consensus with the cluster's replicated timing, even if this node remembers an older one.

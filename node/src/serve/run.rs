@@ -394,7 +394,10 @@ impl Node {
                         tokio::spawn(rewrap_keys(self.rotation.clone(), answer));
                     }
                     Some((request, answer)) => drop(answer.send(self.answer(&member, &request).await)),
-                    None => anyhow::bail!("the control socket closed"),
+                    None => {
+                        let _ = member.stop(Instant::now() + patience, &self.front).await;
+                        anyhow::bail!("the control socket closed");
+                    }
                 }
             }
         }

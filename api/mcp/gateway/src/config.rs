@@ -33,9 +33,10 @@ pub struct Config {
     /// How long a new connection waits for the upstream's listening stream. Some servers send no headers before the first
     /// event.
     pub listen_ms_max: u64,
-    /// An upstream session with subscriptions that is lost after at least this time is reopened immediately. One that
-    /// is lost sooner is reopened only when a request needs it.
-    pub session_reopen_ms_min: u64,
+    /// How long a request that is safe to repeat is retried, from the start of the upstream's outage.
+    pub retry_ms_max: u64,
+    /// The same for polling the task of a running call, or resuming its stream.
+    pub running_call_retry_ms_max: u64,
     /// How long a call waits at an upstream that has reached its concurrency limit.
     pub permit_wait_ms_max: u64,
     /// A call that its client cancels after this time without a sign of work counts as timed out in the upstream's health.
@@ -93,7 +94,8 @@ pub struct Config {
     /// How long a cancellation waits for the node that runs the cancelled request.
     pub cancel_broadcast_ms_max: u64,
     pub reap_ms: u64,
-    /// How long a child process may still run after its input was closed. Then it is killed.
+    /// How long a child process may still run after its input was closed, and again after SIGTERM. Then it is killed.
+    /// The official SDKs wait two or three seconds.
     pub child_exit_ms: u64,
     /// Certificate authorities trusted for upstreams over https, in addition to the system's.
     pub upstream_authorities: Vec<CertificateDer<'static>>,
@@ -133,7 +135,8 @@ impl Default for Config {
             process_start_ms_max: 120_000,
             installation_ms_max: 1_800_000,
             listen_ms_max: 500,
-            session_reopen_ms_min: 10_000,
+            retry_ms_max: 4_000,
+            running_call_retry_ms_max: 60_000,
             permit_wait_ms_max: 2_000,
             hung_after_ms: 25_000,
             abandoned_after_ms: 60_000,
@@ -167,7 +170,7 @@ impl Default for Config {
             notify_ms_max: 2_000,
             cancel_broadcast_ms_max: 2_000,
             reap_ms: 5_000,
-            child_exit_ms: 500,
+            child_exit_ms: 3_000,
             upstream_authorities: Vec::new(),
             checker_authorities: Vec::new(),
             collector: None,

@@ -202,6 +202,11 @@ impl Gateway {
         self.catalog.pool.unsaved_upstreams()
     }
 
+    /// Claims a home directory that its processes have left, if it holds data. Returns false if that must be repeated.
+    pub async fn settle_home(&self, home: Arc<only1mcp_sandbox::Home>) -> bool {
+        crate::upstream::HomeGuard::settle(home, &self.pool.connector).await
+    }
+
     /// Asks a checker whether it can find what its record asks for. Returns a warning if not.
     pub fn checker_gap(&self, checker: Checker) -> BoxFuture<'_, Option<String>> {
         Box::pin(async move { self.shared.pipeline.checker_gap(&checker).await })

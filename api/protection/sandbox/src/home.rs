@@ -3,19 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
 
 use only1mcp_domain::State;
 use only1mcp_domain::model::{ClaimHome, HomeId};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
-use crate::Layout;
 use crate::layout::DIRECTORY_NUMBER_MAX;
+use crate::{Layout, pending_claim};
 
-/// The home directories in which processes of this node run.
-#[derive(Default)]
-pub struct OpenHomes(Mutex<BTreeMap<PathBuf, Weak<Home>>>);
+/// The home directories in which processes of this node run, or have left data that may not be claimed yet.
+pub struct OpenHomes(Mutex<BTreeMap<PathBuf, Arc<Home>>>);
 
 /// A home directory in use. One without data is deleted after its last use.
 pub struct Home {
@@ -42,6 +41,15 @@ pub enum HomeError {
 }
 
 impl OpenHomes {
+    /// Starts with the directories that were open and unclaimed when the node stopped. Reads the disk.
+    pub fn load(layout: &Layout) -> Self {
+        let load = |path: PathBuf| {
+            let claim = pending_claim::read(&path)?;
+            Some((path.clone(), Arc::new(Home { claim, path, was_claimed: false.into() })))
+        };
+        Self(Mutex::new(layout.existing_homes().into_iter().filter_map(load).collect()))
+    }
+
     /// Returns the claimed directory, or else the unclaimed one in use, or else a new one that `random` names.
     /// `state` is read under the lock, so that it is not older than what another user of the directory has seen.
     pub fn open(
@@ -51,7 +59,7 @@ impl OpenHomes {
         state: impl FnOnce() -> Arc<State>,
         random: u64,
     ) -> Result<Arc<Home>, HomeError> {
-        let (mut open, state) = (self.lock(), state());
+        let (mut open, state) = (self.0.lock(), state());
         let generation = state.home_generation(id).ok_or(HomeError::Unknown)?;
         let location = state.homes.get(id);
         let directory = location.map_or(random & DIRECTORY_NUMBER_MAX, |location| location.directory);
@@ -60,24 +68,36 @@ impl OpenHomes {
             return Err(HomeError::Missing);
         }
         let is_current =
-            |home: &Arc<Home>| home.claim.home == *id && home.status(&state) != HomeStatus::Ended;
-        if let Some(home) = open.values().filter_map(Weak::upgrade).find(is_current) {
-            return Ok(home);
+            |home: &&Arc<Home>| home.claim.home == *id && home.status(&state) != HomeStatus::Ended;
+        if let Some(home) = open.values().find(is_current) {
+            return Ok(home.clone());
         }
         let claim = ClaimHome { home: id.clone(), generation, directory };
+        if location.is_none() {
+            pending_claim::write(&path, &claim);
+        }
         let home = Arc::new(Home { claim, path: path.clone(), was_claimed: location.is_some().into() });
-        open.insert(path, Arc::downgrade(&home));
+        open.insert(path, home.clone());
         Ok(home)
     }
 
     pub fn paths(&self) -> BTreeSet<PathBuf> {
-        self.lock().keys().cloned().collect()
+        self.0.lock().keys().cloned().collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Weak<Home>>> {
+    /// Returns the directories in which no process runs.
+    pub fn idle(&self) -> Vec<Arc<Home>> {
+        self.0.lock().values().filter(|home| Arc::strong_count(home) == 1).cloned().collect()
+    }
+
+    /// Closes an idle directory that needs no claim, unless a process uses it again.
+    pub fn close(&self, home: Arc<Home>) {
         let mut open = self.0.lock();
-        open.retain(|_, home| home.strong_count() > 0);
-        open
+        if Arc::strong_count(&home) == 2 {
+            pending_claim::remove(&home.path);
+            open.remove(&home.path);
+        }
+        drop(home);
     }
 }
 
@@ -86,7 +106,9 @@ impl Home {
         let ClaimHome { home, generation, directory } = &self.claim;
         match state.homes.get(home) {
             Some(location) if location.directory == *directory => {
-                self.was_claimed.store(true, Ordering::SeqCst);
+                if !self.was_claimed.swap(true, Ordering::SeqCst) {
+                    pending_claim::remove(&self.path);
+                }
                 HomeStatus::Claimed
             }
             None if !self.was_claimed.load(Ordering::SeqCst)

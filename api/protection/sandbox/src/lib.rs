@@ -11,6 +11,7 @@ mod home;
 mod installation;
 mod layout;
 mod packages;
+mod pending_claim;
 mod policy;
 mod program;
 mod replaced;

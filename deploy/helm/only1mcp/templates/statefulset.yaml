@@ -22,7 +22,7 @@ spec:
         {{- end }}
     spec:
       serviceAccountName: {{ quote .Release.Name }}
-      terminationGracePeriodSeconds: {{ add .Values.preStopSeconds .Values.shutdownSeconds 10 }}
+      terminationGracePeriodSeconds: {{ add .Values.preStopSeconds .Values.shutdownSeconds 15 }}
       {{- include "only1mcp.pod" . | nindent 6 }}
       {{- include "only1mcp.placement" . | nindent 6 }}
       {{- with include "only1mcp.node.init" . | trim }}

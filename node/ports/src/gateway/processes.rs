@@ -32,9 +32,9 @@ impl Processes {
     pub fn new(layout: Layout, confine_args: Vec<String>, proxy_credentials: Vec<String>) -> Self {
         let (children, installations, trust_bundle) = Default::default();
         Self {
+            homes: OpenHomes::load(&layout),
             layout: Arc::new(layout),
             children,
-            homes: OpenHomes::default(),
             installations,
             confine_args,
             proxy_credentials,

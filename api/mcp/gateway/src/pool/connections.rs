@@ -4,7 +4,6 @@ use std::sync::{Arc, Weak};
 
 use foldhash::HashMap;
 use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{SessionMode, Upstream};
 use parking_lot::{Mutex, MutexGuard};
@@ -16,14 +15,14 @@ use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
 use crate::pool::Slot;
 use crate::pool::shared_listing::SharedListings;
-use crate::pool::unsolicited::{handle_unsolicited, send_log_level};
+use crate::pool::unsolicited::{send_log_level, serve_connection};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
-use crate::protocol::Version;
+use crate::protocol::{ListKind, Version};
 use crate::session::{PREFERS_SESSIONLESS, Session, SessionStore};
 use crate::shared::Shared;
 use crate::upstream::{
-    Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, ModelCircuits, UpstreamError,
-    UpstreamState,
+    Connection, Connector, HomeRequest, HostedProcesses, InitializeParams, ModelCircuits, Retry,
+    UpstreamError, UpstreamState,
 };
 
 pub(super) type UpstreamKey = (TenantId, UpstreamId);
@@ -79,6 +78,7 @@ impl UpstreamPool {
                 nodes: shared.homes.clone(),
                 placement: placement.clone(),
                 lifecycle: shared.lifecycle.clone(),
+                processes: Arc::default(),
                 tasks: shared.lifecycle.tasks.clone(),
                 stop: shared.lifecycle.stop.clone(),
             },
@@ -113,10 +113,8 @@ impl UpstreamPool {
                     if let Some(connection) = slot.open_connection() {
                         session.leases.release(&upstream.id);
                         // The client may have set a log level before there was a connection.
-                        let (pool, slot) = (self.clone(), Arc::downgrade(&slot));
-                        self.lifecycle
-                            .tasks
-                            .spawn(async move { send_log_level(&pool, &slot, &connection).await });
+                        let slot = Arc::downgrade(&slot);
+                        self.lifecycle.tasks.spawn(async move { send_log_level(&slot, &connection).await });
                     }
                     slot
                 };
@@ -163,7 +161,7 @@ impl UpstreamPool {
                 if slot.state.replicas.are_several() && !slot.subscriptions().is_empty() {
                     slot.state.check_health();
                     if slot.has_retired_connection() {
-                        self.lifecycle.tasks.spawn(self.reopen(slot, session.clone()));
+                        self.recover(&slot, &ListKind::ANNOUNCED);
                     }
                 }
             }
@@ -202,11 +200,12 @@ impl UpstreamPool {
         initialize.capabilities = capabilities.to_raw();
         let (pool, of) = (self.clone(), Arc::downgrade(slot));
         let opened = move |connection: Arc<Connection>, unsolicited| {
+            let uris = of.upgrade().map(|slot| slot.subscriptions()).unwrap_or_default();
             let handler =
-                handle_unsolicited(pool.clone(), of.clone(), Arc::downgrade(&connection), unsolicited);
+                serve_connection(pool.clone(), of.clone(), Arc::downgrade(&connection), unsolicited, uris);
             pool.lifecycle.tasks.spawn(handler);
             // Awaited, so that the level applies to the call that opens the connection.
-            async move { send_log_level(&pool, &of, &connection).await }.boxed()
+            async move { send_log_level(&of, &connection).await }.boxed()
         };
         let connection = slot.connection(&self.connector, &initialize, opened).await?;
         if let Some(owner) = owner {
@@ -235,18 +234,6 @@ impl UpstreamPool {
         }
     }
 
-    /// Opens a connection for which no request is waiting. The future is boxed because the task that serves a
-    /// connection may open the next one.
-    pub(crate) fn reopen(self: &Arc<Self>, slot: Arc<Slot>, session: Arc<Session>) -> BoxFuture<'static, ()> {
-        let pool = self.clone();
-        Box::pin(async move {
-            if let Err(error) = pool.connect(&slot, Some(&session)).await {
-                let upstream = &slot.state.upstream.id;
-                tracing::debug!(%upstream, %error, "an upstream lost its session, and a new one cannot be opened yet");
-            }
-        })
-    }
-
     /// Sends a client's notification to an upstream that its session is connected to. If the upstream has lost its
     /// session, the notification is sent again in a new one.
     pub(crate) async fn notify(
@@ -255,12 +242,13 @@ impl UpstreamPool {
         session: &Arc<Session>,
         object: &RawObject,
     ) -> Result<(), UpstreamError> {
-        match self.connect(slot, Some(session)).await?.send(object).await {
-            Err(UpstreamError::SessionLost { .. }) => {
-                let again = self.connect(slot, Some(session)).await?.send(object).await;
-                again.map_err(|error| slot.state.retry_error(error))
+        let mut retry = Retry::for_request(&slot.state, &self.config);
+        loop {
+            let connection = self.connect(slot, Some(session)).await?;
+            match connection.send(object).await {
+                Err(error @ UpstreamError::SessionLost { .. }) => retry.after(&connection, error).await?,
+                sent => return sent,
             }
-            sent => sent,
         }
     }
 

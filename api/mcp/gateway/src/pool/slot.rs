@@ -20,6 +20,7 @@ use crate::json::{Line, Message};
 use crate::mask::hides_data;
 use crate::pool::backoff::HandshakeBackoff;
 use crate::pool::listing::Listings;
+use crate::pool::recovery::Recovery;
 use crate::pool::rotation::is_rotation;
 use crate::session::{EventLog, Session};
 use crate::upstream::{
@@ -67,6 +68,7 @@ pub(crate) struct Slot {
     connection_state: Mutex<ConnectionState>,
     backoff: Mutex<HandshakeBackoff>,
     pub(crate) listings: Listings,
+    pub(super) recovery: Arc<Recovery>,
     active: Mutex<BTreeMap<u64, ActiveCall>>,
     /// Delays closing until `active` is empty. Changed only while that is locked.
     draining: Mutex<Option<Arc<CloseOnDrop>>>,
@@ -111,6 +113,7 @@ impl Slot {
             connection_state: Mutex::default(),
             backoff: Mutex::default(),
             listings: Listings::default(),
+            recovery: Arc::default(),
             active: Mutex::default(),
             draining: Mutex::default(),
             entered: AtomicU64::new(0),
@@ -183,8 +186,9 @@ impl Slot {
                     self.backoff.lock().check()?;
                     self.has_connected.store(true, Ordering::Relaxed);
                     let opening = self.open(connector.clone(), initialize.clone(), opened).boxed().shared();
-                    connector.tasks.spawn(opening.clone());
+                    // First, so that the new process finds the old one ending, and waits for it.
                     *connection_state = ConnectionState::Opening(opening.clone());
+                    connector.tasks.spawn(opening.clone());
                     opening
                 }
             }
@@ -342,6 +346,10 @@ impl Slot {
         if !current.iter().any(|new| is_rotation(&self.state.upstream, new)) {
             self.close();
         }
+    }
+
+    pub(super) fn closed(&self) -> CancellationToken {
+        self.closed.clone()
     }
 
     pub(crate) fn is_closed(&self) -> bool {

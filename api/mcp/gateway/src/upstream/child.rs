@@ -1,6 +1,5 @@
 //! Runs the process of a stdio upstream on this node, and ends and reaps it.
 
-use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +7,8 @@ use only1mcp_domain::model::Upstream;
 use only1mcp_inspection::Redactor;
 use only1mcp_sandbox::Policy;
 use tokio::io::{AsyncRead, AsyncWriteExt as _};
-use tokio::process::{Child, ChildStdin};
-use tokio::sync::mpsc;
+use tokio::process::ChildStdin;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -17,13 +16,20 @@ use crate::config::ms;
 use crate::json;
 use crate::upstream::homes::HomeGuard;
 use crate::upstream::lines::{Lines, OutputLine};
+use crate::upstream::running::Running;
 use crate::upstream::stderr::StderrLog;
-use crate::upstream::{Connector, UpstreamError, process};
+use crate::upstream::{Connector, UpstreamError, group, process};
 
 /// The most messages that wait for the process to read them.
 pub(super) const INPUT_MAX: usize = 64;
 pub(super) const EVICTED: &str =
     "NODE_MEMORY_LOW: the node ran low on memory and ended its process, which used the most";
+/// How long the report of a failure waits for the exit status, and for the last output.
+const REPORT_DELAY: Duration = Duration::from_millis(500);
+/// The time for each step in ending a displaced spare, which has nothing to save and holds up another process.
+const SPARE_GRACE: Duration = Duration::from_millis(500);
+/// After that, the node claims the directory later, if necessary after its restart.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running process, on this node or on another.
 pub(super) struct Process {
@@ -34,6 +40,7 @@ pub(super) struct Process {
     pub(super) stderr_log: Option<Arc<StderrLog>>,
     /// Ends the process.
     pub(super) stop: CancellationToken,
+    pub(super) running: Arc<Running>,
 }
 
 #[derive(PartialEq, Eq, Debug)]
@@ -53,61 +60,97 @@ pub(super) enum Output {
 
 impl Process {
     /// Starts the process and the one task that owns it. Without `home`, it runs in the upstream's own directory.
+    /// Cancelling `closed` ends it.
     pub(super) fn start(
-        upstream: &Upstream,
+        upstream: &Arc<Upstream>,
         connector: &Connector,
         home: Option<HomeGuard>,
+        closed: &CancellationToken,
     ) -> Result<Self, UpstreamError> {
+        if closed.is_cancelled() {
+            return Err(UpstreamError::Closed);
+        }
         let confined = connector.access.confinement(upstream, home.as_ref().map(HomeGuard::home));
         let confined = confined.map_err(|why| UpstreamError::Program { why, stderr: None })?;
         let (mut child, watched) = process::start(upstream, confined.as_ref())?;
-        let (Some(stdin), Some(stdout), Some(mut stderr)) =
+        let (Some(mut stdin), Some(stdout), Some(mut stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
             return Err(UpstreamError::Connect { why: "its process has no standard streams" });
         };
         let ((input, waiting), (sender, output)) = (mpsc::channel(INPUT_MAX), mpsc::channel(1));
         let stderr_log = Arc::new(StderrLog::new(&process::with_node_secrets(upstream, confined.as_ref())));
-        let stop = connector.stop.child_token();
-        let started = Self { input, output, stderr_log: Some(stderr_log.clone()), stop: stop.clone() };
+        let (stop, processes) = (closed.child_token(), connector.processes.clone());
+        let (running, ended) =
+            processes.add(upstream, home.as_ref().map(|guard| &guard.home().claim.home), &stop);
+        let started = Self {
+            input,
+            output,
+            stderr_log: Some(stderr_log.clone()),
+            stop: stop.clone(),
+            running: running.clone(),
+        };
         let (name, exit) = (upstream.id.to_string(), ms(connector.config.child_exit_ms));
         let mut redactor = Redactor::of_upstream(upstream);
         for secret in confined.iter().flat_map(|confined| &confined.secrets) {
             redactor.extend(&Redactor::of_token(secret));
         }
-        let lines = Lines::new(stdout, connector.config.upstream_message_bytes_max).redacted_by(redactor);
+        let mut lines = Lines::new(stdout, connector.config.upstream_message_bytes_max).redacted_by(redactor);
         // A new process would cost a stateful session its state.
         let policy = confined.and_then(|confined| confined.policy).filter(|_| !upstream.handling.stateful);
         connector.tasks.spawn(async move {
             let cause = tokio::select! {
-                cause = read(lines, &sender, home.as_ref()) => cause,
+                cause = read(&mut lines, &sender, home.as_ref()) => cause,
                 // Output that it wrote before it closed its input is still read.
-                () = async { write(stdin, waiting).await; sleep(exit).await } => None,
+                () = async { write(&mut stdin, waiting).await; sleep(REPORT_DELAY).await } => None,
                 // A child may close its standard error and continue.
                 () = async { stderr_log.collect(&mut stderr, &name).await; std::future::pending().await } => None,
                 () = watch_files(policy, &sender) => None,
                 () = sender.closed() => None,
-                () = stop.cancelled() => None,
+                () = running.ending.cancelled() => None,
             };
-            // `write` owned the child's input, which is closed by now.
-            let is_wanted = stop.run_until_cancelled(sender.send(Output::Closing)).await.is_some_and(|sent| sent.is_ok());
-            let rest_of_stderr = timeout(exit.saturating_mul(2), stderr_log.collect(&mut stderr, &name));
-            let (status, _) = tokio::join!(end(child, exit), rest_of_stderr);
-            if is_wanted {
+            let is_wanted = !running.ending.is_cancelled();
+            running.ending.cancel();
+            let (exited, status) = oneshot::channel();
+            let (stdout_closed, stderr_closed) = (CancellationToken::new(), CancellationToken::new());
+            let end = async {
+                processes.displace_spares(&running).await;
+                drop(stdin);
+                group::end(child, exited, stdout_closed.cancelled(), || grace(exit, &running)).await;
+                // Some servers write their data only when they exit.
+                if let Some(home) = &home {
+                    let _ = timeout(CLAIM_TIMEOUT, home.claim_data()).await;
+                }
+                drop(ended);
+            };
+            let report = async {
+                if !is_wanted || stop.run_until_cancelled(sender.send(Output::Closing)).await.is_none() {
+                    return;
+                }
+                let (status, _) =
+                    tokio::join!(timeout(REPORT_DELAY, status), timeout(REPORT_DELAY, stderr_closed.cancelled()));
                 let how = match (cause, status) {
                     (Some(cause), _) => cause.to_owned(),
-                    _ if watched.is_some_and(|watched| watched.is_evicted()) => EVICTED.to_owned(),
-                    (None, Some(status)) => format!("its process ended with {status}"),
-                    (None, None) => "its process closed its standard streams".to_owned(),
+                    _ if watched.as_ref().is_some_and(|watched| watched.is_evicted()) => EVICTED.to_owned(),
+                    (None, Ok(Ok(status))) => format!("its process ended with {status}"),
+                    (None, _) => "its process closed its standard streams".to_owned(),
                 };
                 tracing::warn!(upstream = name, how, "an upstream's process ended");
                 // It can quote the arguments of calls, which nothing could erase from a log.
                 tracing::debug!(upstream = name, said = stderr_log.for_log(), "its last output");
                 let _ = sender.send(Output::Ended { how }).await;
-            }
-            // Some servers write their data only when they exit.
-            if let Some(home) = &home {
-                let _ = home.claim_data().await;
+            };
+            // A full or closed pipe would block or kill a server that logs while it saves.
+            let drain = async {
+                tokio::join!(
+                    async { while lines.next().await.is_some() {} stdout_closed.cancel() },
+                    async { stderr_log.collect(&mut stderr, &name).await; stderr_closed.cancel() },
+                );
+                std::future::pending().await
+            };
+            tokio::select! {
+                _ = async { tokio::join!(end, report) } => {}
+                () = drain => {}
             }
         });
         Ok(started)
@@ -116,7 +159,7 @@ impl Process {
 
 /// Passes lines on until the stream ends. Returns a cause if the process must not continue.
 async fn read(
-    mut lines: Lines<impl AsyncRead + Unpin>,
+    lines: &mut Lines<impl AsyncRead + Unpin>,
     output: &mpsc::Sender<Output>,
     home: Option<&HomeGuard>,
 ) -> Option<&'static str> {
@@ -150,22 +193,11 @@ async fn watch_files(policy: Option<Policy>, output: &mpsc::Sender<Output>) {
     std::future::pending().await
 }
 
-/// Ends a process whose input is closed. It may end by itself for a moment, then it is killed with all processes that
-/// it started, and reaped. Returns `None` if it had to be killed.
-async fn end(mut child: Child, exit: Duration) -> Option<ExitStatus> {
-    let group = child.id().and_then(|id| rustix::process::Pid::from_raw(i32::try_from(id).ok()?));
-    let ended = timeout(exit, child.wait()).await.ok().and_then(Result::ok);
-    if let Some(group) = group {
-        // The process group remains after its leader's end as long as it has other processes.
-        let _ = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
-    }
-    if ended.is_none() {
-        let _ = child.kill().await;
-    }
-    ended
+async fn grace(exit: Duration, running: &Running) {
+    let _ = timeout(exit, async { tokio::join!(running.displaced.cancelled(), sleep(SPARE_GRACE)) }).await;
 }
 
-async fn write(mut stdin: ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
+async fn write(stdin: &mut ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
     while let Some(line) = waiting.recv().await {
         let wrote = async {
             for piece in line.pieces() {

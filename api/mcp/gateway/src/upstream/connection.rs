@@ -9,7 +9,7 @@ use only1mcp_domain::model::{Transport, Upstream};
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -27,7 +27,7 @@ use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::stdio::StdioLink;
 use crate::upstream::wire::Wire;
 use crate::upstream::{
-    Exchange, HttpClient, InitializeParams, Replica, UpstreamError, UpstreamSession, UpstreamState,
+    Exchange, HttpClient, InitializeParams, Replica, Retry, UpstreamError, UpstreamSession, UpstreamState,
 };
 
 /// The most resources to which one session may subscribe at one upstream.
@@ -44,6 +44,7 @@ pub(crate) struct Connector {
     pub(crate) nodes: Arc<dyn HomeNodes>,
     pub(crate) placement: Arc<Placement>,
     pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) processes: Arc<super::RunningProcesses>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
 }
@@ -79,6 +80,7 @@ struct Cached {
 pub(crate) struct Connection {
     pub(crate) upstream: Arc<Upstream>,
     pub(crate) state: Arc<UpstreamState>,
+    pub(super) config: Arc<Config>,
     pub(crate) offers: Offers,
     pub(crate) opened_at: Instant,
     /// Names a process, or a session that ends with its stream. Another one may give the same ids to the tasks of others.
@@ -97,12 +99,11 @@ pub(crate) struct Connection {
     pub(crate) known: Arc<MetadataCache>,
     /// How often the upstream has announced a changed list.
     pub(crate) changes: AtomicU64,
-    closed: CancellationToken,
+    pub(super) closed: CancellationToken,
 }
 
 impl Connection {
     /// Connects and does the handshake. Cancelling `closed` ends the connection, its tasks, and its process.
-    /// Tries the replicas in turn, unless `initialize` names one.
     /// Errors: those of the upstream. Nothing is left running then.
     pub(crate) async fn open(
         state: Arc<UpstreamState>,
@@ -111,6 +112,25 @@ impl Connection {
         closed: CancellationToken,
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
         state.connector.get_or_init(|| connector.clone());
+        let mut retry = Retry::for_request(&state, &connector.config);
+        loop {
+            let error = match Self::open_at_any(&state, connector, initialize, &closed).await {
+                Err(error) => error,
+                opened => return opened,
+            };
+            if closed.run_until_cancelled(retry.wait_to_reconnect(&error)).await != Some(true) {
+                return Err(error.without_session_loss());
+            }
+        }
+    }
+
+    /// Tries the replicas in turn, unless `initialize` names one.
+    async fn open_at_any(
+        state: &Arc<UpstreamState>,
+        connector: &Connector,
+        initialize: &InitializeParams,
+        closed: &CancellationToken,
+    ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
         let (replicas, mut tried, mut last) = (&state.replicas, Vec::new(), UpstreamError::Closed);
         if replicas.are_several() && state.upstream.enabled {
             state.check_health();
@@ -164,6 +184,7 @@ impl Connection {
         let connection = Self {
             upstream,
             state,
+            config: connector.config.clone(),
             offers,
             opened_at,
             instance,
@@ -198,6 +219,35 @@ impl Connection {
     pub(crate) async fn send(&self, object: &RawObject) -> Result<(), UpstreamError> {
         self.is_used.store(true, Ordering::Relaxed);
         self.link.send(object).await
+    }
+
+    /// Sends an answer or a cancellation. A second one with the same id has no effect, so it is retried.
+    pub(crate) async fn send_for_call(&self, object: &RawObject) -> Result<(), UpstreamError> {
+        Retry::for_request(&self.state, &self.config).run(&self.closed, || self.send(object)).await
+    }
+
+    /// Sends a request of the gateway itself that is safe to repeat.
+    pub(crate) async fn ask_with(
+        &self,
+        retry: Retry,
+        method: &str,
+        params: &RawObject,
+    ) -> Result<RawObject, UpstreamError> {
+        let attempt = || async {
+            let answer = timeout(ms(self.config.list_ms_max), self.ask(method, params.to_raw())).await;
+            answer.unwrap_or(Err(UpstreamError::TimedOut))
+        };
+        retry.run(&self.closed, attempt).await
+    }
+
+    pub(crate) async fn set_log_level(&self, level: Box<RawValue>) {
+        let (retry, params) =
+            (Retry::for_request(&self.state, &self.config), RawObject::default().with("level", level));
+        if self.offers.logging
+            && let Err(error) = self.ask_with(retry, "logging/setLevel", &params).await
+        {
+            tracing::debug!(upstream = %self.upstream.id, %error, "an upstream did not accept the log level");
+        }
     }
 
     /// Sends a request of the gateway itself and returns its result.
@@ -270,8 +320,23 @@ impl Connection {
         !self.is_closed()
             && !self.is_retired()
             && !self.wire.iter().flat_map(|wire| &wire.bearer).any(|bearer| bearer.has_key_changed())
-            && !matches!(&self.link, Link::Http(http) if http.is_lost())
+            && !self.is_lost()
             && !self.process.as_ref().is_some_and(StdioLink::is_outdated)
+    }
+
+    /// Whether the upstream has lost the session, or no longer speaks the agreed version.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.wire.as_ref().is_some_and(|wire| wire.session_lost.is_cancelled())
+    }
+
+    /// Resolves with true when the connection [is lost](Self::is_lost), or with false when it is closed.
+    pub(crate) fn ended(&self) -> impl Future<Output = bool> + use<> {
+        let lost = self.wire.as_ref().map(|wire| wire.session_lost.clone()).unwrap_or_default();
+        let closed = self.closed.clone();
+        async move {
+            closed.run_until_cancelled(lost.cancelled()).await;
+            lost.is_cancelled()
+        }
     }
 
     pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {

@@ -27,9 +27,13 @@ pub(super) async fn launch(
     let within =
         ms(if is_process { connector.config.process_start_ms_max } else { connector.config.connect_ms_max });
     if let Some(home) = &initialize.home {
-        let process = closed.run_until_cancelled(Box::pin(home.start(state, connector))).await;
+        let process = closed.run_until_cancelled(Box::pin(home.start(state, connector, &closed))).await;
         let started = StartedLink::of_process(process.ok_or(UpstreamError::Closed)??, connector, closed);
         return Box::pin(started.handshake(connector, initialize, within)).await;
+    }
+    if is_process {
+        let saved = connector.wait_for_saves(&state.upstream, None, false);
+        closed.run_until_cancelled(saved).await.ok_or(UpstreamError::Closed)?;
     }
     if let Some(spare) = state.take_spare(connector) {
         return Box::pin(spare.ending_with(closed).handshake(connector, initialize, within)).await;
@@ -53,6 +57,7 @@ pub(super) async fn install(state: &Arc<UpstreamState>, connector: &Connector) -
         turn.answered().await;
         return Ok(());
     }
+    connector.wait_for_saves(&state.upstream, None, false).await;
     let closed = connector.stop.child_token();
     let ends_process = closed.clone().drop_guard();
     let ready = start_alone(state, connector, &InitializeParams::plain(None), turn, closed).await?;

@@ -13,8 +13,8 @@ use tokio::time::{Duration, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use crate::config::ms;
-use crate::json::{Line, Message, RawObject, notification, number, request};
+use crate::config::{Config, ms};
+use crate::json::{Line, Message, RawObject, code, notification, number, request};
 use crate::ports::TokenRequest;
 use crate::upstream::bearer::Bearer;
 use crate::upstream::child::Process;
@@ -50,6 +50,7 @@ pub(super) enum Link {
 /// Where a link's tasks run, end, and leave unsolicited messages.
 #[derive(Clone)]
 pub(super) struct LinkContext {
+    pub(super) config: Arc<Config>,
     pub(super) tasks: TaskTracker,
     pub(super) closed: CancellationToken,
     pub(super) unsolicited: mpsc::Sender<Message>,
@@ -90,7 +91,8 @@ impl StartedLink {
         state.upstream.ensure_resolved().map_err(|why| UpstreamError::NoSecret { why })?;
         let upstream = &state.upstream;
         if matches!(upstream.transport, Transport::Stdio { .. }) {
-            return Ok(Self::of_process(Process::start(upstream, connector, None)?, connector, closed));
+            let process = Process::start(upstream, connector, None, &closed)?;
+            return Ok(Self::of_process(process, connector, closed));
         }
         let mut wire = Wire::new(
             connector.client.for_upstream(state),
@@ -119,7 +121,12 @@ impl StartedLink {
     ) -> Self {
         let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
         let guard = closed.clone().drop_guard();
-        let link_context = LinkContext { tasks: connector.tasks.clone(), closed, unsolicited };
+        let link_context = LinkContext {
+            config: connector.config.clone(),
+            tasks: connector.tasks.clone(),
+            closed,
+            unsolicited,
+        };
         Self { carrier: carrier(&link_context), link_context, received, guard }
     }
 
@@ -161,7 +168,7 @@ impl StartedLink {
             found.map_or(Err(UpstreamError::Closed), |found| found.unwrap_or(Err(UpstreamError::TimedOut)));
         let (link, offers) = match (found, &self.carrier) {
             (Ok(found), _) => found,
-            (Err(error), Channel::Http(_)) => return Err(error.without_session_loss()),
+            (Err(error), Channel::Http(_)) => return Err(error),
             (Err(error), Channel::Stdio(stdio)) => return Err(stdio.explain(error).await),
         };
         if let Link::Http(http) = &link
@@ -175,10 +182,14 @@ impl StartedLink {
             Channel::Http(http) => Some(http.wire),
             Channel::Stdio(_) => None,
         };
-        if let Some(wire) =
-            wire.as_ref().filter(|wire| wire.state.upstream.session_mode == SessionMode::SharedStateless)
-        {
-            wire.cookies.share(wire.session.get().is_some() || matches!(link, Link::Sse(_)));
+        if let Some(wire) = &wire {
+            let has_session = wire.session.get().is_some() || matches!(link, Link::Sse(_));
+            if wire.state.upstream.session_mode == SessionMode::SharedStateless {
+                wire.cookies.share(has_session);
+            }
+            if let Some(bearer) = wire.bearer.as_ref().filter(|_| has_session) {
+                bearer.enter_session(wire.session_lost.clone());
+            }
         }
         Ok(ReadyLink { link, wire, process, offers, received: self.received, closed: self.guard.disarm() })
     }
@@ -195,11 +206,12 @@ impl StartedLink {
                 http.set_version(version);
                 return Ok((Link::Http(http.clone()), Offers::default()));
             }
-            if initialize.prefers_sessionless
-                && !handling.stateful
-                && let Some(found) = self.discover(initialize).await?
-            {
-                return Ok(found);
+            if initialize.prefers_sessionless && !handling.stateful {
+                match self.discover(initialize).await {
+                    // Older servers fail in any way at a request that they do not know.
+                    Err(error) if error.depends_on_replica() => {}
+                    found => return found,
+                }
             }
         }
         let link = match self.carrier.clone() {
@@ -213,31 +225,30 @@ impl StartedLink {
             ) => refusal,
             other => return other,
         };
-        if let Some(found) = self.discover(initialize).await? {
-            return Ok(found);
-        }
+        let undiscovered = match self.discover(initialize).await {
+            Err(error) if error.depends_on_replica() => error,
+            found => return found,
+        };
         if let Channel::Http(http) = &self.carrier
             && let Ok(Some(opened)) = timeout(TRIAL, SseLink::open(&http.wire, &self.link_context)).await
         {
             return Link::Sse(opened?).initialize(initialize).await;
         }
-        Err(refusal)
+        let points_to_discovery = matches!(
+            refusal,
+            UpstreamError::Status { .. }
+                | UpstreamError::Refused {
+                    code: code::UNSUPPORTED_VERSION | code::HEADER_MISMATCH | code::METHOD_NOT_FOUND,
+                    ..
+                }
+        );
+        Err(if points_to_discovery && undiscovered.is_transient() { undiscovered } else { refusal })
     }
 
-    /// Errors: there is no token, which every fallback would need too.
-    async fn discover(&self, initialize: &InitializeParams) -> Result<Option<(Link, Offers)>, UpstreamError> {
-        match timeout(
-            TRIAL,
-            ModernLink::discover(self.carrier.clone(), self.link_context.clone(), initialize),
-        )
-        .await
-        {
-            Ok(Ok((modern, offers))) => Ok(Some((Link::Modern(modern), offers))),
-            Ok(Err(error @ (UpstreamError::LoginRequired { .. } | UpstreamError::NoToken { .. }))) => {
-                Err(error)
-            }
-            Ok(Err(_)) | Err(_) => Ok(None),
-        }
+    async fn discover(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {
+        let discovering = ModernLink::discover(self.carrier.clone(), self.link_context.clone(), initialize);
+        let (modern, offers) = timeout(TRIAL, discovering).await.map_err(|_| UpstreamError::TimedOut)??;
+        Ok((Link::Modern(modern), offers))
     }
 }
 

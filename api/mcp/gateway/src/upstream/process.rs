@@ -52,7 +52,7 @@ pub(super) fn start(
         let prefix = if confined.is_some() && is_deferred { Confinement::DEFERRED_PREFIX } else { "" };
         child.env(format!("{prefix}{name}"), value);
     }
-    child.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    child.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // Its own process group, so that processes that it starts end with it.
     child.process_group(0);
     let started = match confined {

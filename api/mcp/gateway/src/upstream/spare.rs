@@ -3,10 +3,13 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::{SessionMode, Transport};
+use only1mcp_domain::secret_reference::HasSecrets as _;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant};
 
+use crate::upstream::child::Process;
 use crate::upstream::link::StartedLink;
+use crate::upstream::running::Running;
 use crate::upstream::{Connector, HomeRequest, UpstreamState};
 
 /// The time between two looks at a warm upstream, and so between the starts of one that keeps failing.
@@ -17,7 +20,9 @@ pub(super) struct Spare(Mutex<SpareState>);
 
 #[derive(Default)]
 struct SpareState {
-    process: Option<StartedLink>,
+    process: Option<(StartedLink, Arc<Running>)>,
+    /// The next one waits until another process has saved.
+    is_postponed: bool,
     is_warming: bool,
     has_worked: bool,
     warmed_at: Option<Instant>,
@@ -33,7 +38,10 @@ impl UpstreamState {
 
     pub(crate) fn begin_warming(self: &Arc<Self>) -> Option<Warming> {
         let mut kept = self.kept();
-        if kept.is_warming || kept.warmed_at.is_some_and(|at| at.elapsed() < WARM_INTERVAL) {
+        let is_due = kept.is_postponed
+            || kept.process.as_ref().is_some_and(|(_, running)| running.displaced.is_cancelled())
+            || kept.warmed_at.is_none_or(|at| at.elapsed() >= WARM_INTERVAL);
+        if kept.is_warming || !is_due {
             return None;
         }
         kept.is_warming = true;
@@ -46,21 +54,31 @@ impl UpstreamState {
 
     /// Returns the spare process, and starts the next.
     pub(super) fn take_spare(self: &Arc<Self>, connector: &Connector) -> Option<StartedLink> {
-        let spare = self.kept().process.take().filter(StartedLink::is_alive)?;
+        let (spare, running) = self.kept().process.take()?;
+        let spare = (spare.is_alive() && running.take_spare()).then_some(spare);
         self.start_spare(connector);
-        Some(spare)
+        spare
     }
 
     fn start_spare(self: &Arc<Self>, connector: &Connector) {
         let mut kept = self.kept();
-        if self.upstream.session_mode == SessionMode::PerSession
-            && matches!(self.upstream.transport, Transport::Stdio { .. })
-            && !HomeRequest::is_needed_by(&self.upstream)
-            && !kept.process.as_ref().is_some_and(StartedLink::is_alive)
+        if self.upstream.session_mode != SessionMode::PerSession
+            || !matches!(self.upstream.transport, Transport::Stdio { .. })
+            || HomeRequest::is_needed_by(&self.upstream)
+            || kept.process.as_ref().is_some_and(|(spare, _)| spare.is_alive())
         {
-            kept.process =
-                StartedLink::new(self, self.replicas.first(), connector, None, connector.stop.child_token())
-                    .ok();
+            return;
+        }
+        kept.process = None;
+        kept.is_postponed = connector.processes.is_saving(&self.upstream);
+        let closed = connector.stop.child_token();
+        if !kept.is_postponed
+            && self.upstream.ensure_resolved().is_ok()
+            && let Ok(process) = Process::start(&self.upstream, connector, None, &closed)
+        {
+            let running = process.running.clone();
+            running.keep_as_spare();
+            kept.process = Some((StartedLink::of_process(process, connector, closed), running));
         }
     }
 }

@@ -30,7 +30,7 @@ pub(crate) struct StdioLink {
 
 impl StdioLink {
     pub(super) fn new(process: Process, context: &LinkContext, message_bytes_max: usize) -> Self {
-        let Process { input, output, stderr_log, stop } = process;
+        let Process { input, output, stderr_log, stop, .. } = process;
         let link = Self {
             outbound: input,
             pending: PendingExchanges::default(),

@@ -49,6 +49,7 @@ mod programs;
 mod real;
 mod redirects;
 mod replicas;
+mod saving;
 mod scripted;
 mod seal;
 mod session_memory;

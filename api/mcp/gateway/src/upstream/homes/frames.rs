@@ -14,6 +14,8 @@ pub(super) const START: &str = "start-process";
 pub(super) const INPUT: &str = "process-input";
 /// The header of [`INPUT`] that names the process.
 pub(super) const PROCESS: &str = "process";
+/// A header of [`INPUT`] that ends the process. Unlike the end of the stream, it is acknowledged.
+pub(super) const END: &str = "end";
 /// Each node gives a process up when it has not reached the other for this long.
 pub(super) const LEASE: Duration = Duration::from_secs(20);
 

@@ -16,12 +16,17 @@ const CHECKS_PER_IDLE_SCAN: u64 = 10;
 const ENDED: &str = "its home directory was deleted, or is on another node now";
 const NOT_RECORDED: &str = "the cluster could not record which node has its data";
 
-pub(in crate::upstream) struct HomeGuard {
+pub(crate) struct HomeGuard {
     pub(super) home: Arc<Home>,
     pub(super) connector: Connector,
 }
 
 impl HomeGuard {
+    /// Returns false if the directory holds data that could not be claimed.
+    pub(crate) async fn settle(home: Arc<Home>, connector: &Connector) -> bool {
+        Self { home, connector: connector.clone() }.claim_data().await != Err(NOT_RECORDED)
+    }
+
     pub(in crate::upstream) fn home(&self) -> &Home {
         &self.home
     }

@@ -13,9 +13,10 @@ use only1mcp_domain::model::{HomeId, Upstream};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Duration, sleep, timeout};
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::frames::{INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, encode};
+use super::frames::{END, INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, encode};
 use super::place::{HomeRequest, NotStarted};
 use crate::json::{CANCELLED, Line};
 use crate::ports::{Forwarded, ForwardedAnswer};
@@ -36,6 +37,7 @@ pub(crate) struct HostedProcesses(Mutex<BTreeMap<ProcessToken, Weak<Hosted>>>);
 struct Hosted {
     connector: Connector,
     input: mpsc::Sender<Line>,
+    stop: CancellationToken,
     renewed: Notify,
     /// The start of a message that takes several requests.
     partial: Mutex<BytesMut>,
@@ -67,6 +69,9 @@ impl HostedProcesses {
         let token = request.headers.iter().find(|(name, _)| name == PROCESS);
         let hosted = token.and_then(|(_, token)| self.0.lock().get(&token[..])?.upgrade());
         let Some(hosted) = hosted else { return plain(StatusCode::NOT_FOUND, Vec::new()) };
+        if request.headers.iter().any(|(name, _)| name == END) {
+            hosted.stop.cancel();
+        }
         hosted.receive(&request.body).await;
         plain(StatusCode::NO_CONTENT, Vec::new())
     }
@@ -95,11 +100,13 @@ impl HostedProcesses {
             connector.cluster.catch_up().await;
         }
         let state = state_of(&find().ok_or(NotStarted::Unavailable)?);
-        let Process { input, output, stop, .. } = request.start_here(&state, connector).await?;
+        let Process { input, output, stop, .. } =
+            request.start_here(&state, connector, &connector.stop).await?;
         release(connector.lifecycle.calls.token(), connector);
         let hosted = Arc::new(Hosted {
             connector: connector.clone(),
             input,
+            stop: stop.clone(),
             renewed: Notify::new(),
             partial: Mutex::default(),
             open: Mutex::default(),
@@ -119,8 +126,11 @@ impl HostedProcesses {
         let body = stream::unfold((output, moves, hosted, stop.drop_guard()), |mut relay| async move {
             let (output, moves, hosted, _) = &mut relay;
             let next = tokio::select! {
-                next = output.recv() => next?,
+                biased;
                 true = moves => Output::Outdated,
+                next = output.recv() => next?,
+                // The other node must send no more requests while the process saves.
+                () = hosted.stop.cancelled() => return None,
             };
             hosted.record_answer(&next);
             Some((encode(next), relay))

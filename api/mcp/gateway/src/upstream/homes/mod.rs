@@ -9,7 +9,7 @@ mod hosted;
 mod place;
 mod remote;
 
-pub(super) use guard::HomeGuard;
+pub(crate) use guard::HomeGuard;
 pub(crate) use hosted::HostedProcesses;
 pub(crate) use place::HomeRequest;
 pub(crate) use remote::NODE_LOST;

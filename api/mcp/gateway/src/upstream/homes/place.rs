@@ -9,6 +9,7 @@ use only1mcp_domain::model::{HomeId, HomeMode, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_sandbox::HomeError;
 use serde::{Deserialize, Serialize};
+use tokio_util::sync::CancellationToken;
 
 use super::{HomeGuard, remote};
 use crate::crypto::digest_of;
@@ -79,14 +80,16 @@ impl HomeRequest {
         &self,
         state: &Arc<UpstreamState>,
         connector: &Connector,
+        closed: &CancellationToken,
     ) -> Result<Process, UpstreamError> {
+        connector.wait_for_saves(&state.upstream, Some(&self.home), false).await;
         let mut tried = Vec::new();
         // Each round reads the state again, because the directory may have been claimed meanwhile.
         while let Some(node) = self.candidates(connector).into_iter().find(|node| !tried.contains(node)) {
             let started = if node == connector.cluster.node() {
-                self.start_here(state, connector).await
+                self.start_here(state, connector, closed).await
             } else {
-                remote::start(node, self, &state.upstream, connector).await
+                remote::start(node, self, &state.upstream, connector, closed).await
             };
             match started {
                 Ok(process) => return Ok(process),
@@ -125,6 +128,7 @@ impl HomeRequest {
         &self,
         state: &Arc<UpstreamState>,
         connector: &Connector,
+        closed: &CancellationToken,
     ) -> Result<Process, NotStarted> {
         let Connector { cluster, access, lifecycle, .. } = connector;
         let is_elsewhere = || {
@@ -136,7 +140,13 @@ impl HomeRequest {
                 .map_or(lifecycle.is_draining(), |location| Some(&location.node) != own)
         };
         // An outdated state could lack the location, and the process would start with an empty directory.
-        if !cluster.catch_up().await || is_elsewhere() {
+        if !cluster.catch_up().await {
+            return Err(NotStarted::Unavailable);
+        }
+        // What a process saves now decides whether another node may take over.
+        let is_leaving = lifecycle.is_draining() && !self.has_data(&cluster.state());
+        connector.wait_for_saves(&state.upstream, Some(&self.home), is_leaving).await;
+        if is_elsewhere() {
             return Err(NotStarted::Unavailable);
         }
         state.upstream.ensure_resolved().map_err(|why| UpstreamError::NoSecret { why })?;
@@ -152,6 +162,7 @@ impl HomeRequest {
             &state.upstream,
             connector,
             Some(HomeGuard { home, connector: connector.clone() }),
+            closed,
         )?)
     }
 }

@@ -11,8 +11,9 @@ use only1mcp_domain::model::Upstream;
 use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant, sleep, timeout};
 use tokio_util::io::StreamReader;
+use tokio_util::sync::CancellationToken;
 
-use super::frames::{INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, decode};
+use super::frames::{END, INPUT, LEASE, PROCESS, ProcessToken, START, StartRequest, decode};
 use super::place::{HomeRequest, NotStarted};
 use crate::json::Line;
 use crate::ports::{ForwardError, Forwarded, HomeNodes};
@@ -22,6 +23,7 @@ use crate::upstream::lines::Lines;
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
+const END_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) const NODE_LOST: &str = "the node that ran its process was stopped or lost";
 
 struct Remote {
@@ -33,8 +35,9 @@ struct Remote {
 pub(super) async fn start(
     node: NodeId,
     request: &HomeRequest,
-    upstream: &Upstream,
+    upstream: &Arc<Upstream>,
     connector: &Connector,
+    closed: &CancellationToken,
 ) -> Result<Process, NotStarted> {
     let remote = Remote { nodes: connector.nodes.clone(), node, token: rand::random() };
     let start = StartRequest {
@@ -57,7 +60,9 @@ pub(super) async fn start(
         Lines::new(StreamReader::new(answer.body), 3 * connector.config.upstream_message_bytes_max + 1);
     let ((input, waiting), (sender, output)) = (mpsc::channel(INPUT_MAX), mpsc::channel(1));
     let stop = connector.stop.child_token();
-    connector.tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
+    let (running, ended) = connector.processes.add(upstream, Some(&request.home), closed);
+    let (ending, stopped) = (running.ending.clone(), stop.clone());
+    connector.tasks.spawn(async move {
         let read = async {
             while let Some(line) = lines.next().await {
                 let Some(next) = decode(line) else { continue };
@@ -66,16 +71,24 @@ pub(super) async fn start(
                 }
             }
         };
-        tokio::select! {
-            () = read => {}
-            () = remote.write(waiting) => {}
-            () = remote.renew() => {}
-            () = sender.closed() => {}
-        }
-        // Only the first end counts, so this matters only if the other node reported none.
-        let _ = sender.send(Output::Ended { how: NODE_LOST.to_owned() }).await;
-    }));
-    Ok(Process { input, output, stderr_log: None, stop })
+        let relay = async {
+            tokio::select! {
+                () = read => {}
+                () = remote.write(waiting) => {}
+                () = remote.renew() => {}
+                () = sender.closed() => {}
+            }
+            // Only the first end counts, so this matters only if the other node reported none.
+            let _ = sender.send(Output::Ended { how: NODE_LOST.to_owned() }).await;
+        };
+        stopped.run_until_cancelled(relay).await;
+        ending.cancel();
+        drop(sender);
+        // From then on, that node makes the next process wait.
+        let _ = timeout(END_TIMEOUT, remote.end()).await;
+        drop(ended);
+    });
+    Ok(Process { input, output, stderr_log: None, stop, running })
 }
 
 impl Remote {
@@ -100,6 +113,12 @@ impl Remote {
                 return;
             }
         }
+    }
+
+    async fn end(&self) {
+        let mut request = self.request(INPUT, Bytes::new());
+        request.headers.push((END.to_owned(), Bytes::new()));
+        let _ = self.nodes.forward(self.node, request).await;
     }
 
     /// Repeats only a request that has certainly not arrived.

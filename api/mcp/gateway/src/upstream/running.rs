@@ -1,0 +1,126 @@
+//! Orders the processes that use one home directory, so that none reads it while an earlier one is saving.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use futures_util::future::join_all;
+use only1mcp_domain::model::{HomeId, Upstream};
+use parking_lot::Mutex;
+use tokio::time::timeout;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use crate::config::ms;
+use crate::upstream::Connector;
+
+/// The processes of this node, and those that other nodes run for its sessions.
+#[derive(Default)]
+pub(crate) struct RunningProcesses(Mutex<Vec<Arc<Running>>>);
+
+pub(super) struct Running {
+    upstream: Arc<Upstream>,
+    /// `None` for the upstream's own directory.
+    home: Option<HomeId>,
+    /// Cancelled once it takes no further requests.
+    pub(super) ending: CancellationToken,
+    /// Cancelled for a spare that must end before another process saves.
+    pub(super) displaced: CancellationToken,
+    ended: CancellationToken,
+    is_spare: AtomicBool,
+}
+
+impl RunningProcesses {
+    /// Registers a process that ends with `stop`. Drop the guard when it has ended.
+    pub(super) fn add(
+        &self,
+        upstream: &Arc<Upstream>,
+        home: Option<&HomeId>,
+        stop: &CancellationToken,
+    ) -> (Arc<Running>, DropGuard) {
+        let running = Arc::new(Running {
+            upstream: upstream.clone(),
+            home: home.cloned(),
+            ending: stop.child_token(),
+            displaced: CancellationToken::new(),
+            ended: CancellationToken::new(),
+            is_spare: AtomicBool::new(false),
+        });
+        self.0.lock().push(running.clone());
+        let ended = running.ended.clone().drop_guard();
+        (running, ended)
+    }
+
+    fn in_directory(&self, upstream: &Upstream, home: Option<&HomeId>) -> Vec<Arc<Running>> {
+        let mut all = self.0.lock();
+        all.retain(|running| !running.ended.is_cancelled());
+        let is_there = |running: &&Arc<Running>| {
+            (&running.upstream.id, &running.upstream.tenant, running.home.as_ref())
+                == (&upstream.id, &upstream.tenant, home)
+        };
+        all.iter().filter(is_there).cloned().collect()
+    }
+
+    /// Whether a spare that started now would read its home directory too early.
+    pub(super) fn is_saving(&self, upstream: &Upstream) -> bool {
+        upstream.home_mode().is_some()
+            && self.in_directory(upstream, None).iter().any(|running| running.ending.is_cancelled())
+    }
+
+    /// Ends the spare in the home directory of `saving`. What it read at its start is about to become outdated, and it
+    /// must neither serve that nor write it back later.
+    pub(super) async fn displace_spares(&self, saving: &Running) {
+        if saving.is_idle_spare() || saving.upstream.home_mode().is_none() {
+            return;
+        }
+        let others = self.in_directory(&saving.upstream, saving.home.as_ref());
+        for spare in others.iter().filter(|other| other.displace()) {
+            spare.ended.cancelled().await;
+        }
+    }
+}
+
+impl Running {
+    pub(super) fn keep_as_spare(&self) {
+        self.is_spare.store(true, Ordering::SeqCst);
+    }
+
+    /// Turns a spare into an ordinary process. Returns false if it is ending.
+    pub(super) fn take_spare(&self) -> bool {
+        !self.ending.is_cancelled() && self.is_spare.swap(false, Ordering::SeqCst)
+    }
+
+    fn is_idle_spare(&self) -> bool {
+        self.is_spare.load(Ordering::SeqCst)
+    }
+
+    /// Ends it if it is a spare, and returns whether it is.
+    fn displace(&self) -> bool {
+        let is_spare = self.is_idle_spare();
+        if is_spare {
+            self.displaced.cancel();
+            self.ending.cancel();
+        }
+        is_spare
+    }
+}
+
+impl Connector {
+    /// Waits until the processes that are ending in a directory have ended. Those of a replaced record are about to,
+    /// as all are if `is_leaving`, but one may first finish a long call, which is not waited for.
+    pub(super) async fn wait_for_saves(
+        &self,
+        upstream: &Arc<Upstream>,
+        home: Option<&HomeId>,
+        is_leaving: bool,
+    ) {
+        let wait = async |running: Arc<Running>| {
+            if is_leaving || (running.upstream != *upstream && self.is_superseded(&running.upstream)) {
+                running.displace();
+                let _ = timeout(ms(self.config.child_exit_ms), running.ending.cancelled()).await;
+            }
+            if running.ending.is_cancelled() {
+                running.ended.cancelled().await;
+            }
+        };
+        join_all(self.processes.in_directory(upstream, home).into_iter().map(wait)).await;
+    }
+}
