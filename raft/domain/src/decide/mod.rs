@@ -70,5 +70,5 @@ pub use span::{AccessPeriod, could_during, principals_during};
 pub use survey::{HeldPermission, held, known_tools};
 pub use tenant::CompiledTenant;
 pub use uri::{Matching, coarsest_reading, is_uri};
-pub use uri::{decoded_uri, has_dot_segment, normalize_uri};
+pub use uri::{ambiguity, decoded_uri, has_dot_segment, normalize_uri};
 pub use url_host::HostPattern;

@@ -12,7 +12,7 @@ const LOOKALIKES: [(&str, &[&str]); 2] =
     [(".", &["%c0%ae", "%u002e"]), ("/", &["%c0%af", "%c1%9c", "%u002f", "%u005c"])];
 
 /// Returns why the item is refused, in words for its caller.
-pub(in crate::decide) fn ambiguity(item: &str) -> Option<&'static str> {
+pub fn ambiguity(item: &str) -> Option<&'static str> {
     // URL parsers drop tabs and line breaks, and C strings end at a zero byte.
     if item.bytes().any(|byte| byte.is_ascii_control()) {
         return Some("the name or URI has a control character");

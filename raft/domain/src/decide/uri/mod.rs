@@ -17,8 +17,7 @@ mod tests;
 mod unicode;
 mod url_parsers;
 
-pub(super) use ambiguity::ambiguity;
-pub use ambiguity::has_dot_segment;
+pub use ambiguity::{ambiguity, has_dot_segment};
 pub use canonical::{decoded_uri, normalize_uri};
 pub use matching::Matching;
 pub(super) use matching::Resource;
