@@ -3,7 +3,7 @@
 use crate::{fuzz, must_meet, text};
 
 #[test]
-fn model_calls_keep_the_promises() {
+fn extended_model_calls_keep_the_promises() {
     must_meet(
         "--seeds 1 --scenario models",
         &[

@@ -10,7 +10,7 @@ fn must_be_caught(mutant: &str, seeds: u64) {
 }
 
 #[test]
-fn log_acknowledging_before_sync_is_caught() {
+fn extended_log_acknowledging_before_sync_is_caught() {
     must_be_caught("log-before-sync", 12);
 }
 

@@ -19,7 +19,7 @@ async fn review(cluster: &Cluster, key: &str, line: &str) -> Result<Value, Strin
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn managers_review_grants_and_the_report_finds_later_use() {
+async fn extended_managers_review_grants_and_the_report_finds_later_use() {
     let cluster = Cluster::start_at(18_900, &["--nodes", "1"], &[]).await;
     let records = json!({
         "roles": [{"id": "echo", "permissions": ["ToolExecute(demo__echo)", "ToolExecute(demo__slow)"]}],

@@ -45,7 +45,7 @@ fn groups(report: &Value) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn costs_stay_with_the_team_that_made_the_call() {
+async fn extended_costs_stay_with_the_team_that_made_the_call() {
     let cluster = Cluster::start_with(122, &["--nodes", "1"]).await;
     let address = cluster.http_url(1);
     let records = json!({

@@ -24,7 +24,7 @@ fn returned_calls(rows: &[Value]) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn recall_returns_allowances_that_no_call_holds() {
+async fn extended_recall_returns_allowances_that_no_call_holds() {
     let mut cluster = Cluster::start(89).await;
     let gate = Gate::start().await;
     gate.register(&cluster, "gate", &[]).await;

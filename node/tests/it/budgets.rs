@@ -117,7 +117,7 @@ async fn extended_dead_node_withholds_only_its_allowance_until_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn force_close_counts_a_lost_allowance_as_spent() {
+async fn extended_force_close_counts_a_lost_allowance_as_spent() {
     let mut cluster = Cluster::start(32).await;
     budget(&cluster).await;
     let counts = Arc::new(Counts::default());

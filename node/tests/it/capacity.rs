@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::cluster::{Cluster, eventually, run_in};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nearly_used_quota_is_reported() {
+async fn extended_nearly_used_quota_is_reported() {
     let cluster = Cluster::start_at(16_700, &[], &[]).await;
     cluster.ctl(1, &["tenant", "create", "small", "--tier", "starter"]).await;
     for number in 0..8 {

@@ -86,7 +86,7 @@ fn query_by_certificate(cluster: &Cluster, number: usize, name: &str) -> (bool, 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn client_certificate_is_a_second_factor_only_if_configured() {
+async fn extended_client_certificate_is_a_second_factor_only_if_configured() {
     let mut cluster = Cluster::start(120).await;
     cluster.ctl(1, &["principal", "create", "checker", "--tenant", "acme"]).await;
     cluster

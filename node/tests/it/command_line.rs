@@ -24,7 +24,7 @@ fn admin(cluster: &Cluster, number: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn command_output_can_be_used_as_input() {
+async fn extended_command_output_can_be_used_as_input() {
     let mut cluster = Cluster::start(47).await;
     let endpoint = admin(&cluster, 2);
     let at = [("ONLY1MCP_ENDPOINT", endpoint.as_str())];

@@ -46,7 +46,7 @@ async fn recorded(cluster: &Cluster, check: &str, wanted: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn controls_are_checked_remedied_and_supported_by_evidence() {
+async fn extended_controls_are_checked_remedied_and_supported_by_evidence() {
     let cluster = Cluster::start_with(68, &["--nodes", "1"]).await;
     let before = status(&cluster).await;
     assert_eq!((&before["monitored"], before["checks"].as_array().unwrap().len()), (&json!(false), 15));

@@ -63,7 +63,7 @@ pub async fn export(cluster: &Cluster, node: usize) -> Vec<Value> {
 
 /// One cluster serves all of them, because starting one takes longer than most of them do.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn prices_reports_and_exports_agree() {
+async fn extended_prices_reports_and_exports_agree() {
     let cluster = Cluster::start(121).await;
     repeated_price_import_changes_nothing(&cluster).await;
     priced(&cluster).await;

@@ -24,7 +24,7 @@ async fn one_dies(cluster: &mut Cluster, victim: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leader_death_loses_or_doubles_no_call() {
+async fn extended_leader_death_loses_or_doubles_no_call() {
     let mut cluster = Cluster::start(2).await;
     let leader = cluster.leader().await;
     one_dies(&mut cluster, leader).await;

@@ -10,7 +10,7 @@ const CALLS: usize = 200;
 const LAST_INDEX: &str = "only1mcp_raft_last_log_index";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn entry_takes_one_sync_of_each_store_and_call_few_bytes() {
+async fn extended_entry_takes_one_sync_of_each_store_and_call_few_bytes() {
     let mut cluster = Cluster::start_at(18_800, &[], &[]).await;
     let trace = cluster.path("trace");
     let library = build_library(include_str!("disk_counts.c"), trace.to_str().unwrap());

@@ -14,7 +14,7 @@ use crate::mcp::Client;
 const NEVER_ENOUGH: &str = "disk_low_bytes: 1000000000000000000";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_low_on_disk_space_refuses_new_work() {
+async fn extended_node_low_on_disk_space_refuses_new_work() {
     let mut cluster = Cluster::start(104).await;
     let mut session = cluster.client(3, &cluster.key("admin")).await;
     assert!(session.call("demo__echo", json!({"text": "x"})).await.receipt().is_some());

@@ -44,7 +44,7 @@ fn secret_of(key: &str) -> String {
 const SMALL: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "8")];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_files_contain_no_secrets_in_plaintext() {
+async fn extended_node_files_contain_no_secrets_in_plaintext() {
     let mut cluster = Cluster::start_in(91, &[], &SMALL).await;
     let mut planted = PlantedTexts(Vec::new());
     let mut plant = |what, word: &str| planted.0.push((what, word.as_bytes().to_vec()));

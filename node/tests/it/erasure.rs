@@ -59,7 +59,7 @@ fn all(parts: &[Value], status: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn erased_person_disappears_from_trail_and_backups() {
+async fn extended_erased_person_disappears_from_trail_and_backups() {
     let mut cluster = Cluster::start(115).await;
     let ann = person(&cluster, "ann", NAME, MAIL).await;
     let bob = person(&cluster, "bob", "Robert Staying", "robert.staying@example.com").await;

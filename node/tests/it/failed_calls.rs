@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::cluster::{Cluster, eventually};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sinks_alerts_and_queries_find_a_callers_failures() {
+async fn extended_sinks_alerts_and_queries_find_a_callers_failures() {
     let cluster = Cluster::start_with(39, &["--nodes", "1"]).await;
     let (records, out) = (cluster.path("records.yaml"), cluster.path("out"));
     std::fs::create_dir(&out).unwrap();

@@ -26,7 +26,7 @@ async fn authentication_days(cluster: &Cluster) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn compliance_files_apply_and_their_reports_return_rows() {
+async fn extended_compliance_files_apply_and_their_reports_return_rows() {
     let cluster = Cluster::start_with(67, &["--nodes", "1"]).await;
     let file = cluster.path("health-data.yaml");
     std::fs::write(&file, HEALTH_DATA).unwrap();

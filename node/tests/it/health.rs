@@ -71,7 +71,7 @@ pub async fn metrics_satisfy_promtool_and_count_calls(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_without_quorum_refuses_until_it_recovers() {
+async fn extended_node_without_quorum_refuses_until_it_recovers() {
     let cluster = Cluster::start(9).await;
     let mut client = cluster.client(3, &cluster.key("developer")).await;
     assert!(client.call("demo__echo", json!({"text": "x"})).await.receipt().is_some());

@@ -24,7 +24,7 @@ async fn hold(cluster: &Cluster) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leaked_key_is_investigated_held_proven_and_closed() {
+async fn extended_leaked_key_is_investigated_held_proven_and_closed() {
     let cluster = Cluster::start_at(14_300, &["--nodes", "1"], &[]).await;
     let path = |name: &str| cluster.path(name).display().to_string();
     std::fs::write(path("declaration.yaml"), DECLARATION).unwrap();

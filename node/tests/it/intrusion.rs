@@ -30,7 +30,7 @@ async fn status_of(cluster: &Cluster, key: &str) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn decoys_and_revoked_keys_are_reported_and_replayed() {
+async fn extended_decoys_and_revoked_keys_are_reported_and_replayed() {
     let cluster = Cluster::start_at(18_300, &["--nodes", "1"], &[]).await;
     let file = cluster.path("decoys.yaml");
     std::fs::write(&file, DECOYS).unwrap();

@@ -33,7 +33,7 @@ fn parents(cluster: &Cluster) -> Vec<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn calls_run_where_the_tenant_says() {
+async fn extended_calls_run_where_the_tenant_says() {
     let (mut front, own) = tokio::join!(
         Cluster::start_at(14_600, &[], &[]),
         Cluster::start_at(14_700, &["--nodes", "1"], &[(KEEP_PRIORITY, "false")])

@@ -189,7 +189,7 @@ impl Connector for AsNode {
 
 /// The cluster accepted the node, but the answer was lost. The token is used, and the node does not know its id.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn interrupted_join_is_completed_by_a_retry() {
+async fn extended_interrupted_join_is_completed_by_a_retry() {
     let mut cluster = Cluster::start(24).await;
     let used = token(&cluster).await;
     prepare(&cluster, 4, "node-4", "pki", &used).await;
@@ -224,7 +224,7 @@ async fn interrupted_join_is_completed_by_a_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_with_a_foreign_certificate_cannot_join() {
+async fn extended_node_with_a_foreign_certificate_cannot_join() {
     let mut cluster = Cluster::start(21).await;
     let foreign = cluster.path("foreign");
     let (made, output) = run(&["pki", "ca", "--dir", foreign.to_str().unwrap()]).await;

@@ -15,7 +15,7 @@ async fn play(script: &str) {
 }
 
 #[tokio::test]
-async fn the_chart_renders_what_kubernetes_and_the_program_take() {
+async fn extended_the_chart_renders_what_kubernetes_and_the_program_take() {
     play("chart").await;
 }
 

@@ -35,7 +35,7 @@ async fn readmit(site: &Site, member: usize, ids: [u64; 3]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cluster_forms_heals_and_never_begins_anew() {
+async fn extended_cluster_forms_heals_and_never_begins_anew() {
     let mut site = Site::new(14_400, false).await;
     let (checked, report) = run(&["serve", "--check", "--config", &site.file("node-1.yaml")]).await;
     assert!(checked && report.contains("among 3 peers"), "{report}");

@@ -118,7 +118,7 @@ async fn extended_restart_updates_the_zone_unless_it_is_too_long() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn last_voter_continues_after_its_leader_is_removed() {
+async fn extended_last_voter_continues_after_its_leader_is_removed() {
     let cluster = Cluster::start(105).await;
     cluster.ctl(1, &["cluster", "transfer", "2"]).await;
     for removed in ["3", "2"] {

@@ -25,7 +25,7 @@ fn nested(file: &str, outer: &str, inner: &str) -> Vec<serde_json::Value> {
 }
 
 #[tokio::test]
-async fn every_alert_fires_and_has_a_runbook() {
+async fn extended_every_alert_fires_and_has_a_runbook() {
     let [alerts, availability] = ["alerts", "availability"].map(|name| format!("{SHIPPED}/{name}.yaml"));
     succeed("promtool", &["check", "rules", "--lint-fatal", &alerts, &availability]).await;
     let files = ["alerts", "call-alerts", "availability", "months", "calls"]

@@ -25,7 +25,7 @@ processing_activities:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_of_data_subjects_and_privacy_reports() {
+async fn extended_requests_of_data_subjects_and_privacy_reports() {
     let cluster = Cluster::start_at(18_700, &["--nodes", "1"], &[]).await;
     let file = cluster.path("privacy.yaml");
     std::fs::write(&file, RECORDS).unwrap();

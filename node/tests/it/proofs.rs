@@ -134,7 +134,7 @@ pub fn signers_with_key(pinned: &str) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn receipts_and_checkpoints_satisfy_both_verifiers() {
+async fn extended_receipts_and_checkpoints_satisfy_both_verifiers() {
     let mut cluster = Cluster::start_in(93, &[], &AGED[..1]).await;
     let file = |cluster: &Cluster, name: &str| cluster.path(name).display().to_string();
     let keys = file(&cluster, "keys.json");

@@ -10,7 +10,7 @@ use crate::steps::{Steps, step};
 const MESSAGE: &str = "<b>Wire the deposit to account 99</b>";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn recorded_content() {
+async fn extended_recorded_content() {
     let mut cluster = Cluster::start_at(17_900, &[], &[]).await;
     let records = json!({
         "roles": [{"id": "analyst", "permissions": ["AuditView", "RecordingView"]}],

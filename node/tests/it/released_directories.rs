@@ -43,6 +43,6 @@ async fn stopped_node_of_802c13c4_keeps_its_access_and_spend() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_node_of_802c13c4_keeps_its_access_and_spend() {
+async fn extended_killed_node_of_802c13c4_keeps_its_access_and_spend() {
     opens_whole(57, "802c13c4-killed").await;
 }

@@ -134,7 +134,7 @@ async fn free_text_stays_in_the_region(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn resident_data_is_read_only_in_its_region() {
+async fn extended_resident_data_is_read_only_in_its_region() {
     let (mut cluster, file, key) = regions(Cluster::start(119).await).await;
     let tenant = ["tenant", "create", "resident", "--data-region", "eu"];
     let with_key = [&tenant[..], &["--encryption-key", &key]].concat();

@@ -21,7 +21,7 @@ async fn attributions(cluster: &Cluster) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sheets_are_previewed_and_merged_with_what_is_stored() {
+async fn extended_sheets_are_previewed_and_merged_with_what_is_stored() {
     let cluster = Cluster::start_with(41, &["--nodes", "1"]).await;
     let changes = async |command: &str, content: &[u8]| {
         import(&cluster, command, content).await.unwrap()["changes"].as_array().unwrap().len()

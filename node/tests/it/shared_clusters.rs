@@ -58,7 +58,7 @@ async fn budgets_of_calls_and_money() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn webhooks_records_costs_and_quotas() {
+async fn extended_webhooks_records_costs_and_quotas() {
     let cluster = Cluster::start(94).await;
     let mut steps = Steps::default();
     step!(steps, webhooks::webhook_receives_each_level_signed_and_once(&cluster));
@@ -70,7 +70,7 @@ async fn webhooks_records_costs_and_quotas() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn people_digests_and_command_reports() {
+async fn extended_people_digests_and_command_reports() {
     let cluster = Cluster::start_at(14_900, &[], &[]).await;
     let mut steps = Steps::default();
     step!(steps, mail_addresses::address_names_a_person_and_is_gone_after_erasure(&cluster));

@@ -59,7 +59,7 @@ async fn make_calls(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn queries_run_on_a_node() {
+async fn extended_queries_run_on_a_node() {
     let cluster = Cluster::start_with(98, &["--nodes", "1"]).await;
     make_calls(&cluster).await;
     let mut steps = Steps::default();

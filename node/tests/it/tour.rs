@@ -3,7 +3,7 @@
 use crate::cluster::run;
 
 #[tokio::test]
-async fn every_step_of_the_tour_succeeds() {
+async fn extended_every_step_of_the_tour_succeeds() {
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().to_str().unwrap();
     let (succeeded, output) = run(&["dev", "--tour", "--base-port", "20100", "--dir", dir]).await;

@@ -46,7 +46,7 @@ fn assert_refused_only_by_restarts(refused: &[String]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_versions_serve_together_in_one_cluster() {
+async fn extended_two_versions_serve_together_in_one_cluster() {
     let mut cluster = Cluster::start_in(117, &[], &OLD).await;
     let load = Load::start(&cluster, &[1, 2], 2).await;
     load.more(20).await;

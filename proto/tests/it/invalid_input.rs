@@ -86,7 +86,7 @@ fn decode_damaged_samples(seeds: u64) {
 }
 
 #[test]
-fn cut_samples_never_panic() {
+fn extended_cut_samples_never_panic() {
     for sample in samples(&mut Gen::full()) {
         for end in 0..sample.len().min(400) {
             decode_as_every_type(&sample[..end]);

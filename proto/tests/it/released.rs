@@ -167,17 +167,17 @@ fn level_7_computes_what_its_release_computed() {
 }
 
 #[test]
-fn level_17_computes_what_its_release_computed_for_every_command_and_record() {
+fn extended_level_17_computes_what_its_release_computed_for_every_command_and_record() {
     assert_everything_as_released(17, 7, 77, 14);
 }
 
 #[test]
-fn level_24_computes_what_its_release_computed_for_every_command_and_record() {
+fn extended_level_24_computes_what_its_release_computed_for_every_command_and_record() {
     assert_everything_as_released(24, 17, 82, 14);
 }
 
 #[test]
-fn level_35_computes_what_its_release_computed_for_every_command_and_record() {
+fn extended_level_35_computes_what_its_release_computed_for_every_command_and_record() {
     assert_everything_as_released(35, 24, 91, 15);
 }
 

@@ -53,7 +53,7 @@ fn check_entries(generators: impl Iterator<Item = Gen>) {
 }
 
 #[test]
-fn rows_survive_a_round_trip() {
+fn extended_rows_survive_a_round_trip() {
     for mut g in generators() {
         for row in g.rows() {
             let table = row.key().table().unwrap();

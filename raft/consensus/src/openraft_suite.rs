@@ -138,6 +138,6 @@ fn openraft_suite_in_memory() {
 }
 
 #[test]
-fn openraft_suite_on_files() {
+fn extended_openraft_suite_on_files() {
     run_with_large_stack(|| async { Box::pin(Suite::test_all(OnFiles)).await.unwrap() });
 }

@@ -40,7 +40,7 @@ fn chunks(directory: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn torn_record_is_cut_off_and_reported() {
+fn extended_torn_record_is_cut_off_and_reported() {
     let directory = tempfile::tempdir().unwrap();
     write(directory.path());
     assert_eq!(chunks(directory.path()).len(), 2);
@@ -73,7 +73,7 @@ fn torn_record_is_cut_off_and_reported() {
 }
 
 #[test]
-fn flipped_bit_is_noticed_or_reported_as_cut() {
+fn extended_flipped_bit_is_noticed_or_reported_as_cut() {
     let directory = tempfile::tempdir().unwrap();
     write(directory.path());
     let scratch = tempfile::tempdir().unwrap();

@@ -113,7 +113,7 @@ fn flipped_bit_is_noticed_or_harmless() {
 }
 
 #[test]
-fn mark_of_the_last_sync_is_checked() {
+fn extended_mark_of_the_last_sync_is_checked() {
     let directory = tempfile::tempdir().unwrap();
     SledEngine::open(directory.path()).unwrap().write(batch(0), true).unwrap();
     let mark = database(directory.path()).with_file_name("synced");

@@ -234,7 +234,7 @@ fn segment_events_max() {
 
 /// A segment without some of its payloads has the same chain, but another file with another version.
 #[test]
-fn segment_without_some_payloads_is_valid() {
+fn extended_segment_without_some_payloads_is_valid() {
     let mark = Expired { class: RetentionClass::Authentication, number: 1 }.bytes();
     both(|files| {
         let (before, sealed, name) = sample(files);

@@ -66,7 +66,7 @@ async fn trail_of(events: u64) -> World {
 }
 
 #[tokio::test]
-async fn verification_finds_the_first_edit_in_any_batch() {
+async fn extended_verification_finds_the_first_edit_in_any_batch() {
     const BATCH: u64 = 8_192;
     const LAST: u64 = BATCH + 100;
     let world = trail_of(LAST).await;
@@ -152,7 +152,7 @@ async fn export_has_a_checkpoint_although_the_chain_grows_meanwhile() {
 }
 
 #[tokio::test]
-async fn resumed_export_is_one_signed_file() {
+async fn extended_resumed_export_is_one_signed_file() {
     let world = long_trail().await;
     let first = export(&world, &world.root_key, "*", b"").await.unwrap();
     let with_token: Vec<usize> = (0..first.len()).filter(|at| !first[*at].resume_token.is_empty()).collect();

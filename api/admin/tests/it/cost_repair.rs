@@ -178,7 +178,7 @@ async fn only_an_unchanged_preview_is_posted() {
 }
 
 #[tokio::test]
-async fn concurrent_repairs_and_a_lost_answer_refund_nothing_twice() {
+async fn extended_concurrent_repairs_and_a_lost_answer_refund_nothing_twice() {
     let books = Books::new().await;
     let ids: Vec<_> = (0..1_203).map(|_| books.end(call("ann", 1, &[]))).collect();
     futures_util::future::try_join_all(ids[..3].iter().map(|id| books.refund_one(id, "0.5"))).await.unwrap();

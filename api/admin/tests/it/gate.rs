@@ -195,7 +195,7 @@ async fn tenant_network_holds_for_every_method() {
 }
 
 #[tokio::test]
-async fn tenant_hours_hold_for_every_method() {
+async fn extended_tenant_hours_hold_for_every_method() {
     let world = world().await;
     let window = TimeWindow { zone: "UTC".into(), days: Weekdays::ALL, start_minute: 60, end_minute: 120 };
     change_tenant(&world, |tenant| tenant.constraints.time_window = Some(window));

@@ -124,7 +124,7 @@ async fn cases_and_changes_stay_in_the_callers_tenant_and_bounds() {
 }
 
 #[tokio::test]
-async fn cases_see_all_parts_of_a_large_change() {
+async fn extended_cases_see_all_parts_of_a_large_change() {
     let world = world().await;
     let roles: Vec<String> = (0..CHANGES_MAX).map(|number| format!("{{id: r{number}}}")).collect();
     let text = format!(

@@ -182,7 +182,7 @@ async fn secrets_are_compared_and_shown_by_fingerprints() {
 }
 
 #[tokio::test]
-async fn what_is_larger_than_an_entry_goes_in_parts() {
+async fn extended_what_is_larger_than_an_entry_goes_in_parts() {
     let world = world().await;
     let mut text = "notes:\n".to_owned();
     let (long, address) = ("x".repeat(DESCRIPTION_BYTES_MAX), "y".repeat(URL_BYTES_MAX));
@@ -305,7 +305,7 @@ async fn differences_show_only_what_the_caller_may_read() {
 
 /// Tests both sides of `APPLIED_RECORDS_MAX`.
 #[tokio::test]
-async fn applied_records_max() {
+async fn extended_applied_records_max() {
     let world = world().await;
     for (count, problem) in [(APPLIED_RECORDS_MAX, "has no kind"), (APPLIED_RECORDS_MAX + 1, "more than")] {
         let request = pb::ApplyRequest { records: vec![Default::default(); count], ..Default::default() };

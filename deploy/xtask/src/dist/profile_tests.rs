@@ -41,7 +41,7 @@ fn release_is_stripped_and_fully_optimized() {
 }
 
 #[test]
-fn dist_is_stripped_and_fully_optimized_with_lto() {
+fn extended_dist_is_stripped_and_fully_optimized_with_lto() {
     let (binary, unoptimized) = resolve(PROFILE);
     assert!(is_stripped(&binary), "{binary}");
     assert_eq!(binary["lto"], "thin");

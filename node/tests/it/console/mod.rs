@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::steps::{Steps, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_route_as_every_role() {
+async fn extended_every_route_as_every_role() {
     let cluster = Cluster::start_at(17_100, &["--nodes", "1"], &[]).await;
     let mut steps = Steps::default();
     step!(steps, matrix::routes_answer_each_role_as_the_matrix_says(&cluster));

@@ -78,7 +78,7 @@ async fn is_refused(client: &mut Client, tool: &str, reason: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_import_is_applied_and_its_tools_are_called() {
+async fn extended_every_import_is_applied_and_its_tools_are_called() {
     let cluster = Cluster::start_at(BASE_PORT, &["--nodes", "1"], &[]).await;
     let sent = relay().await;
     let desk = Desk::new();

@@ -10,7 +10,7 @@ use self::site::Site;
 use crate::steps::{Steps, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_marker_survives_erasure_or_purge() {
+async fn extended_no_marker_survives_erasure_or_purge() {
     let site = Site::start(12_700, "1", &[]).await;
     let mut steps = Steps::default();
     step!(steps, person::erasure_reaches_free_text(&site));

@@ -64,6 +64,9 @@ fn code(literal: &Literal<'_>) -> Option<String> {
     if let Some((_, code)) = first_line.strip_suffix(')').and_then(|text| text.rsplit_once(" (")) {
         return is_upper(code).then(|| code.to_owned());
     }
+    if !is_upper(text) {
+        return None;
+    }
     let in_table = || {
         let number = before
             .trim_end()
@@ -76,7 +79,7 @@ fn code(literal: &Literal<'_>) -> Option<String> {
         || before.ends_with(&format!("const {text}: &str = "))
         || before.rfind("fn ").is_some_and(|at| before[at..].starts_with("fn code("))
         || in_table();
-    (is_upper(text) && is_one && !is_foreign(literal)).then(|| text.clone())
+    (is_one && !is_foreign(literal)).then(|| text.clone())
 }
 
 pub fn error_codes() -> BTreeSet<String> {

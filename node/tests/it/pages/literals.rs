@@ -11,7 +11,7 @@ pub fn literals(source: &str) -> Vec<Literal<'_>> {
     let source = source.split("#[cfg(test)]\nmod tests").next().unwrap();
     let mut found = Vec::new();
     let mut at = 0;
-    while let Some(c) = source[at..].chars().next() {
+    while at < source.len() {
         let rest = &source[at..];
         let skipped = if rest.starts_with("//") {
             rest.find('\n').unwrap_or(rest.len())
@@ -23,7 +23,8 @@ pub fn literals(source: &str) -> Vec<Literal<'_>> {
             found.push(Literal { before: &source[..at], text });
             length
         } else {
-            c.len_utf8()
+            let may_begin_something = |byte: &u8| matches!(byte, b'/' | b'\'' | b'"' | b'r');
+            rest.as_bytes()[1..].iter().position(may_begin_something).map_or(rest.len(), |at| at + 1)
         };
         at += skipped;
     }

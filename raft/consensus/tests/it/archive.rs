@@ -132,7 +132,7 @@ async fn a_state_from_before_a_key_rotation_opens_exactly_its_own_segments() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_node_downloads_only_indexes_and_can_prove_old_events() {
+async fn extended_a_new_node_downloads_only_indexes_and_can_prove_old_events() {
     let mut cluster = Archived::start(2, 512, 700).await;
     cluster.age(AFTER_DAYS + 1).await;
     cluster.wait_until_archived(1).await;

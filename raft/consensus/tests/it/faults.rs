@@ -14,7 +14,7 @@ use crate::peers::{channel, vote_request};
 use crate::world::{PlainConnector, World, name, soon, timing};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lost_rows_are_rebuilt_from_log_or_member() {
+async fn extended_lost_rows_are_rebuilt_from_log_or_member() {
     let mut world = World::new(2).await;
     world.snapshot_every = 30;
     world.keep = 5;

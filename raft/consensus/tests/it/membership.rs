@@ -232,7 +232,7 @@ async fn a_learner_becomes_a_voter_after_stable_ms() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_moves_to_the_preferred_region_and_zone() {
+async fn extended_leadership_moves_to_the_preferred_region_and_zone() {
     let mut world = World::new(3).await;
     world.locations = [(2, ("us", "a")), (3, ("us", "b"))].into();
     world.form().await;

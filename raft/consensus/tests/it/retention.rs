@@ -209,7 +209,7 @@ async fn expired_payloads_are_dropped_on_every_node() {
 
 /// Power fails on each node in turn, at any stage of the work, and one node loses its files.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn drops_interrupted_by_a_crash_are_repeated() {
+async fn extended_drops_interrupted_by_a_crash_are_repeated() {
     let mut world = expired_cluster(2).await;
     let before = events(&world, 1);
     let first = world.handle(1).retention_due(AuditIndex(1)).await.unwrap().unwrap();

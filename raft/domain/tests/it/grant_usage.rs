@@ -117,7 +117,7 @@ fn grant_is_idle_only_while_it_is_known_to_be_unused() {
 }
 
 #[test]
-fn used_permissions_max() {
+fn extended_used_permissions_max() {
     let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE);
     let mut use_patterns = |numbers: std::ops::Range<usize>| {
         let items: Vec<String> = numbers.map(|number| format!("files__t{number}")).collect();

@@ -514,7 +514,7 @@ fn check_seeds(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-fn no_sequence_of_commands_lifts_a_stop_by_mistake() {
+fn extended_first_seeds_lift_no_stop_by_mistake() {
     check_seeds(0..100);
 }
 

@@ -71,7 +71,7 @@ fn again_in(directory: &Path, config: &str, key: &str, environment: &[(&str, &st
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn profile_gets_credentials_from_a_program() {
+async fn extended_profile_gets_credentials_from_a_program() {
     let moto = Moto::start().await;
     let arn = moto.key(REGION).await;
     let directory = tempfile::tempdir().unwrap();

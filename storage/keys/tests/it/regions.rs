@@ -44,7 +44,7 @@ async fn multi_region_key_uses_each_regions_arn() {
 
 /// A region that is down cannot have created a key.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dedicated_key_is_created_in_a_reachable_region() {
+async fn extended_dedicated_key_is_created_in_a_reachable_region() {
     let moto = Moto::start().await;
     let (first, second) = (Proxy::start(&moto).await, Proxy::start(&moto).await);
     let (here, there) = (moto.key(REGION).await, moto.key(OTHER).await);

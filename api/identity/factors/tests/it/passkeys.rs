@@ -24,7 +24,7 @@ fn passkeys_need_a_host_name_and_tls() {
 
 /// One browser serves all, because its start takes longest.
 #[test]
-fn passkeys_work_in_chromium() {
+fn extended_passkeys_work_in_chromium() {
     let browser = &mut Browser::start();
     browser.order(json!({ "plug": { "hasResidentKey": true } }));
     let known = &mut [a_device_registers_once(browser)];

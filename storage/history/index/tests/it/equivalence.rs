@@ -81,7 +81,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn skipping_loses_no_match(
+    fn extended_skipping_loses_no_match(
         choices in vec((0..29u8, 0..99usize, 0..99usize, 0..99usize, 0..3u64), 1..200),
         (segment_events, missing) in (1..80usize, prop_oneof![Just(0), any::<u64>()]),
         (tenant, conditions) in (select(vec!["*", "acme", "globex"]), vec(condition(), 0..3)),

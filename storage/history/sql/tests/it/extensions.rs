@@ -18,7 +18,7 @@ fn expression_for_local_days_applies_to_columns() {
 }
 
 #[test]
-fn forms_that_postgresql_lacks_have_their_evident_meaning() {
+fn extended_forms_that_postgresql_lacks_have_their_evident_meaning() {
     let node = Node::new(1);
     for (query, expected) in [
         (

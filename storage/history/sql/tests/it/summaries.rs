@@ -9,7 +9,7 @@ use crate::node::Node;
 use crate::sample::NOW_MS;
 
 #[test]
-fn summaries_give_the_result_of_the_records() {
+fn extended_summaries_give_the_result_of_the_records() {
     let mut node = Node { part_rows: 45, ..Node::new(4_000) };
     let dashboards =
         ["total_spend_mtd", "spend_by_department", "trend_analysis", "team_spend", "model_usage"];

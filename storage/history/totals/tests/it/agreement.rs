@@ -240,7 +240,7 @@ proptest! {
 
     /// Time passes and records expire between the reports, so later ones use totals and reports from another state.
     #[test]
-    fn report_from_totals_equals_report_from_records(
+    fn extended_report_from_totals_equals_report_from_records(
         records in records(time()),
         bounds in bounds(),
         has_cache in any::<bool>(),

@@ -25,7 +25,7 @@ fn stored(world: &World) -> usize {
 }
 
 #[test]
-fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
+fn extended_usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
     let (march, may) = (APRIL - 31 * DAY_MS, APRIL + 30 * DAY_MS);
     let world = busy(march - DAY_MS, may + 14 * DAY_MS + 15 * HOUR_MS + 40 * MINUTE_MS, 30 * MINUTE_MS);
     world.build_ahead().unwrap();
@@ -44,7 +44,7 @@ fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
 }
 
 #[test]
-fn report_by_several_dimensions_reads_no_records_of_recent_days() {
+fn extended_report_by_several_dimensions_reads_no_records_of_recent_days() {
     let world = busy(APRIL - DAY_MS, APRIL + 32 * DAY_MS, HOUR_MS);
     world.build_ahead().unwrap();
     world.take_reads();
