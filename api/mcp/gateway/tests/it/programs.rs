@@ -144,7 +144,10 @@ async fn error_names_a_missing_program() {
 #[tokio::test]
 async fn stderr_of_a_silent_program_is_shown() {
     let up = program("echo 'Server on port 3000' >&2; sleep 60", "");
-    let world = World::with(1, vec![up], |config| config.process_start_ms_max = 1_000).await;
+    let world = World::with(1, vec![up], |config| {
+        (config.process_start_ms_max, config.child_exit_ms) = (1_000, 100);
+    })
+    .await;
     unavailable(&world).await;
     let error =
         "cannot be reached (its process did not answer in time; it printed: Server on port 3000)".to_owned();
@@ -186,7 +189,7 @@ async fn closed_session_ends_its_starting_program() {
     let pid = directory.join("pid");
     let start = format!("echo $$ > {}; sleep 60", pid.display());
     let world = World::with(1, vec![program(&start, "")], |config| {
-        (config.list_ms_max, config.listing_idle_ms) = (100, 0);
+        (config.list_ms_max, config.listing_idle_ms, config.child_exit_ms) = (100, 0, 100);
     })
     .await;
     let client = world.ann().await;
