@@ -125,6 +125,11 @@ fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -
                 Reason::InvalidArguments | Reason::PlaceholderNotAllowed => {
                     correctable_refusal(call, &refused)
                 }
+                Reason::UpstreamUnknown if call.target.is_ambiguous => {
+                    let mut error = RpcError::refused(&refused);
+                    error.message += ". The apps of several upstreams use this name: connect to a virtual server for the app's upstream alone";
+                    error.to_response(Some(&call.id.raw)).into()
+                }
                 _ => RpcError::refused(&refused).to_response(Some(&call.id.raw)).into(),
             };
             Attempt::Over((answer, Err(refused.reason)))

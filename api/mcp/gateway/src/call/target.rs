@@ -42,6 +42,8 @@ pub(crate) struct Target {
     pub(crate) params: RawObject,
     /// It came through `call_tool`.
     pub(crate) is_wrapped: bool,
+    /// It has no prefix, and the apps of several upstreams may mean it.
+    pub(crate) is_ambiguous: bool,
 }
 
 impl Target {
@@ -141,7 +143,13 @@ impl Target {
             progress,
             params,
             is_wrapped,
+            is_ambiguous: false,
         })
+    }
+
+    /// Whether it names a resource by a URI without an upstream's prefix.
+    pub(crate) fn is_bare_uri(&self) -> bool {
+        self.kind == ItemKind::Resource && self.upstream.is_none() && self.item == self.requested_name
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.

@@ -13,7 +13,7 @@ use crate::http::headers::SESSION;
 use crate::http::incoming::Incoming;
 use crate::json::{Message, RawObject, RequestId, RpcError, code, raw, response};
 use crate::ports::CallerInfo;
-use crate::protocol::{InitializeRequest, initialize_result};
+use crate::protocol::InitializeRequest;
 use crate::session::{PREFERS_SESSIONLESS, Session, SessionLimitReached, TokenText};
 
 impl Frontend {
@@ -68,7 +68,7 @@ impl Frontend {
             expires_at_ms: issued_at_ms.saturating_add(self.config.session_ms_max),
         };
         let text = self.token_key()?.seal(&token).map_err(|_| busy(&RpcError::reason(Reason::Overloaded)))?;
-        let mut capabilities = asked.stated;
+        let mut capabilities = asked.stated.clone();
         if self.store.fallbacks.contains(&caller, [&asked.client_name, &asked.client_version]) {
             capabilities = RawObject::of(&capabilities)
                 .unwrap_or_default()
@@ -83,10 +83,8 @@ impl Frontend {
             .map_err(|SessionLimitReached(max)| busy(&RpcError::overloaded("sessions", max)))?;
         self.store.copy_session(&opened);
         self.metrics.session_opened();
-        let version = asked.version.text();
-        self.session_control.session_opened(&caller, &asked.client_name, &asked.client_version, version);
-        let result = initialize_result(
-            asked.version,
+        self.session_control.session_opened(&caller, &asked.client_name, &asked.client_version, asked.agreed);
+        let result = asked.result(
             &self.catalog.instructions(&caller, Some(&opened)).await,
             self.cluster.supports_sessionless(),
         );

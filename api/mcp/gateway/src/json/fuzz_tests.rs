@@ -71,11 +71,15 @@ fn fuzz_parser_messages_agree_with_serde_json() {
         if is_json {
             check_members(&text, RawObject::parse(text.as_str()).ok(), 2);
         }
-        let (Ok(message), Ok(value)) = (message, serde_json::from_str::<Value>(&text)) else { return };
+        let (Ok(message), Ok(mut value)) = (message, serde_json::from_str::<Value>(&text)) else { return };
         assert_eq!(message.method(), value["method"].as_str().unwrap_or_default(), "{text}");
         assert!(too_deep(&text, depth(&value) - 1) && !too_deep(&value.to_string(), depth(&value)), "{text}");
         let line = message.object.to_line().into_bytes();
         assert!(line.len() <= text.len() && !line.contains(&b'\n') && !line.contains(&b'\r'), "{text}");
+        value.as_object_mut().unwrap().retain(|name, member| {
+            let may_be_dropped = member.is_null() && matches!(name.as_str(), "params" | "result" | "error");
+            !may_be_dropped || message.object.source(name).is_some()
+        });
         assert_eq!(serde_json::from_slice::<Value>(&line).unwrap(), value, "{text}");
         let params = message.params().unwrap_or_default();
         let repeated = headers::of_request(message.method(), &params, &[]);

@@ -56,10 +56,16 @@ pub(crate) enum BadMessage {
 
 impl Message {
     pub(crate) fn parse(text: impl Into<ByteString>) -> Result<Self, BadMessage> {
-        let object = RawObject::parse(text).map_err(|error| match error {
+        let mut object = RawObject::parse(text).map_err(|error| match error {
             BadObject::Shape => BadMessage::Invalid { id: None, why: "not an object with distinct members" },
             BadObject::Syntax => BadMessage::Syntax,
         })?;
+        // Some serializers write every member that a message may have.
+        for (name, other) in [("params", "method"), ("error", "result"), ("result", "error")] {
+            if object.source(name) == Some("null") && object.source(other).is_some() {
+                object.remove(name);
+            }
+        }
         let id = object.get("id").and_then(RequestId::of);
         let invalid = |why| BadMessage::Invalid { id: id.clone(), why };
         if object.source("jsonrpc") != Some("\"2.0\"") && object.text("jsonrpc").as_deref() != Some("2.0") {

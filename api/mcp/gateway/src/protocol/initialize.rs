@@ -6,12 +6,14 @@ use serde_json::value::RawValue;
 
 use crate::json::{RawObject, raw, string};
 use crate::protocol::modern::{SKILLS, TASKS};
-use crate::protocol::{ClientCapabilities, Version};
+use crate::protocol::{ClientCapabilities, Version, apps};
 use crate::upstream::implementation;
 
 /// The client's `initialize` request.
 pub(crate) struct InitializeRequest {
     pub(crate) version: Version,
+    /// The name of that version in the answer.
+    pub(crate) agreed: &'static str,
     pub(crate) capabilities: ClientCapabilities,
     /// The capabilities as the client stated them. Upstreams of the session receive the same.
     pub(crate) stated: Box<RawValue>,
@@ -30,14 +32,41 @@ impl InitializeRequest {
         }
         let client = params.object("clientInfo").ok_or("clientInfo must be an object")?;
         let [client_name, client_version] = client_of(&client);
+        // An unknown version is answered with the newest one: the client decides whether it can go on.
+        let version = Version::parse(&asked).unwrap_or(Version::LATEST);
         Ok(Self {
-            // An unknown version is answered with the newest one: the client decides whether it can go on.
-            version: Version::parse(&asked).unwrap_or(Version::LATEST),
+            version,
+            agreed: if asked == Version::FIRST { Version::FIRST } else { version.text() },
             capabilities: ClientCapabilities::read(&capabilities),
             stated: stated.to_owned(),
             client_name,
             client_version,
         })
+    }
+
+    /// Older clients get extensions only if they have some, because they may reject members that they do not know.
+    pub(crate) fn result(&self, instructions: &str, has_tasks: bool) -> Box<RawValue> {
+        let (mut capabilities, mut extensions) = (capabilities(), RawObject::default());
+        if self.version == Version::LATEST {
+            // The extension is specified for 2026-07-28, but servers declare it in `initialize` too.
+            extensions.set(SKILLS, raw(&json!({"directoryRead": true})));
+            if has_tasks {
+                capabilities.set(
+                    "tasks",
+                    raw(&json!({"list": {}, "cancel": {}, "requests": {"tools": {"call": {}}}})),
+                );
+            }
+        }
+        if apps::is_declared(&self.stated) {
+            extensions.set(apps::EXTENSION, raw(&json!({"mimeTypes": [apps::MIME_TYPE]})));
+        }
+        if extensions.names().next().is_some() {
+            capabilities.set("extensions", extensions.to_raw());
+        }
+        let result = RawObject::default()
+            .with("protocolVersion", string(self.agreed))
+            .with("serverInfo", implementation());
+        complete(result, &capabilities, instructions)
     }
 }
 
@@ -55,33 +84,26 @@ fn cut(mut text: String) -> String {
     text
 }
 
-/// Returns the result of `initialize` or `server/discover`. It announces everything that the gateway may offer, because
-/// upstreams can be added during a session.
-pub(crate) fn initialize_result(version: Version, instructions: &str, has_tasks: bool) -> Box<RawValue> {
-    let capabilities = json!({
+/// Returns the result of `server/discover`.
+pub(crate) fn discover_result(instructions: &str) -> Box<RawValue> {
+    let extensions = json!({TASKS: {}, SKILLS: {"directoryRead": true}, apps::EXTENSION: {"mimeTypes": [apps::MIME_TYPE]}});
+    let result = RawObject::default().with("supportedVersions", raw(&Version::supported()));
+    complete(result, &capabilities().with("extensions", raw(&extensions)), instructions)
+}
+
+/// Everything that the gateway may offer is announced, because upstreams can be added during a session.
+fn capabilities() -> RawObject {
+    let all = json!({
         "completions": {},
         "logging": {},
         "prompts": {"listChanged": true},
         "resources": {"listChanged": true, "subscribe": true},
         "tools": {"listChanged": true},
     });
-    let (mut capabilities, mut result) =
-        (RawObject::of(&raw(&capabilities)).unwrap_or_default(), RawObject::default());
-    if version == Version::SESSIONLESS {
-        capabilities.set("extensions", raw(&json!({TASKS: {}, SKILLS: {"directoryRead": true}})));
-        result.set("supportedVersions", raw(&Version::supported()));
-    } else {
-        result.set("protocolVersion", string(version.text()));
-        result.set("serverInfo", implementation());
-    }
-    // The extension is specified for 2026-07-28, but servers declare it in `initialize` too.
-    if version == Version::LATEST {
-        capabilities.set("extensions", raw(&json!({SKILLS: {"directoryRead": true}})));
-    }
-    if version == Version::LATEST && has_tasks {
-        capabilities
-            .set("tasks", raw(&json!({"list": {}, "cancel": {}, "requests": {"tools": {"call": {}}}})));
-    }
+    RawObject::of(&raw(&all)).unwrap_or_default()
+}
+
+fn complete(mut result: RawObject, capabilities: &RawObject, instructions: &str) -> Box<RawValue> {
     result.set("capabilities", capabilities.to_raw());
     if !instructions.is_empty() {
         result.set("instructions", string(instructions));

@@ -188,6 +188,9 @@ impl Item {
         if let Some(name) = object.text("name") {
             object.set("name", string(&expose_name(upstream, &name)));
         }
+        if matches!(kind, ListKind::Resources | ListKind::Templates) {
+            super::apps::remove_hashed_domain(&mut object);
+        }
         let own_meta = object
             .get("_meta")
             .map(ToOwned::to_owned)
@@ -221,7 +224,7 @@ impl Listed {
     }
 
     fn take(&mut self, kind: ListKind, upstream: &UpstreamId, element: &RawValue, ordinal: usize) {
-        match Item::expose(kind, upstream, element) {
+        match Item::expose(kind, upstream, &crate::json::well_formed(element)) {
             Ok(item) => self.items.push(item),
             Err(why) => {
                 let object = RawObject::of(element);

@@ -17,7 +17,7 @@ pub(crate) mod tokens;
 mod version;
 
 pub(crate) use cursor::Cursor;
-pub(crate) use initialize::{InitializeRequest, client_of, initialize_result};
+pub(crate) use initialize::{InitializeRequest, client_of, discover_result};
 pub(crate) use items::{Item, ListKind, Listed, PAGES_MAX, fetch, is_end_of_list};
 pub(crate) use method::Method;
 pub(crate) use names::{expose_name, expose_uri, split_name, split_uri};

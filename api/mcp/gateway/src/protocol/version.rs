@@ -17,6 +17,8 @@ impl Version {
     pub(crate) const ALL: [Self; 3] = [Self::V2025_03_26, Self::V2025_06_18, Self::V2025_11_25];
     pub(crate) const LATEST: Self = Self::V2025_11_25;
     pub(crate) const SESSIONLESS: Self = Self::V2026_07_28;
+    /// The first SDKs with Streamable HTTP know only this version. They are served as clients of 2025-03-26.
+    pub(crate) const FIRST: &str = "2024-11-05";
 
     pub(crate) fn text(self) -> &'static str {
         match self {
@@ -33,7 +35,10 @@ impl Version {
     }
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|version| version.text() == text)
+        Self::ALL
+            .into_iter()
+            .find(|version| version.text() == text)
+            .or((text == Self::FIRST).then_some(Self::V2025_03_26))
     }
 
     /// Returns the version's number in session tokens.

@@ -15,7 +15,7 @@ use super::{Envelope, Steps};
 use crate::call::{Running, Target};
 use crate::dispatch::{Dispatcher, Reply, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, code, response, string};
-use crate::protocol::{Method, Version, initialize_result};
+use crate::protocol::{Method, discover_result};
 
 /// How long a request waits for a login that its person has agreed to. Clients give up after a minute.
 const LOGIN_WAIT: Duration = Duration::from_secs(45);
@@ -66,7 +66,7 @@ impl Dispatcher {
             }
             "server/discover" => {
                 let instructions = self.catalog.instructions(&sender.caller, sender.session.as_ref()).await;
-                Reply::Now(response(&id.raw, initialize_result(Version::SESSIONLESS, &instructions, true)))
+                Reply::Now(response(&id.raw, discover_result(&instructions)))
             }
             method => {
                 message.kind = Kind::Request { id: id.clone(), method: method.to_owned() };
