@@ -17,8 +17,8 @@ use crate::{check, peers, system_packages, workspace};
 pub const BUILD_ARGS: [&str; 4] = ["build", "--workspace", "--bins", "--tests"];
 /// Duration of each fuzz target in `--all`.
 const FUZZ_SECONDS: u64 = 20;
-/// Selects the test in `node/tests/it/transparency.rs`.
-const DIFFERENTIAL_TEST: &str = "extended_real_clients_work_as_without_the_gateway";
+/// Selects the tests in `node/tests/it/transparency.rs`.
+const DIFFERENTIAL_TEST: &str = "extended_real_clients_";
 
 #[derive(Args)]
 pub struct TestArgs {

@@ -24,7 +24,25 @@ export async function listen(port, handle) {
 }
 
 /**
- * Forwards each request to the next of `targets`, without buffering responses. Returns its URL.
+ * Forwards a request to a port, without buffering its response.
+ * @param {number} port
+ * @param {Request} request
+ * @param {Buffer} body
+ * @param {Response} response
+ */
+export function forward(port, { method, url: path, headers }, body, response) {
+  const forwarded = send({ host: HOST, port, method, path, headers, agent: false }, (answer) => {
+    delete answer.headers.connection;
+    delete answer.headers['keep-alive'];
+    response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
+    pipeline(answer, response, () => {});
+  });
+  response.on('close', () => forwarded.destroy());
+  return forwarded.on('error', () => response.destroy()).end(body);
+}
+
+/**
+ * Forwards each request to the next of `targets`. Returns its URL.
  * @param {number} port
  * @param {number[]} targets
  * @param {(request: Request, body: Buffer, forwarded: import('node:http').ClientRequest) => void} [observe]
@@ -32,18 +50,7 @@ export async function listen(port, handle) {
 export function proxy(port, targets, observe) {
   let count = 0;
   return listen(port, (request, body, response) => {
-    const { method, url: path, headers } = request;
-    const forwarded = send(
-      { host: HOST, port: targets[count++ % targets.length], method, path, headers, agent: false },
-      (answer) => {
-        delete answer.headers.connection;
-        delete answer.headers['keep-alive'];
-        response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
-        pipeline(answer, response, () => {});
-      },
-    );
+    const forwarded = forward(targets[count++ % targets.length], request, body, response);
     observe?.(request, body, forwarded);
-    response.on('close', () => forwarded.destroy());
-    forwarded.on('error', () => response.destroy()).end(body);
   });
 }

@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 
 /**
  * @typedef {object} Settings
+ * @property {string} suite the directory of the sessions: `sessions` or `logins`
  * @property {string} side `direct`, `gateway`, or `rules`: the gateway with the recommended rules
  * @property {string[]} names the sessions to run
  * @property {string} binary

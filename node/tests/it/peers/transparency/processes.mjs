@@ -13,8 +13,8 @@ const START_MS_MAX = 120_000;
 
 export const peer = (/** @type {string} */ name) => `${settings().peers}/bin/${name}`;
 export const npmFile = (/** @type {string} */ path) => `${settings().packages}/transparency-node/node_modules/${path}`;
-/** The interpreter that has version 2 of the MCP SDK, FastMCP, and the model SDKs. */
-export const python = () => `${settings().packages}/transparency-python/bin/python`;
+/** The interpreter that has version 2 of the MCP SDK, FastMCP, and the model SDKs; or `python-1`, which has version 1. */
+export const python = (name = 'python') => `${settings().packages}/transparency-${name}/bin/python`;
 
 /**
  * @param {Place} place

@@ -1,19 +1,17 @@
 // The differential test of P11: runs each session on every side, and fails on any difference that is not a listed exception.
 //
-//   run.mjs --binary FILE --peers DIR [--packages DIR] [--sides SIDE,SIDE] [--jobs N] [--keep DIR] [FILTER...]
+//   run.mjs --binary FILE --peers DIR [--logins] [--packages DIR] [--sides SIDE,SIDE] [--jobs N] [--keep DIR] [FILTER...]
 //
+// `--logins` runs the logins at upstreams in place of the sessions of work.
 // `--packages` holds the npm and PyPI packages, if they are not those in `--peers`. `--keep` keeps records and logs; a side
 // that `--sides` omits is then compared as an earlier run left it. A filter selects the sessions whose names contain it.
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
-import { compare } from './compare.mjs';
 import { assertListed } from './exceptions.mjs';
 import { runSide } from './isolation.mjs';
-import { SESSIONS } from './sessions/index.mjs';
 
 const SHOWN_MAX = 10;
-const GATEWAY_SIDES = ['gateway', 'rules'];
 const MANUAL_PAGE = new URL('../../../../../deploy/manual/reference/transparency.md', import.meta.url);
 
 const { values: flags, positionals: filters } = parseArgs({
@@ -21,12 +19,15 @@ const { values: flags, positionals: filters } = parseArgs({
   options: {
     binary: { type: 'string' },
     peers: { type: 'string' },
+    logins: { type: 'boolean' },
     packages: { type: 'string' },
-    sides: { type: 'string', default: `direct,${GATEWAY_SIDES}` },
+    sides: { type: 'string' },
     jobs: { type: 'string', default: '3' },
     keep: { type: 'string' },
   },
 });
+const suite = flags.logins ? 'logins' : 'sessions';
+const { SESSIONS, GATEWAY_SIDES, compare } = await import(`./${suite}/index.mjs`);
 const names = Object.keys(SESSIONS).filter(
   (name) => filters.length === 0 || filters.some((filter) => name.includes(filter)),
 );
@@ -38,8 +39,9 @@ const directory = flags.keep ?? mkdtempSync(`${tmpdir()}/transparency-`);
 const [binary, peers, packages] = [flags.binary, flags.peers, flags.packages ?? flags.peers].map((path) =>
   realpathSync(path),
 );
-const sides = flags.sides.split(',').filter(Boolean);
-for (const side of sides) await runSide({ side, names, binary, peers, packages, jobs: Number(flags.jobs) }, directory);
+const sides = flags.sides?.split(',').filter(Boolean) ?? ['direct', ...GATEWAY_SIDES];
+for (const side of sides)
+  await runSide({ suite, side, names, binary, peers, packages, jobs: Number(flags.jobs) }, directory);
 
 /**
  * Prints the first of each group of differences whose paths differ only in numbers.
@@ -60,7 +62,7 @@ for (const name of names) {
     const [direct, through] = ['direct', side].map((which) =>
       JSON.parse(readFileSync(recordFile(which, name), 'utf8')),
     );
-    const differences = compare(direct, through, side);
+    const differences = compare(direct, through, side, name);
     console.log(`${differences.length === 0 ? 'same   ' : 'DIFFERS'} ${name} (${side})`);
     if (differences.length > 0) failures += 1;
     print(differences);

@@ -7,13 +7,13 @@ import { RECORDS, settings } from './isolation.mjs';
 import { Cluster } from './routes/cluster.mjs';
 import { Direct } from './routes/direct.mjs';
 import { Gateway } from './routes/gateway.mjs';
-import { SESSIONS } from './sessions/index.mjs';
 import { Site } from './site.mjs';
 
 const SESSION_MS_MAX = 360_000;
 
 assert.deepEqual(Object.keys(networkInterfaces()), ['lo'], 'third-party clients must have no network');
-const { side, names, jobs } = settings();
+const { suite, side, names, jobs } = settings();
+const { SESSIONS } = await import(`./${suite}/index.mjs`);
 const cluster = side === 'direct' ? undefined : await Cluster.start();
 
 /** @param {string} name */

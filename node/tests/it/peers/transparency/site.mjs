@@ -5,7 +5,8 @@ import { SCRATCH } from './isolation.mjs';
 
 /** @typedef {import('./routes/direct.mjs').Direct | import('./routes/gateway.mjs').Gateway} Route */
 
-const FIRST_PORT = 10_000;
+/** Above 10080, to which `fetch` refuses to connect. */
+const FIRST_PORT = 11_000;
 const PORTS_PER_SESSION = 20;
 
 export class Site {

@@ -6,7 +6,7 @@ import { StdioClientTransport as Stdio1 } from '@modelcontextprotocol/sdk/client
 import { StreamableHTTPClientTransport as Http1 } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import { CreateMessageRequestSchema, ElicitRequestSchema } from '@modelcontextprotocol/sdk/types.js';
 
-const VERSIONS = {
+export const VERSIONS = {
   typescript: {
     Client,
     Http: StreamableHTTPClientTransport,

@@ -53,7 +53,7 @@ export class Gateway {
    * Creates the person at first use. `--wait` also covers the changes before it, so sessions add their servers first.
    * @param {string} person
    */
-  async #key(person) {
+  async key(person) {
     if (!this.#keys.has(person)) {
       await this.#ctl(['principal', 'create', person]);
       await this.#ctl(['grant', 'create', '--principal', person, '--role', 'worker']);
@@ -84,7 +84,7 @@ export class Gateway {
    * @param {import('./direct.mjs').Caller} caller
    */
   async mcp(_server, { person, node }) {
-    return { url: `${this.cluster.url(node)}/mcp`, headers: { Authorization: `Bearer ${await this.#key(person)}` } };
+    return { url: `${this.cluster.url(node)}/mcp`, headers: { Authorization: `Bearer ${await this.key(person)}` } };
   }
 
   /**
@@ -104,7 +104,7 @@ export class Gateway {
   }
 
   async models() {
-    return { url: this.cluster.url(), key: await this.#key('ann') };
+    return { url: this.cluster.url(), key: await this.key('ann') };
   }
 
   /**

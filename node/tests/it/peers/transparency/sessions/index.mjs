@@ -7,6 +7,10 @@ import * as files from './files.mjs';
 import * as protocol from './protocol.mjs';
 import { application } from './sdks.mjs';
 
+export { compare } from '../compare.mjs';
+
+export const GATEWAY_SIDES = ['gateway', 'rules'];
+
 /** @type {Record<string, (site: import('../site.mjs').Site) => Promise<void>>} */
 export const SESSIONS = {
   'slow-build': protocol.buildSlowly,
