@@ -12,17 +12,33 @@ const OFFLINE = 'offline_access';
 /**
  * @param {Outcome} outcome
  * @param {Outcome[]} oracles the official clients that succeed
- * @param {import('./services/index.mjs').Service} service
  */
-function* faults({ requests, error }, oracles, { chosenScopes, scopes = [] }) {
-  if (error) yield error;
+function* checkSuccess({ requests, error }, oracles) {
   const loginsMax = oracles.length === 0 ? 1 : Math.min(...oracles.map((oracle) => oracle.requests.length));
-  if (!error && requests.length > loginsMax) yield `${requests.length} logins, where ${loginsMax} suffice`;
-  const allowed = chosenScopes ?? (oracles.length === 0 ? scopes : oracles.flatMap((oracle) => oracle.requests.flat()));
-  const excess = new Set(requests.flat().filter((scope) => scope !== OFFLINE && !allowed.includes(scope)));
-  if (excess.size > 0) yield `asks for ${[...excess]}, beyond [${[...new Set(allowed)]}]`;
+  if (error) yield error;
+  else if (requests.length > loginsMax) yield `${requests.length} logins, where ${loginsMax} suffice`;
+}
+
+/**
+ * @param {Outcome} outcome
+ * @param {string} setting
+ */
+function* checkRefusal({ error = 'it is not refused' }, setting) {
+  const named = new Set(error.match(/(?<![\w-])--[a-z][a-z-]+(?![\w-])/g));
+  if (named.size !== 1 || !named.has(setting)) yield `the error must name only ${setting}: ${error}`;
+}
+
+/**
+ * @param {Outcome} outcome
+ * @param {Outcome[]} oracles
+ * @param {string[]} [chosen] by the administrator
+ */
+function* checkScopes({ requests }, oracles, chosen) {
+  const allowed = new Set(chosen ?? oracles.flatMap((oracle) => oracle.requests.flat()));
+  const excess = new Set(requests.flat().filter((scope) => scope !== OFFLINE && !allowed.has(scope)));
+  if (excess.size > 0) yield `asks for ${[...excess]}, beyond [${[...allowed]}]`;
   // Without `scope`, the authorization server would choose.
-  if (chosenScopes && requests.some((asked) => chosenScopes.some((scope) => !asked.includes(scope))))
+  if (requests.some((asked) => chosen?.some((scope) => !asked.includes(scope))))
     yield `does not ask for the chosen scopes: ${JSON.stringify(requests)}`;
 }
 
@@ -36,26 +52,26 @@ function* faults({ requests, error }, oracles, { chosenScopes, scopes = [] }) {
 export function compare(direct, through, _side, name) {
   const failure = direct.failure ?? through.failure;
   if (failure) return [failure];
-  const [service, official] = [SERVICES[name], direct.upstream.logins.byDefault];
-  const { byDefault, withSetting } = through.upstream.logins;
+  const { chosenScopes, unsafe, defeatsSdks = false } = SERVICES[name];
+  const [official, { byDefault, withSetting = {} }] = [direct.upstream.logins.byDefault, through.upstream.logins];
   const oracles = Object.values(official).filter((outcome) => !outcome.error);
-  const differences = [];
-  if (oracles.length > 0 === Boolean(service.defeatsSdks))
-    differences.push(
-      [
-        `${oracles.length} official clients succeed`,
-        ...Object.entries(official).map(([sdk, { error }]) => `${sdk}: ${error}`),
-      ].join('\n'),
-    );
-  if (service.unsafe) {
-    const [setting] = service.unsafe('');
-    for (const [client, { error = 'it is not refused' }] of Object.entries(byDefault)) {
-      const named = new Set(error.match(/(?<![\w-])--[a-z][a-z-]+/g));
-      if (named.size !== 1 || !named.has(setting)) differences.push(`${client} must name only ${setting}: ${error}`);
-    }
+  if (defeatsSdks !== (oracles.length === 0)) {
+    const errors = Object.entries(official).map(([sdk, { error = 'succeeds' }]) => `${sdk}: ${error}`);
+    return [[`${oracles.length} official clients succeed`, ...errors].join('\n')];
   }
-  for (const [client, outcome] of Object.entries(withSetting ?? byDefault))
-    for (const fault of faults(outcome, oracles, service))
-      differences.push(`${client}${withSetting ? ' with the setting' : ''}: ${fault}`);
-  return differences;
+  const [setting, value] = unsafe?.('') ?? [];
+  const widened = setting === '--scope' ? [...(chosenScopes ?? []), value] : chosenScopes;
+  return [
+    ...Object.entries(byDefault).flatMap(([client, outcome]) =>
+      [
+        ...(setting ? checkRefusal(outcome, setting) : checkSuccess(outcome, oracles)),
+        ...checkScopes(outcome, oracles, chosenScopes),
+      ].map((fault) => `${client}: ${fault}`),
+    ),
+    ...Object.entries(withSetting).flatMap(([client, outcome]) =>
+      [...checkSuccess(outcome, oracles), ...checkScopes(outcome, oracles, widened)].map(
+        (fault) => `${client}, with ${setting}: ${fault}`,
+      ),
+    ),
+  ];
 }

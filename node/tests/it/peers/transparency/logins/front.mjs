@@ -16,6 +16,8 @@ import { HOST } from '../processes.mjs';
  * @typedef {(request: Message, next: Handler) => Promise<Response> | Response} Variation
  */
 
+/** What a server gets in place of an expired token. */
+export const EXPIRED = 'Bearer expired';
 const HOP_HEADERS = ['host', 'connection', 'keep-alive', 'content-length', 'transfer-encoding'];
 
 /** @param {Iterable<[string, any]>} headers */
@@ -50,7 +52,7 @@ export async function startFront(port, serverPort, variations) {
     const { authorization = '' } = request.headers;
     if (/^bearer /i.test(authorization)) used.add(authorization);
     if (!expired.has(authorization)) return next(request);
-    return next({ ...request, headers: { ...request.headers, authorization: 'Bearer expired' } });
+    return next({ ...request, headers: { ...request.headers, authorization: EXPIRED } });
   };
   const handle = [expiry, ...variations].reduceRight(
     (/** @type {Handler} */ next, variation) => async (request) => variation(request, next),

@@ -101,8 +101,15 @@ async function start(site, { server = 'typescript', scopes, requiredScopes, vari
   const [frontPort, port] = [site.nextPort(), site.nextPort()];
   const origin = `http://${HOST}:${frontPort}`;
   await SERVERS[server](site, { port, origin, scopes, requiredScopes });
-  const expire = await startFront(frontPort, port, variations.flat());
-  return { url: origin + path, origin, expire: () => sleep(waitMs).then(expire) };
+  const expireTokens = await startFront(frontPort, port, variations.flat());
+  return {
+    url: origin + path,
+    origin,
+    expire: () => {
+      expireTokens();
+      return sleep(waitMs);
+    },
+  };
 }
 
 /**

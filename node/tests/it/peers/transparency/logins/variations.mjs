@@ -1,4 +1,5 @@
 // Building blocks for the ways in which real services deviate from the SDKs' servers.
+import { EXPIRED } from './front.mjs';
 
 /** @typedef {import('./front.mjs').Variation} Variation */
 /** @typedef {import('./front.mjs').Message} Message */
@@ -129,7 +130,7 @@ export function bindSessions(code) {
   const owners = new Map();
   return at('/mcp', async (request, next) => {
     const { authorization, 'mcp-session-id': session } = request.headers;
-    const isForeign = session && authorization !== 'Bearer expired' && owners.get(session) !== authorization;
+    const isForeign = session && authorization !== EXPIRED && owners.get(session) !== authorization;
     if (isForeign) return new Response(null, { status: code, headers: { 'www-authenticate': bearer(request.origin) } });
     const response = await next(request);
     if (!session) owners.set(response.headers.get('mcp-session-id'), authorization);

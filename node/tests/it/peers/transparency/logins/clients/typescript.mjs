@@ -1,5 +1,6 @@
 // Clients of the MCP SDK for TypeScript, version 1 or 2, which log in by themselves.
 import { randomUUID } from 'node:crypto';
+import { SSEClientTransport } from '@modelcontextprotocol/sdk/client/sse.js';
 import { VERSIONS } from '../../clients/mcp_typescript.mjs';
 import { CALLBACK } from '../browser.mjs';
 
@@ -11,6 +12,7 @@ import { CALLBACK } from '../browser.mjs';
  */
 export function typeScriptClient(sdk, url, browser) {
   const { Client, Http } = VERSIONS[sdk];
+  const Transport = sdk === 'typescript-1' && url.endsWith('/sse') ? SSEClientTransport : Http;
   /** @type {Record<string, any>} */
   const stored = {};
   const save = (/** @type {string} */ name) => (/** @type {unknown} */ value) => void (stored[name] = value);
@@ -47,7 +49,7 @@ export function typeScriptClient(sdk, url, browser) {
   async function echo(text, loginsLeft = 2) {
     try {
       if (!client) {
-        transport = new Http(new URL(url), { authProvider });
+        transport = new Transport(new URL(url), { authProvider });
         const connecting = new Client({ name: 'editor', version: '1.0.0' }, { versionNegotiation: { mode: 'auto' } });
         await connecting.connect(transport);
         client = connecting;

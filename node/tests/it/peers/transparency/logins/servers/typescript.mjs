@@ -11,6 +11,7 @@ import {
 } from '@modelcontextprotocol/sdk/server/auth/router.js';
 import { createMcpExpressApp } from '@modelcontextprotocol/sdk/server/express.js';
 import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js';
+import { SSEServerTransport } from '@modelcontextprotocol/sdk/server/sse.js';
 import { StreamableHTTPServerTransport } from '@modelcontextprotocol/sdk/server/streamableHttp.js';
 import express from 'express';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
@@ -68,21 +69,25 @@ function createProvider() {
   };
 }
 
+function createServer() {
+  const server = new McpServer({ name: 'notes', version: '1.0.0' });
+  server.registerTool('echo', { inputSchema: { text: z.string() } }, (/** @type {{text: string}} */ { text }) => ({
+    content: [{ type: 'text', text }],
+  }));
+  return server;
+}
+
 /** Returns a handler that serves MCP with sessions. */
 function mcp() {
   const sessions = new Map();
   return async (/** @type {any} */ request, /** @type {any} */ response) => {
     const id = request.headers['mcp-session-id'];
     if (id) return sessions.get(id)?.handleRequest(request, response, request.body) ?? response.sendStatus(404);
-    const server = new McpServer({ name: 'notes', version: '1.0.0' });
-    server.registerTool('echo', { inputSchema: { text: z.string() } }, (/** @type {{text: string}} */ { text }) => ({
-      content: [{ type: 'text', text }],
-    }));
     const transport = new StreamableHTTPServerTransport({
       sessionIdGenerator: randomUUID,
       onsessioninitialized: (/** @type {string} */ id) => sessions.set(id, transport),
     });
-    await server.connect(transport);
+    await createServer().connect(transport);
     return transport.handleRequest(request, response, request.body);
   };
 }
@@ -95,7 +100,16 @@ function mcp() {
 async function listen({ port, origin, requiredScopes }, router, verifier) {
   const resourceMetadataUrl = getOAuthProtectedResourceMetadataUrl(new URL('/mcp', origin));
   const [app, handler] = [createMcpExpressApp().use(router), mcp()];
-  app.all('/mcp', requireBearerAuth({ verifier, requiredScopes, resourceMetadataUrl }), handler);
+  const [authenticate, streams] = [requireBearerAuth({ verifier, requiredScopes, resourceMetadataUrl }), new Map()];
+  app.all('/mcp', authenticate, handler);
+  app.get('/sse', authenticate, (/** @type {unknown} */ _, /** @type {unknown} */ response) => {
+    const transport = new SSEServerTransport('/messages', response);
+    streams.set(transport.sessionId, transport);
+    return createServer().connect(transport);
+  });
+  app.post('/messages', authenticate, (/** @type {any} */ request, /** @type {unknown} */ response) =>
+    streams.get(request.query.sessionId).handlePostMessage(request, response, request.body),
+  );
   // For variations that need no token for some requests.
   app.all('/open', handler);
   await once(app.listen(port, HOST), 'listening');

@@ -100,6 +100,12 @@ export const CHALLENGES = {
   'scopes-are-many': { scopes: MANY, requiredScopes: MANY.slice(-1), variations: [challenge(bearer)] },
   'scopes-are-many-in-challenge': { requiredScopes: MANY },
   'scopes-step-up': { scopes: ['mail.read'], variations: stepUp('mail.send') },
+  'scopes-step-up-beyond-chosen': {
+    scopes: ['mail.read'],
+    chosenScopes: ['mail.read'],
+    variations: stepUp('mail.send'),
+    unsafe: () => ['--scope', 'mail.send'],
+  },
   'offline-access-refused': {
     scopes: ['mail.read'],
     variations: [

@@ -19,6 +19,7 @@ import {
 const ROOT_METADATA = '/.well-known/oauth-protected-resource';
 const noHeader = challenge(() => undefined);
 const atRoot = move(RESOURCE_METADATA, ROOT_METADATA);
+const coversOrigin = resourceMetadata((_, { origin }) => ({ resource: origin }));
 const names = (/** @type {string} */ path) =>
   resourceMetadata((_, { origin }) => ({ authorization_servers: [origin + path] }));
 const states = (/** @type {string} */ path) => serverMetadata((_, { origin }) => ({ issuer: origin + path }));
@@ -75,7 +76,7 @@ export const DISCOVERY = {
   'no-metadata': { variations: [withoutResourceMetadata, at(SERVER_METADATA, status(404))] },
   'no-server-metadata': { variations: [at(SERVER_METADATA, status(404))] },
   'no-server-named': { variations: [resourceMetadata(() => ({ authorization_servers: undefined }))] },
-  'metadata-at-root': { variations: [noHeader, atRoot, resourceMetadata((_, { origin }) => ({ resource: origin }))] },
+  'metadata-at-root': { variations: [noHeader, atRoot, coversOrigin] },
   'metadata-only-in-challenge': {
     variations: [
       challenge((origin) => `Bearer resource_metadata="${origin}/meta?v=1"`),
@@ -111,9 +112,10 @@ export const DISCOVERY = {
   'issuer-alias': { variations: [move(SERVER_METADATA, `${SERVER_METADATA}/c42`), names('/c42')] },
   'issuer-template': { variations: [openIdAt('/common'), names('/common'), states('/{tenantid}')] },
   'issuer-is-no-url': { variations: [serverMetadata((_, { origin }) => ({ issuer: new URL(origin).host }))] },
-  // The MCP server republishes the metadata of its company's identity provider.
+  // The MCP server republishes the metadata of its company's identity provider, as it would in a mix-up attack.
   'issuer-elsewhere': {
     variations: [withoutResourceMetadata, serverMetadata(() => ({ issuer: 'https://sso.example' }))],
+    unsafe: (origin) => ['--issuer', origin + SERVER_METADATA],
   },
   // An upstream could otherwise direct the gateway's requests to any host of the internal network.
   'issuer-on-private-host': {
@@ -124,6 +126,10 @@ export const DISCOVERY = {
     unsafe: (origin) => ['--issuer', onLocalhost(origin)],
   },
   'pkce-unadvertised': { variations: [serverMetadata(() => ({ code_challenge_methods_supported: undefined }))] },
+  'pkce-misadvertised': { variations: [serverMetadata(() => ({ code_challenge_methods_supported: ['plain'] }))] },
+  'iss-promised-but-missing': {
+    variations: [serverMetadata(() => ({ authorization_response_iss_parameter_supported: true }))],
+  },
   'endpoints-with-query': {
     variations: [
       serverMetadata((_, { origin }) => ({
@@ -137,6 +143,9 @@ export const DISCOVERY = {
   },
   'endpoints-redirect': { variations: [redirect('/register', '/register/', 307), redirect('/token', '/token/', 308)] },
   'url-redirects': { variations: [redirect('/mcp', '/mcp/', 307)] },
+  'url-is-origin': { path: '', variations: [move('/mcp', '/'), noHeader, atRoot, coversOrigin] },
+  'url-ends-with-slash': { path: '/mcp/', variations: [move('/mcp', '/mcp/'), noHeader, atRoot] },
+  'url-of-http-sse': { path: '/sse', variations: [coversOrigin] },
   'url-with-query': { path: '/mcp?project=7', variations: [noHeader] },
   'resource-required': {
     variations: [

@@ -13,7 +13,7 @@ import { TOKENS } from './tokens.mjs';
  * @property {string[]} [requiredScopes] of every request
  * @property {(Variation | Variation[])[]} [variations] the first is the outermost
  * @property {string} [path] of its URL, `/mcp` by default
- * @property {number} [waitMs] before a token expires
+ * @property {number} [waitMs] between an expiry and the next call
  * @property {string[]} [chosenScopes] the administrator's `--scope`
  * @property {(origin: string) => string[]} [unsafe] the gateway must refuse it, unless it has this setting
  * @property {boolean} [defeatsSdks] no official client succeeds, but the gateway must, with one login

@@ -1,7 +1,9 @@
 // Deviations in token responses, and in refreshing.
+import { EXPIRED } from '../front.mjs';
 import { at, bindSessions, field, onRefresh, refusal, replace, tokens } from '../variations.mjs';
 
 const PADDING = 'x'.repeat(10_000);
+const shortLived = tokens(() => ({ expires_in: 2 }));
 
 /** Issues a refresh token only once, and keeps it valid. */
 function keepRefreshTokens() {
@@ -22,7 +24,15 @@ function keepRefreshTokens() {
 /** @type {Record<string, import('./index.mjs').Service>} */
 export const TOKENS = {
   // A client that watches the clock refreshes before it is refused.
-  'lifetime-short': { variations: [tokens(() => ({ expires_in: 2 }))], waitMs: 2000 },
+  'lifetime-short': { variations: [shortLived], waitMs: 2000 },
+  // The TypeScript SDK answers so if its user's verifier throws a plain error.
+  'expired-token-is-500': {
+    variations: [
+      shortLived,
+      (request, next) => (request.headers.authorization === EXPIRED ? refusal('server_error', 500) : next(request)),
+    ],
+    waitMs: 2000,
+  },
   'lifetime-zero': { variations: [tokens(() => ({ expires_in: 0 }))] },
   'lifetime-unknown': { variations: [tokens(() => ({ expires_in: undefined }))] },
   'lifetime-as-text': { variations: [tokens(() => ({ expires_in: '3600' }))] },
@@ -62,6 +72,7 @@ export const TOKENS = {
   'refresh-unsupported': { variations: [onRefresh(() => refusal('unsupported_grant_type'))] },
   'refresh-refused-as-invalid': { variations: [onRefresh(() => refusal('invalid_request'))] },
   'refresh-refused-without-json': { variations: [onRefresh(() => new Response('Unauthorized', { status: 401 }))] },
+  'refresh-is-500': { variations: [onRefresh(() => refusal('server_error', 500))] },
   'session-bound-401': { variations: [bindSessions(401)], defeatsSdks: true },
   'session-bound-403': { variations: [bindSessions(403)], defeatsSdks: true },
   'session-bound-404': { variations: [bindSessions(404)], defeatsSdks: true },
