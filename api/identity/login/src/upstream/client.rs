@@ -1,32 +1,33 @@
-//! The gateway as a client of one authorization server: its registration, and its requests for tokens. Source: RFC 6749, RFC 7591.
+//! The gateway's requests for tokens at one authorization server. Source: RFC 6749.
 
-use http::header::CONTENT_TYPE;
-use http::{Method, Request};
 use only1mcp_cluster::TokenRequest;
 use only1mcp_domain::model::OAuthOptions;
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_outbound::oauth::{ClientAuth, TokenClient, TokenError, TokenErrorKind, reported};
+use only1mcp_outbound::oauth::{ClientAuth, TokenClient, TokenError, TokenErrorKind, Tokens};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use url::Url;
 
-use super::discovery::{Server, text};
+use super::discovery::Server;
 use super::tokens::{ProtectedResource, safe_url};
 
-const METHODS: &str = "token_endpoint_auth_methods_supported";
-const BASIC: &str = OAuthOptions::BASIC;
-const POST: &str = OAuthOptions::POST;
+pub(super) const METHODS: &str = "token_endpoint_auth_methods_supported";
+pub(super) const BASIC: &str = OAuthOptions::BASIC;
+pub(super) const POST: &str = OAuthOptions::POST;
 
 /// Stored with a person's tokens: append only.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct OAuthClient {
     pub(super) id: String,
     /// The secret from dynamic registration. A configured secret stays in the upstream's record, where it can be replaced.
-    secret: String,
+    pub(super) secret: String,
     /// The authentication method to try first.
     pub(super) method: String,
     pub(super) token_url: String,
     pub(super) resource: String,
+    /// Whether the form names the client beside a Basic header. The Python SDK requires that, and Okta refuses it.
+    #[serde(default)]
+    pub(super) repeats_id: bool,
 }
 
 /// Stored likewise.
@@ -76,18 +77,6 @@ impl Token {
     }
 }
 
-/// The gateway's client metadata. `pages` is the base URL of the upstream's login pages.
-pub(super) fn description(pages: &str, method: &str) -> Value {
-    json!({
-        "client_name": "Only1MCP",
-        "application_type": if pages.starts_with("https://") { "web" } else { "native" },
-        "redirect_uris": [format!("{pages}/callback")],
-        "grant_types": ["authorization_code", "refresh_token"],
-        "response_types": ["code"],
-        "token_endpoint_auth_method": method,
-    })
-}
-
 impl ProtectedResource<'_> {
     /// The client that the administrator has registered.
     pub(super) fn given_client(&self, server: &Server) -> OAuthClient {
@@ -98,46 +87,11 @@ impl ProtectedResource<'_> {
         };
         OAuthClient {
             id: self.oauth.client_id.clone(),
-            secret: String::new(),
             method: method.to_owned(),
             token_url: server.text("token_endpoint").to_owned(),
             resource: server.resource.clone(),
+            ..OAuthClient::default()
         }
-    }
-
-    /// Registering comes before a metadata document, because few servers can reach a company's gateway.
-    pub(super) async fn client(&self, server: &Server, pages: &str) -> Result<OAuthClient, String> {
-        let (given, endpoint) = (self.given_client(server), server.text("registration_endpoint"));
-        if !given.id.is_empty() {
-            return Ok(given);
-        }
-        if endpoint.is_empty() {
-            let by_document = server
-                .has("client_id_metadata_document_supported")
-                .then(|| OAuthClient { id: format!("{pages}/client.json"), ..given });
-            return by_document.ok_or_else(|| {
-                "an administrator has to register the gateway there, and give --client-id".to_owned()
-            });
-        }
-        let is_public = server.lists(METHODS, "none") && self.oauth.options.client_auth.is_empty();
-        let asked = if is_public { "none" } else { &given.method };
-        let request = Request::builder().method(Method::POST).header(CONTENT_TYPE, "application/json");
-        let (_, response) =
-            self.send(request, &safe_url(endpoint)?, description(pages, asked).to_string()).await?;
-        let [id, secret, method] = ["client_id", "client_secret", "token_endpoint_auth_method"]
-            .map(|name| text(&response, name).to_owned());
-        if id.is_empty() {
-            return Err(format!(
-                "its authorization server did not register the gateway ({})",
-                reported(text(&response, "error"), text(&response, "error_description"))
-            ));
-        }
-        Ok(OAuthClient {
-            id,
-            secret,
-            method: if method.is_empty() { asked.to_owned() } else { method },
-            ..given
-        })
     }
 
     /// Records in `client` which authentication method the server accepted.
@@ -150,29 +104,77 @@ impl ProtectedResource<'_> {
         self.upstream
             .ensure_resolved()
             .map_err(|why| TokenFailure { why, kind: TokenErrorKind::Unavailable })?;
-        let (options, url) = (&self.oauth.options, safe_url(&client.token_url)?);
+        let url = safe_url(&client.token_url)?;
         let is_given = client.id == self.oauth.client_id;
-        let secret = if is_given { &self.oauth.client_secret } else { &client.secret };
-        let method = if options.client_auth.is_empty() { &client.method } else { &options.client_auth };
-        let is_confidential = method == BASIC || method == POST;
-        let endpoint = TokenClient {
-            auth: if method == POST { ClientAuth::Form } else { ClientAuth::Basic },
-            may_fall_back: options.client_auth.is_empty(),
-            ..TokenClient::new(url.as_str(), &client.id, if is_confidential { secret } else { "" })
+        let is_refused = |result: &Result<Tokens, TokenError>| {
+            let kinds = [TokenErrorKind::Client, TokenErrorKind::Other];
+            result.as_ref().is_err_and(|error| kinds.contains(&error.kind))
         };
-        let resource = if options.omit_resource { "" } else { client.resource.as_str() };
-        let fields = [grant, &[("resource", resource)]].concat();
-        let result = endpoint.request(&fields, |request| self.fetch(request, &url)).await;
-        let tokens = result.map_err(|error| self.failure(&error, is_given))?;
-        if is_confidential {
-            client.method = if tokens.auth == ClientAuth::Form { POST } else { BASIC }.to_owned();
+        let mut result = self.request(client, &url, grant).await;
+        if is_refused(&result)
+            && let Some(mut other) = self.alternative(client)
+        {
+            let second = self.request(&mut other, &url, grant).await;
+            if !is_refused(&second) {
+                (*client, result) = (other, second);
+            }
         }
+        let tokens = result.map_err(|error| self.failure(&error, is_given))?;
         let access =
             tokens.access_token.ok_or_else(|| "its authorization server gave no access token".to_owned())?;
         Ok(Token {
             refresh: tokens.refresh_token.unwrap_or_default(),
             ..Token::new(access, tokens.expires_in_s, now)
         })
+    }
+
+    /// Returns the client's secret, and the method by which it is sent.
+    fn credentials<'c>(&'c self, client: &'c OAuthClient) -> (&'c str, &'c str) {
+        let secret =
+            if client.id == self.oauth.client_id { &self.oauth.client_secret } else { &client.secret };
+        let configured = &self.oauth.options.client_auth;
+        (secret, if configured.is_empty() { &client.method } else { configured })
+    }
+
+    /// Returns the way to authenticate that remains once the server has refused a client.
+    fn alternative(&self, client: &OAuthClient) -> Option<OAuthClient> {
+        match self.credentials(client) {
+            ("", _) => None,
+            _ if self.oauth.options.client_auth == POST => None,
+            (_, BASIC | POST) => Some(OAuthClient {
+                method: BASIC.to_owned(),
+                repeats_id: !client.repeats_id,
+                ..client.clone()
+            }),
+            // The server has issued a secret to a public client.
+            _ => Some(OAuthClient { method: POST.to_owned(), ..client.clone() }),
+        }
+    }
+
+    async fn request(
+        &self,
+        client: &mut OAuthClient,
+        url: &Url,
+        grant: &[(&str, &str)],
+    ) -> Result<Tokens, TokenError> {
+        let (options, (secret, method)) = (&self.oauth.options, self.credentials(client));
+        let is_confidential = !secret.is_empty() && (method == BASIC || method == POST);
+        // The form has the id anyway with all other methods.
+        let repeats_id = client.repeats_id && is_confidential && method == BASIC;
+        let endpoint = TokenClient {
+            auth: if method == POST { ClientAuth::Form } else { ClientAuth::Basic },
+            may_fall_back: options.client_auth.is_empty() && !client.repeats_id,
+            ..TokenClient::new(url.as_str(), &client.id, if is_confidential { secret } else { "" })
+        };
+        let resource = if options.omit_resource { "" } else { client.resource.as_str() };
+        let id = if repeats_id { client.id.as_str() } else { "" };
+        let fields = [grant, &[("resource", resource), ("client_id", id)]].concat();
+        let send = |request| async move { self.fetch(request, &mut url.clone()).await };
+        let tokens = endpoint.request(&fields, send).await?;
+        if is_confidential {
+            client.method = if tokens.auth == ClientAuth::Form { POST } else { BASIC }.to_owned();
+        }
+        Ok(tokens)
     }
 
     fn failure(&self, error: &TokenError, is_given: bool) -> TokenFailure {
@@ -204,6 +206,8 @@ impl ProtectedResource<'_> {
         let is_about_resource = cause.starts_with("invalid_target") || cause.contains("AADSTS9010010");
         if is_about_resource && !self.oauth.options.omit_resource {
             "; if it rejects the resource parameter, an administrator can set --omit-resource"
+        } else if cause.starts_with("invalid_scope") {
+            "; an administrator can choose the scopes with --scope"
         } else {
             ""
         }

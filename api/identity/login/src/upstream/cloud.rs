@@ -141,7 +141,7 @@ impl ProtectedResource<'_> {
             .header(AUTHORIZATION, format!("Bearer {}", token.access))
             .header(CONTENT_TYPE, "application/json");
         let body = json!({"scope": [scope], "lifetime": format!("{GOOGLE_LIFETIME_S}s")});
-        let (_, answer) = self.send(request, &safe_url(url)?, body.to_string()).await?;
+        let (_, answer) = self.send(request, &mut safe_url(url)?, body.to_string()).await?;
         match (text(&answer, "accessToken"), answer.get("error").unwrap_or(&Value::Null)) {
             ("", error) => Err(format!(
                 "the node may not impersonate its service account ({})",

@@ -1,17 +1,36 @@
-//! Finds an upstream's authorization server. Source: RFC 9728, RFC 8414; MCP 2026-07-28, "Authorization".
+//! Finds an upstream's authorization server, in every place where an official SDK looks. Source: RFC 9728, RFC 8414;
+//! MCP 2025-03-26 and 2026-07-28, "Authorization".
 
-use http::Request;
+use http::{Request, StatusCode};
+use only1mcp_outbound::oauth::reported;
 use serde_json::{Value, json};
 use url::Url;
 
 use super::tokens::{ProtectedResource, safe_url};
 
+/// The most authorization servers of one upstream that are tried.
+const SERVERS_MAX: usize = 8;
+const OF_RESOURCE: &str = "/.well-known/oauth-protected-resource";
+const OF_SERVER: &str = "/.well-known/oauth-authorization-server";
+const OF_OPENID: &str = "/.well-known/openid-configuration";
+
 pub(super) struct Server {
     metadata: Value,
     /// The resource indicator (RFC 8707). Empty unless the upstream advertises one, because some servers reject it.
     pub(super) resource: String,
-    /// The scopes that the upstream advertises.
+    /// The scopes to request if neither the administrator nor a challenge names any.
     pub(super) scopes: Vec<String>,
+}
+
+/// The result of looking for a document in several places.
+enum Lookup {
+    Found {
+        document: Value,
+        at: Url,
+    },
+    Absent,
+    /// A place failed with a server error, which some servers return for every unknown path.
+    Unknown(StatusCode),
 }
 
 pub(super) fn text<'v>(object: &'v Value, name: &str) -> &'v str {
@@ -22,21 +41,6 @@ fn texts<'v>(object: &'v Value, name: &str) -> impl Iterator<Item = &'v str> + u
     object.get(name).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
 
-/// Returns a parameter of `WWW-Authenticate`; empty if there is none.
-pub(super) fn parameter<'h>(mut header: &'h str, wanted: &str) -> &'h str {
-    while let Some((before, rest)) = header.split_once('=') {
-        let value;
-        (value, header) = match rest.trim_start().strip_prefix('"') {
-            Some(quoted) => quoted.split_once('"').unwrap_or_default(),
-            None => rest.split_once([',', ' ']).unwrap_or((rest, "")),
-        };
-        if before.trim_end().rsplit([' ', ',']).next().is_some_and(|name| name.eq_ignore_ascii_case(wanted)) {
-            return value;
-        }
-    }
-    ""
-}
-
 impl Server {
     pub(super) fn text(&self, name: &str) -> &str {
         text(&self.metadata, name)
@@ -44,6 +48,11 @@ impl Server {
 
     pub(super) fn lists(&self, name: &str, value: &str) -> bool {
         texts(&self.metadata, name).any(|listed| listed == value)
+    }
+
+    /// Whether the server lists the value, or nothing. Many leave out a list although they support the usual values.
+    pub(super) fn may_support(&self, name: &str, value: &str) -> bool {
+        self.lists(name, value) || texts(&self.metadata, name).next().is_none()
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
@@ -64,7 +73,6 @@ impl ProtectedResource<'_> {
                 "issuer": oauth.issuer,
                 "authorization_endpoint": oauth.authorize_url,
                 "token_endpoint": oauth.token_url,
-                "code_challenge_methods_supported": ["S256"],
             });
             return Ok(Server { metadata, resource: String::new(), scopes: Vec::new() });
         }
@@ -80,55 +88,143 @@ impl ProtectedResource<'_> {
     }
 
     async fn discover_at(&self, replica: &Url, hint: &str) -> Result<Server, String> {
-        let ((origin, path), oauth) = (origin_and_path(replica), self.oauth);
-        let usual = format!("{origin}/.well-known/oauth-protected-resource");
-        let own = self.first_with("resource", [hint.to_owned(), format!("{usual}{path}"), usual]).await?;
-        let resource = text(&own, "resource").to_owned();
+        let own = self.resource_metadata(replica, hint).await?;
+        let resource = if self.oauth.options.omit_resource { "" } else { text(&own, "resource") };
         let covers = |named: Url| {
             let directory = |url: &Url| format!("{}/", origin_and_path(url).1);
             self.urls()
                 .any(|url| named.origin() == url.origin() && directory(&url).starts_with(&directory(&named)))
         };
-        if !resource.is_empty() && !Url::parse(&resource).is_ok_and(covers) {
-            return Err("its metadata belongs to another server".to_owned());
+        // Otherwise an upstream could obtain tokens that are meant for another server.
+        if !resource.is_empty() && !Url::parse(resource).is_ok_and(covers) {
+            return Err(format!(
+                "its metadata belongs to another server ({}); an administrator can use that URL, or set --omit-resource",
+                reported(resource, "")
+            ));
         }
-        let given = Some(oauth.issuer.as_str()).filter(|issuer| !issuer.is_empty());
-        let issuer = given.or(texts(&own, "authorization_servers").next()).unwrap_or(&origin);
-        let issuer_url = safe_url(issuer)?;
-        let (origin, path) = origin_and_path(&issuer_url);
-        let renewals = [
-            format!("{origin}/.well-known/oauth-authorization-server{path}"),
-            format!("{origin}/.well-known/openid-configuration{path}"),
-            format!("{origin}{path}/.well-known/openid-configuration"),
+        let mut issuers: Vec<&str> = match self.oauth.issuer.as_str() {
+            "" => texts(&own, "authorization_servers").chain([text(&own, "authorization_server")]).collect(),
+            configured => vec![configured],
+        };
+        issuers.retain(|issuer| !issuer.is_empty());
+        issuers.truncate(SERVERS_MAX);
+        let metadata = self.server_metadata(replica, &issuers).await?;
+        let mut scopes: Vec<String> = texts(&own, "scopes_supported").map(str::to_owned).collect();
+        if scopes.is_empty() {
+            // Most scopes of a separate authorization server concern other services.
+            let is_own =
+                Url::parse(text(&metadata, "issuer")).is_ok_and(|url| url.origin() == replica.origin());
+            let offered = texts(&metadata, "scopes_supported").filter(|scope| is_own || *scope == "openid");
+            scopes.extend(offered.map(str::to_owned));
+        }
+        Ok(Server { metadata, resource: resource.to_owned(), scopes })
+    }
+
+    /// Returns `Null` if the upstream has none, as before MCP 2025-06-18.
+    async fn resource_metadata(&self, replica: &Url, hint: &str) -> Result<Value, String> {
+        const MEMBERS: &[&str] = &["resource", "authorization_servers"];
+        let (origin, path) = origin_and_path(replica);
+        let usual = vec![
+            format!("{origin}{OF_RESOURCE}{path}"),
+            format!("{origin}{OF_RESOURCE}{}", replica.path()),
+            format!("{origin}{OF_RESOURCE}"),
+            format!("{origin}{path}{OF_RESOURCE}"),
         ];
-        let metadata = self.first_with("issuer", renewals).await?;
-        if text(&metadata, "issuer").trim_end_matches('/') != issuer.trim_end_matches('/') {
-            return Err("its authorization server has no metadata, or that of another issuer".to_owned());
+        let hinted = replica.join(hint).ok().filter(|_| !hint.is_empty()).map(String::from);
+        // A server behind a proxy may name an address that only the proxy reaches.
+        let named = self.look_up(MEMBERS, Vec::from_iter(hinted)).await;
+        if let Ok(Lookup::Found { document, .. }) = named {
+            return Ok(document);
         }
-        Ok(Server {
-            metadata,
-            resource: if oauth.options.omit_resource { String::new() } else { resource },
-            scopes: texts(&own, "scopes_supported").map(str::to_owned).collect(),
-        })
+        match self.look_up(MEMBERS, usual).await? {
+            Lookup::Found { document, .. } => Ok(document),
+            Lookup::Absent | Lookup::Unknown(_) => named.map(|_| Value::Null),
+        }
     }
 
-    /// MCP requires that a server advertises PKCE. Entra ID supports it without saying so, which is accepted for a client
-    /// that the administrator has registered.
-    pub(super) fn may_assume_pkce(&self, server: &Server) -> bool {
-        const METHODS: &str = "code_challenge_methods_supported";
-        let is_silent = texts(&server.metadata, METHODS).next().is_none();
-        server.lists(METHODS, "S256") || (is_silent && !self.oauth.client_id.is_empty())
-    }
-
-    /// Returns the first document that has `member`; `Null` if none has.
-    async fn first_with(&self, member: &str, renewals: [String; 3]) -> Result<Value, String> {
-        for url in renewals.iter().filter_map(|renewal| Url::parse(renewal).ok()) {
-            if let (true, found) = self.send(Request::builder(), &url, String::new()).await?
-                && !text(&found, member).is_empty()
-            {
-                return Ok(found);
+    /// Returns the metadata of the first issuer that has any. Without issuers, the upstream is its own.
+    async fn server_metadata(&self, replica: &Url, issuers: &[&str]) -> Result<Value, String> {
+        let origin = replica.origin().ascii_serialization();
+        let own = [origin.as_str(), replica.as_str()];
+        let (mut failure, mut first) = (None, None);
+        for issuer in if issuers.is_empty() { &own } else { issuers } {
+            match self.metadata_of(issuer).await {
+                Ok(Some(metadata)) => return Ok(metadata),
+                Ok(None) => first = first.or(Some(issuer)),
+                Err(why) => failure = failure.or(Some(why)),
             }
         }
-        Ok(Value::Null)
+        match (failure, first) {
+            (Some(why), _) => Err(why),
+            // The default endpoints of MCP 2025-03-26. A configured client's secret goes to no guessed address.
+            (None, Some(issuer)) if self.oauth.client_id.is_empty() => {
+                let (origin, _) = origin_and_path(&safe_url(issuer)?);
+                Ok(json!({
+                    "issuer": issuer,
+                    "authorization_endpoint": format!("{origin}/authorize"),
+                    "token_endpoint": format!("{origin}/token"),
+                    "registration_endpoint": format!("{origin}/register"),
+                }))
+            }
+            (None, _) => {
+                Err("its authorization server has no metadata; an administrator can correct --issuer, or \
+                              set --token-url, and --authorize-url for logins"
+                    .to_owned())
+            }
+        }
+    }
+
+    async fn metadata_of(&self, issuer: &str) -> Result<Option<Value>, String> {
+        let url = safe_url(issuer)?;
+        let ((origin, path), is_registered) = (origin_and_path(&url), !self.oauth.client_id.is_empty());
+        let is_document = path.contains("/.well-known/");
+        let mut places = vec![
+            format!("{origin}{OF_SERVER}{path}"),
+            format!("{origin}{OF_OPENID}{path}"),
+            format!("{origin}{path}{OF_OPENID}"),
+            format!("{origin}{path}{OF_SERVER}"),
+        ];
+        // The root may describe another tenant of the host, which must not get a configured client's secret.
+        places.extend((!is_registered).then(|| format!("{origin}{OF_SERVER}")));
+        let places = if is_document { vec![issuer.to_owned()] } else { places };
+        let (document, at) = match self.look_up(&["token_endpoint"], places).await? {
+            Lookup::Found { document, at } => (document, at),
+            Lookup::Absent => return Ok(None),
+            Lookup::Unknown(status) => return Err(format!("its authorization server returned {status}")),
+        };
+        // A host may speak for its own issuers. A claim to be another host's could be a mix-up attack (RFC 9207), so it
+        // needs an `--issuer` that has no other purpose than to accept it.
+        let stated = text(&document, "issuer");
+        let is_own =
+            Url::parse(stated).is_ok_and(|stated| [url.origin(), at.origin()].contains(&stated.origin()));
+        let is_accepted = issuer == self.oauth.issuer && (is_document || !is_registered);
+        if is_own || is_accepted {
+            return Ok(Some(document));
+        }
+        Err(format!(
+            "the metadata of its authorization server names another issuer ({}); an administrator who trusts it can \
+             set --issuer {}",
+            reported(stated, ""),
+            reported(at.as_str(), "")
+        ))
+    }
+
+    /// Looks for the first document that has one of the members.
+    async fn look_up(&self, members: &[&str], places: Vec<String>) -> Result<Lookup, String> {
+        let (mut outcome, mut tried) = (Lookup::Absent, Vec::new());
+        for mut at in places.iter().filter_map(|place| Url::parse(place).ok()) {
+            if tried.contains(&at) {
+                continue;
+            }
+            tried.push(at.clone());
+            let (status, document) = self.send(Request::builder(), &mut at, String::new()).await?;
+            if status.is_success() && members.iter().any(|member| document.get(member).is_some()) {
+                return Ok(Lookup::Found { document, at });
+            }
+            if status.is_server_error() {
+                outcome = Lookup::Unknown(status);
+            }
+        }
+        Ok(outcome)
     }
 }

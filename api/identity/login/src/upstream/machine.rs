@@ -7,8 +7,9 @@ use only1mcp_domain::model::Flow;
 use serde_json::json;
 use tokio::time::Instant;
 
+use super::challenge::{lacks_scope, parameter, scopes_in};
 use super::client::Token;
-use super::tokens::ProtectedResource;
+use super::tokens::{ProtectedResource, Renewal};
 use crate::auth_request::random;
 use crate::upstream::UpstreamTokens;
 
@@ -20,7 +21,9 @@ impl UpstreamTokens {
         protected: &ProtectedResource<'_>,
         request: &TokenRequest,
     ) -> Result<String, NoToken> {
-        if request.challenge.as_ref().is_some_and(|challenge| challenge.lacks_scope || challenge.is_repeated)
+        let has_scopes = !protected.scope().is_empty();
+        let challenge = request.challenge.as_ref();
+        if challenge.is_some_and(|challenge| challenge.is_repeated || (has_scopes && lacks_scope(challenge)))
         {
             return Err(
                 "it rejects the tokens that its authorization server issues: check scopes and audience"
@@ -31,7 +34,7 @@ impl UpstreamTokens {
         renewal.token.take_if(|token| token.is_refused_in(request));
         let is_due = renewal.token.as_ref().is_none_or(|token| token.is_due(self.port.state().1));
         if is_due && renewal.failure(since, renewal.token.is_none()).is_none() {
-            match self.new_token(protected, request, &mut renewal.method).await {
+            match self.new_token(protected, request, &mut renewal).await {
                 Ok(token) => renewal.token = Some(token),
                 Err(why) => renewal.failed = Some((Instant::now(), why.into())),
             }
@@ -47,12 +50,21 @@ impl UpstreamTokens {
         &self,
         protected: &ProtectedResource<'_>,
         request: &TokenRequest,
-        method: &mut Option<String>,
+        renewal: &mut Renewal,
     ) -> Result<Token, String> {
         if protected.upstream.uses_node_identity() || protected.oauth.flow == Flow::ServiceAccount {
             return Box::pin(protected.cloud_token(self.port.state().1)).await;
         }
-        let (mut client, scope) = (protected.given_client(&protected.discover("").await?), protected.scope());
+        let header = request.challenge.as_ref().map_or("", |challenge| &challenge.header);
+        let hint = Some(parameter(header, "resource_metadata")).filter(|hint| !hint.is_empty());
+        let hint = hint.unwrap_or_else(|| renewal.hint.clone());
+        let (server, mut scopes) = (protected.discover(&hint).await?, std::mem::take(&mut renewal.scopes));
+        let mut client = protected.given_client(&server);
+        if request.challenge.as_ref().is_some_and(lacks_scope) {
+            scopes.extend(Some(scopes_in(header)).filter(|named| !named.is_empty()).unwrap_or(server.scopes));
+        }
+        let scope = Some(protected.scope()).filter(|configured| !configured.is_empty());
+        let scope = scope.unwrap_or_else(|| Vec::from_iter(scopes.clone()).join(" "));
         let caller = request.caller.as_ref().filter(|_| protected.upstream.is_personal());
         let subject = caller
             .map(|caller| {
@@ -69,12 +81,13 @@ impl UpstreamTokens {
             ]),
             None => grant.push(("grant_type", "client_credentials")),
         }
-        if let Some(accepted) = method {
-            client.method.clone_from(accepted);
+        if let Some(accepted) = renewal.method.clone() {
+            (client.method, client.repeats_id) = accepted;
         }
         let token =
             protected.token(&mut client, &grant, self.port.state().1).await.map_err(|refusal| refusal.why)?;
-        *method = Some(client.method);
+        (renewal.method, renewal.hint, renewal.scopes) =
+            (Some((client.method, client.repeats_id)), hint, scopes);
         Ok(token)
     }
 

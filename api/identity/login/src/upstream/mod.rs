@@ -2,6 +2,7 @@
 //! `person.rs` keeps that login fresh. `personal_key.rs` takes an API key instead. A client's own credentials are never
 //! passed on.
 
+mod challenge;
 mod client;
 mod cloud;
 mod discovery;
@@ -11,8 +12,11 @@ mod pages;
 mod parameters;
 mod person;
 mod personal_key;
+mod registration;
+mod scopes;
 mod tokens;
 
-pub(crate) use pages::{LinkRequest, begin, callback, client_document, keys, with_key};
+pub(crate) use pages::{begin, callback, client_document, keys, with_key};
 pub(crate) use personal_key::save_key;
+pub(crate) use scopes::LinkRequest;
 pub(crate) use tokens::UpstreamTokens;

@@ -1,7 +1,6 @@
 //! The redirect to an upstream's authorization server, and its callback. The link is not a credential: the person
 //! authenticates here first, so a link sent to a colleague cannot capture that colleague's tokens.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -16,15 +15,17 @@ use only1mcp_identity::reported;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::client::{OAuthClient, description};
+use super::client::OAuthClient;
 use super::parameters::with_optional;
-use super::person::StoredTokens;
+use super::person::{StoredTokens, TokenOwner};
+use super::registration::description;
+use super::scopes::{LinkRequest, SCOPE_BYTES_MAX};
 use super::tokens::{ProtectedResource, safe_url};
 use crate::answer::{Answer, json_text, ok, see_other};
 use crate::auth_request::{AuthRequest, short};
 use crate::authorize::with_providers;
 use crate::cipher::Purpose;
-use crate::cookies::COOKIE_BYTES_MAX;
+use crate::cookies::LONG_COOKIE_BYTES_MAX;
 use crate::form::Input;
 use crate::http_request::HttpRequest;
 use crate::site::Site;
@@ -34,26 +35,17 @@ use crate::upstream::UpstreamTokens;
 const OFFLINE: &str = "offline_access";
 const INTERACTIVE: &[Flow] = &[Flow::Login, Flow::PersonalKey];
 
-/// What a link asks for.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct LinkRequest {
-    pub(super) upstream: String,
-    /// The principal for whom the link was created.
-    pub(super) principal: Option<String>,
-    pub(super) metadata: String,
-    pub(super) scopes: Vec<String>,
-}
-
 /// What the browser keeps while it is at the authorization server.
 #[derive(Serialize, Deserialize)]
 struct PendingAuthorization {
     state: String,
     verifier: String,
     until: u64,
-    principal: String,
     binding: String,
     client: OAuthClient,
-    scopes: Vec<String>,
+    /// Names the principal. The scopes are derived from it again, because they may be too many for a cookie.
+    #[serde(flatten)]
+    link: LinkRequest,
     issuer: String,
     names_itself: bool,
     /// The key or login that authenticated the person. Earlier releases leave it out.
@@ -143,6 +135,10 @@ impl UpstreamTokens {
         })
     }
 
+    fn stored_scopes(&self, protected: &ProtectedResource<'_>, person: &TokenOwner) -> Vec<String> {
+        self.stored(protected, person).ok().flatten().map(|stored| stored.kept.scopes).unwrap_or_default()
+    }
+
     /// Redirects an authenticated person to the upstream's authorization server, or asks for their key.
     pub(crate) async fn send_to_upstream(
         &self,
@@ -163,30 +159,33 @@ impl UpstreamTokens {
         if protected.oauth.flow == Flow::PersonalKey {
             return Ok(asked.forget(site, self.ask_for_key(site, &protected, credential)?));
         }
-        let server = protected.discover(&link_request.metadata).await.map_err(failed)?;
-        if !protected.may_assume_pkce(&server) {
+        let server = protected.server_for(link_request).await.map_err(failed)?;
+        if !server.may_support("code_challenge_methods_supported", "S256") {
             let why = "its authorization server does not advertise PKCE with S256; if it supports that, an administrator \
-                       can name it with --issuer and --client-id, or with --authorize-url and --token-url";
+                       can set --client-id, --authorize-url and --token-url";
             return Err(failed(why.to_owned()));
         }
         let endpoint = safe_url(server.text("authorization_endpoint")).map_err(failed)?;
-        let mut scopes: BTreeSet<String> =
-            protected.oauth.scopes.iter().chain(&link_request.scopes).cloned().collect();
-        if scopes.is_empty() {
-            scopes.extend(server.scopes.clone());
+        let had = self.stored_scopes(&protected, &(site.tenant.id.clone(), principal.clone()));
+        let mut scopes = protected.scopes_for(link_request, &server.scopes, &had);
+        if !scopes.is_empty() && server.lists("scopes_supported", OFFLINE) {
+            scopes.insert(OFFLINE.to_owned());
         }
-        let is_offline = !scopes.is_empty() && server.lists("scopes_supported", OFFLINE);
-        scopes.extend(is_offline.then(|| OFFLINE.to_owned()));
+        let (is_offline, scope) = (scopes.contains(OFFLINE), Vec::from_iter(scopes).join(" "));
+        if scope.len() > SCOPE_BYTES_MAX {
+            return Err(failed(format!(
+                "its scopes exceed {SCOPE_BYTES_MAX} bytes; an administrator can choose fewer with --scope"
+            )));
+        }
         let fresh = AuthRequest::new(site)?;
         let authorization = PendingAuthorization {
             verifier: fresh.ties(&site.secret).verifier,
             state: fresh.id,
             until: fresh.until,
-            principal: principal.to_string(),
             credential: Some(credential.id.to_string()),
             binding: protected.binding(),
-            client: protected.client(&server, &pages).await.map_err(failed)?,
-            scopes: scopes.into_iter().collect(),
+            client: protected.client(&server, &pages, &scope).await.map_err(failed)?,
+            link: LinkRequest { principal: Some(principal.to_string()), ..link_request.clone() },
             issuer: server.text("issuer").to_owned(),
             names_itself: server.has("authorization_response_iss_parameter_supported"),
         };
@@ -197,7 +196,7 @@ impl UpstreamTokens {
             ("state", &authorization.state),
             ("code_challenge", &short(&authorization.verifier)),
             ("code_challenge_method", "S256"),
-            ("scope", &authorization.scopes.join(" ")),
+            ("scope", &scope),
             ("resource", &authorization.client.resource),
             ("audience", &protected.oauth.audience),
         ];
@@ -206,11 +205,12 @@ impl UpstreamTokens {
         let kept = site
             .cipher
             .seal(Purpose::UpstreamRequest, &authorization)
-            .filter(|kept| kept.len() <= COOKIE_BYTES_MAX);
-        let kept = kept
-            .ok_or_else(|| failed("its client and scopes are longer than a browser can keep".to_owned()))?;
+            .filter(|kept| kept.len() <= LONG_COOKIE_BYTES_MAX);
+        let kept = kept.ok_or_else(|| {
+            failed("its client and addresses are longer than a browser can keep".to_owned())
+        })?;
         let answer = see_other(endpoint.as_str());
-        Ok(site.with_cookie(
+        Ok(site.with_long_cookie(
             asked.forget(site, answer),
             (&cookie_of(upstream), &kept),
             limits::LOGIN_STEPS_MS / 1_000,
@@ -289,9 +289,8 @@ pub(crate) async fn callback(
         upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?,
         pages_of(site, upstream),
     );
-    let authorization = request
-        .cookie(&cookie_of(upstream))
-        .and_then(|kept| site.cipher.open::<PendingAuthorization>(Purpose::UpstreamRequest, kept));
+    let cookie = request.long_cookie(&cookie_of(upstream)).unwrap_or_default();
+    let authorization = site.cipher.open::<PendingAuthorization>(Purpose::UpstreamRequest, &cookie);
     let authorization = authorization.filter(|authorization| {
         authorization.state == request.get("state")
             && site.now.0 < authorization.until
@@ -302,10 +301,16 @@ pub(crate) async fn callback(
         upstream_tokens.check_credential(site, upstream, credential, &request).await?;
     }
     // Source: RFC 9207.
-    if (authorization.names_itself || !(request.get("iss").is_empty() || authorization.issuer.is_empty()))
-        && request.get("iss") != authorization.issuer
-    {
-        return Err(failed(site, upstream, "the response came from a different authorization server"));
+    let (named, expected) = (request.get("iss"), &authorization.issuer);
+    let is_checked = authorization.names_itself || !(named.is_empty() || expected.is_empty());
+    let is_configured = !named.is_empty() && named == protected.oauth.issuer;
+    if is_checked && named != expected && !is_configured {
+        let why = format!(
+            "the response came from a different authorization server (\"{}\"); an administrator who trusts that one \
+             can name it with --issuer",
+            reported(named, "")
+        );
+        return Err(failed(site, upstream, &why));
     }
     if request.get("code").is_empty() {
         let cause = reported(request.get("error"), request.get("error_description"));
@@ -321,12 +326,19 @@ pub(crate) async fn callback(
         .token(&mut authorization.client, &grant, site.now)
         .await
         .map_err(|refusal| failed(site, upstream, &refusal.why))?;
-    let person =
-        (site.tenant.id.clone(), PrincipalId::new(&authorization.principal).map_err(|_| site.expired())?);
+    let principal = authorization.link.principal.as_deref().and_then(|id| PrincipalId::new(id).ok());
+    let person = (site.tenant.id.clone(), principal.ok_or_else(|| site.expired())?);
+    let mut advertised = Vec::new();
+    if protected.takes_advertised(&authorization.link) {
+        // A failure only makes a later step-up ask again.
+        advertised =
+            protected.server_for(&authorization.link).await.map(|server| server.scopes).unwrap_or_default();
+    }
+    let had = upstream_tokens.stored_scopes(&protected, &person);
     let kept = StoredTokens {
         binding: UpstreamBinding::of(upstream),
         client: authorization.client,
-        scopes: authorization.scopes,
+        scopes: Vec::from_iter(protected.scopes_for(&authorization.link, &advertised, &had)),
         token,
     };
     upstream_tokens
@@ -337,7 +349,7 @@ pub(crate) async fn callback(
         .page(&format!("You are logged in at {id}"))
         .outcome(Tone::Success)
         .text("Return to your application. You can close this page.");
-    Ok(site.with_cookie(page.done(), (&cookie_of(upstream), ""), 0))
+    Ok(site.with_long_cookie(page.done(), (&cookie_of(upstream), &cookie), 0))
 }
 
 pub(crate) async fn client_document(
@@ -346,7 +358,7 @@ pub(crate) async fn client_document(
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, &[Flow::Login])?;
     let pages = pages_of(&site, &upstream);
-    let mut document = description(&pages, "none").as_object().cloned().unwrap_or_default();
+    let mut document = description(&pages);
     document.insert("client_id".to_owned(), format!("{pages}/client.json").into());
     Ok(ok(StatusCode::OK, &document.into()))
 }

@@ -10,9 +10,9 @@ use only1mcp_outbound::oauth::TokenErrorKind;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant, sleep};
 
+use super::challenge::{lacks_scope, scopes_in};
 use super::client::{OAuthClient, Token};
-use super::discovery::parameter;
-use super::pages::LinkRequest;
+use super::scopes::LinkRequest;
 use super::tokens::ProtectedResource;
 use crate::ProposalError;
 use crate::http_request::HttpRequest;
@@ -39,6 +39,12 @@ pub(super) struct Stored {
     pub(super) kept: StoredTokens,
     revision: u64,
     is_claimed: bool,
+}
+
+impl ProtectedResource<'_> {
+    fn is_rejected(&self, request: &TokenRequest, token: &Token) -> bool {
+        self.renewal(request).try_lock().is_ok_and(|renewal| renewal.rejected.as_ref() == Some(&token.access))
+    }
 }
 
 impl UpstreamTokens {
@@ -69,10 +75,16 @@ impl UpstreamTokens {
         person: &TokenOwner,
         request: &TokenRequest,
     ) -> Result<Option<String>, NoToken> {
+        // A challenge without a token asks for one that is not known to be bad, as the login tool does.
+        let insists = request.challenge.as_ref().is_some_and(|challenge| challenge.token.is_none());
         let is_good = |token: &Token| {
-            !token.is_refused_in(request) && (token.refresh.is_empty() || !token.is_due(self.port.state().1))
+            let is_spent = token.is_due(self.port.state().1) && (insists || !token.refresh.is_empty());
+            !is_spent && !token.is_refused_in(request)
         };
         match self.stored(protected, person)? {
+            Some(Stored { kept, .. }) if insists && protected.is_rejected(request, &kept.token) => {
+                return Err(self.ask_for_login(protected, person, request, None));
+            }
             Some(Stored { kept, .. }) if is_good(&kept.token) => return Ok(Some(kept.token.access)),
             // The upstream's refusal will say where people log in, and for which scopes.
             None if request.challenge.is_none() && protected.oauth.token_url.is_empty() => return Ok(None),
@@ -83,24 +95,31 @@ impl UpstreamTokens {
             let Some(stored) = self.stored(protected, person)? else {
                 return Err(self.ask_for_login(protected, person, request, None));
             };
-            let (token, is_refused) = (stored.kept.token.clone(), stored.kept.token.is_refused_in(request));
-            let is_beyond_refresh = request
-                .challenge
-                .as_ref()
-                .is_some_and(|challenge| challenge.lacks_scope || challenge.is_repeated);
+            let token = stored.kept.token.clone();
             if is_good(&token) {
                 return Ok(Some(token.access));
             }
-            if is_refused && (is_beyond_refresh || token.refresh.is_empty()) {
+            let is_needed = insists || token.is_refused_in(request);
+            let challenge = request.challenge.as_ref().filter(|_| token.is_refused_in(request));
+            if challenge.is_some_and(lacks_scope) {
                 return Err(self.ask_for_login(protected, person, request, Some(stored.kept)));
             }
-            match (renewal.failure(since, is_refused), stored.is_claimed) {
-                (Some(_), _) | (_, true) if !is_refused => return Ok(Some(token.access)),
+            let is_repeated = challenge.is_some_and(|challenge| challenge.is_repeated);
+            if is_needed && (is_repeated || token.refresh.is_empty()) {
+                renewal.rejected = Some(token.access);
+                return Err(self.ask_for_login(protected, person, request, None));
+            }
+            match (renewal.failure(since, is_needed), stored.is_claimed) {
+                (Some(_), _) | (_, true) if !is_needed => return Ok(Some(token.access)),
                 (Some(why), _) => return Err(why),
                 (None, true) => sleep(POLL).await,
                 (None, false) => match self.refresh(protected, person, request, stored).await {
                     Ok(None) => {}
-                    Err(why) => renewal.failed = Some((Instant::now(), why)),
+                    Err(why) => {
+                        renewal.failed = Some((Instant::now(), why));
+                        renewal.rejected =
+                            challenge.map(|_| token.access.clone()).or(renewal.rejected.take());
+                    }
                     refreshed => return refreshed,
                 },
             }
@@ -139,8 +158,8 @@ impl UpstreamTokens {
             }
             Err(refusal) if refusal.kind == TokenErrorKind::Grant => (TokenStep::Ended, None, Ok(None)),
             // A new login may help, and the old one may yet recover.
-            Err(refusal) if refusal.kind == TokenErrorKind::Other => {
-                (TokenStep::Released, None, Err(self.ask_for_login(protected, person, request, Some(kept))))
+            Err(refusal) if matches!(refusal.kind, TokenErrorKind::Other | TokenErrorKind::Malformed) => {
+                (TokenStep::Released, None, Err(self.ask_for_login(protected, person, request, None)))
             }
             Err(failure) => (TokenStep::Released, None, Err(failure.why.into())),
         };
@@ -180,7 +199,7 @@ impl UpstreamTokens {
             .await
     }
 
-    /// The new login includes the scopes of the old one. Scopes that were requested and not granted are not requested again.
+    /// `old`: the login that lacks a scope.
     pub(super) fn ask_for_login(
         &self,
         protected: &ProtectedResource<'_>,
@@ -188,27 +207,22 @@ impl UpstreamTokens {
         request: &TokenRequest,
         old: Option<StoredTokens>,
     ) -> NoToken {
-        let header = request.challenge.as_ref().map_or("", |challenge| &challenge.header);
-        let had_login = old.is_some();
-        let mut scopes = old.map(|old| old.scopes).unwrap_or_default();
-        let more: Vec<String> = parameter(header, "scope")
-            .split_whitespace()
-            .map(str::to_owned)
-            .filter(|scope| !scopes.contains(scope))
-            .collect();
-        if had_login
-            && more.is_empty()
-            && request.challenge.as_ref().is_some_and(|challenge| challenge.lacks_scope)
-        {
-            return "your login there lacks a scope that was already requested".into();
-        }
-        scopes.extend(more);
-        let link_request = LinkRequest {
-            upstream: protected.upstream.id.to_string(),
-            principal: Some(principal.to_string()),
-            metadata: parameter(header, "resource_metadata").to_owned(),
-            scopes,
+        let (challenge, had) = (request.challenge.as_ref(), old.map(|old| old.scopes));
+        let link = match protected.link_for(challenge, had.as_deref()) {
+            Ok(link) => LinkRequest { principal: Some(principal.to_string()), ..link },
+            Err(why) => return why.into(),
         };
-        self.link_to(tenant, protected, &link_request).map_or(UNAVAILABLE.into(), NoToken::LogIn)
+        let Some(url) = self.link_to(tenant, protected, &link) else { return UNAVAILABLE.into() };
+        let needed = challenge.map(|challenge| scopes_in(&challenge.header)).unwrap_or_default();
+        let needed = if needed.is_empty() { &protected.oauth.scopes } else { &needed };
+        // Clients open a link by themselves, and would do so for ever.
+        if had.is_some_and(|had| !needed.is_empty() && needed.iter().all(|scope| had.contains(scope))) {
+            return format!(
+                "your login there lacks a scope. Open {url} to grant all that is requested. If that does not help, an \
+                 administrator must add the scope with --scope, or grant it to your account there"
+            )
+            .into();
+        }
+        NoToken::LogIn(url)
     }
 }

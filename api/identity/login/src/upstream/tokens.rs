@@ -1,14 +1,15 @@
 //! The entry point for upstream tokens, and the state that all flows share.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, LazyLock};
 
-use http::header::{ACCEPT, USER_AGENT};
+use http::header::{ACCEPT, LOCATION, USER_AGENT};
 use http::request::Builder;
-use http::{Request, Response};
+use http::{Method, Request, Response, StatusCode};
 use only1mcp_cluster::{NoToken, TokenRequest, UpstreamBinding};
 use only1mcp_domain::model::{Flow, OAuth, Upstream};
 use only1mcp_identity::{Fetch, OwnTokens};
+use only1mcp_outbound::oauth::reported;
 use only1mcp_outbound::{Requester, TlsOptions};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -24,6 +25,7 @@ use crate::store::LoginStore;
 
 /// Above this number, unused entries are evicted.
 const RENEWALS_MAX: usize = 20_000;
+const REDIRECTS_MAX: usize = 5;
 const NOT_A_PERSON: &str = "it uses each caller's own account, which only callers of the tenant have, and not with a key \
     that somebody else has issued or holds: log in, or ask an administrator to rotate the key";
 
@@ -40,8 +42,14 @@ type RenewalLock = Arc<tokio::sync::Mutex<Renewal>>;
 pub(super) struct Renewal {
     /// A token that is kept only in this node's memory.
     pub(super) token: Option<Token>,
-    /// The client authentication method by which that token was obtained.
-    pub(super) method: Option<String>,
+    /// The client authentication method by which that token was obtained, and whether it repeated the id.
+    pub(super) method: Option<(String, bool)>,
+    /// Where the upstream has said that its metadata is.
+    pub(super) hint: String,
+    /// The scopes that the upstream has asked that token to have, if none are configured.
+    pub(super) scopes: BTreeSet<String>,
+    /// A person's access token that the upstream has rejected, and that no refresh has replaced with a better one.
+    pub(super) rejected: Option<String>,
     pub(super) failed: Option<(Instant, NoToken)>,
 }
 
@@ -91,7 +99,14 @@ pub(super) fn safe_url(text: &str) -> Result<Url, String> {
         ("http", Some(Host::Ipv6(ip))) => ip.is_loopback(),
         _ => false,
     };
-    Url::parse(text).ok().filter(is_safe).ok_or_else(|| "its metadata lacks an https address".to_owned())
+    Url::parse(text).ok().filter(is_safe).ok_or_else(|| {
+        format!("its authorization server needs an https address, and has \"{}\"", reported(text, ""))
+    })
+}
+
+fn is_same_host(one: &Url, other: &Url) -> bool {
+    let is_local = |url: &Url| matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
+    one.host() == other.host() || (is_local(one) && is_local(other))
 }
 
 impl ProtectedResource<'_> {
@@ -127,9 +142,34 @@ impl ProtectedResource<'_> {
         renewals.entry(key).or_default().clone()
     }
 
+    /// Sends a request to `url`, and leaves there where redirects have led. A body may hold secrets, so it stays within
+    /// its origin.
+    pub(super) async fn fetch(
+        &self,
+        mut request: Request<Vec<u8>>,
+        url: &mut Url,
+    ) -> Result<Response<Vec<u8>>, String> {
+        for _ in 0..=REDIRECTS_MAX {
+            *request.uri_mut() = url.as_str().parse().map_err(|_| "has an invalid address")?;
+            let response = self.fetch_once(request.clone(), url).await?;
+            let (status, is_get) = (response.status(), request.method() == Method::GET);
+            let is_followed = |next: &Url| match next.origin() == url.origin() {
+                true => matches!(status.as_u16(), 307 | 308) || (is_get && status.is_redirection()),
+                false => is_get && status.is_redirection() && safe_url(next.as_str()).is_ok(),
+            };
+            let location = response.headers().get(LOCATION).and_then(|to| url.join(to.to_str().ok()?).ok());
+            let Some(next) = location.filter(is_followed) else { return Ok(response) };
+            *url = next;
+        }
+        // Web applications send unknown paths to their login page, which may loop without cookies.
+        let mut absent = Response::new(Vec::new());
+        *absent.status_mut() = StatusCode::PERMANENT_REDIRECT;
+        Ok(absent)
+    }
+
     /// Hosts that only the upstream has named must be public ones, and get no client certificate of the tenant. The
     /// upstream's TLS settings apply to its own origins.
-    pub(super) async fn fetch(
+    async fn fetch_once(
         &self,
         mut request: Request<Vec<u8>>,
         url: &Url,
@@ -142,8 +182,9 @@ impl ProtectedResource<'_> {
         let servers = [&self.oauth.issuer, &self.oauth.token_url]
             .into_iter()
             .filter_map(|named| Url::parse(named).ok());
-        if !self.urls().chain(servers).any(|named| named.host() == url.host()) {
-            return self.all.strangers.send(request).await;
+        if !self.urls().chain(servers).any(|named| is_same_host(&named, url)) {
+            let advice = "if it is on a private network, an administrator can name it with --issuer";
+            return self.all.strangers.send(request).await.map_err(|why| format!("{why}; {advice}"));
         }
         request.extensions_mut().insert(Requester::tenant(self.upstream.tenant.as_str()));
         if let Some(tls) = self.upstream.handling.tls.as_deref()
@@ -160,26 +201,23 @@ impl ProtectedResource<'_> {
         self.all.named.send(request).await
     }
 
-    /// Returns whether the answer is a success, and its JSON.
+    /// Returns the response's status and JSON. Errors: the server is unavailable for the moment.
     pub(super) async fn send(
         &self,
         request: Builder,
-        url: &Url,
+        url: &mut Url,
         body: String,
-    ) -> Result<(bool, Value), String> {
-        let request = request
-            .uri(url.as_str())
-            .header(ACCEPT, "application/json")
-            .header(USER_AGENT, "only1mcp")
-            .body(body.into_bytes());
+    ) -> Result<(StatusCode, Value), String> {
+        let request =
+            request.header(ACCEPT, "application/json").header(USER_AGENT, "only1mcp").body(body.into_bytes());
         let answer = self
             .fetch(request.map_err(|error| error.to_string())?, url)
             .await
             .map_err(|why| format!("its authorization server: {why}"))?;
-        if answer.status().is_server_error() || answer.status().as_u16() == 429 {
+        if matches!(answer.status().as_u16(), 429 | 503 | 504) {
             return Err(format!("its authorization server returned {}", answer.status()));
         }
-        Ok((answer.status().is_success(), serde_json::from_slice(answer.body()).unwrap_or_default()))
+        Ok((answer.status(), serde_json::from_slice(answer.body()).unwrap_or_default()))
     }
 }
 

@@ -29,7 +29,10 @@ mod scim;
 mod steps;
 mod test_login;
 mod upstream_accounts;
+mod upstream_discovery;
 mod upstream_pkce;
+mod upstream_scopes;
+mod vendor;
 mod world;
 
 use only1mcp_domain_test_support::apply_records as records;

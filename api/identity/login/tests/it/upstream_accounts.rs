@@ -151,7 +151,7 @@ async fn accepted_client_authentication_is_remembered_unless_one_is_set() {
     wiki.token("opaque").await.unwrap();
     wiki.oauth().options.client_auth = OAuthOptions::BASIC.to_owned();
     wiki.token("opaque").await.unwrap_err();
-    assert_eq!(wiki.setup.script().secrets_in_form, [true, false]);
+    assert_eq!(wiki.setup.script().secrets_in_form, [true, false, false]);
 }
 
 #[tokio::test]

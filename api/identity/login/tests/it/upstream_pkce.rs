@@ -37,11 +37,11 @@ fn publish(setup: &Setup, methods: Value) {
 }
 
 #[tokio::test]
-async fn pkce_is_assumed_only_for_a_configured_client_of_a_silent_server() {
+async fn pkce_is_sent_unless_the_server_lists_only_other_methods() {
     let setup = Setup::new().await;
     for (methods, client_id, is_sent) in [
         (Value::Null, "wiki", true),
-        (Value::Null, "", false),
+        (Value::Null, "", true),
         (json!(["plain"]), "wiki", false),
         (json!(["S256"]), "", true),
     ] {
