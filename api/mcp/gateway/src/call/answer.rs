@@ -8,6 +8,7 @@ use only1mcp_pipeline::{Answer, AnswerFormat, Masked, Work, estimate_tokens};
 
 use crate::call::rejection::{has_unreadable_arguments, is_rejecting_error, is_rejecting_result};
 use crate::call::{GatewayCall, upstream_failure};
+use crate::catalog::challenge_in;
 use crate::dispatch::Dispatcher;
 use crate::inspection::{extensions, with_extensions, with_member};
 use crate::json::{Message, RawObject, RpcError, SendState};
@@ -24,6 +25,8 @@ pub(super) struct McpAnswer {
     pub(super) outcome: CallOutcome,
     /// The upstream's id of the task that the call created.
     pub(super) task: Option<String>,
+    /// The `WWW-Authenticate` with which it failed, if the gateway has a token to give.
+    pub(super) challenge: Option<String>,
     work: Work,
 }
 
@@ -34,7 +37,8 @@ impl McpAnswer {
 
     fn replaced_by(&self, mut object: RawObject) -> Self {
         let result = object.take_object("result");
-        Self { object, result, outcome: self.outcome, task: self.task.clone(), work: self.work }
+        let (task, challenge) = (self.task.clone(), self.challenge.clone());
+        Self { object, result, outcome: self.outcome, task, challenge, work: self.work }
     }
 }
 
@@ -134,7 +138,13 @@ impl AnswerFormat for McpFormat<'_> {
         };
         let task = result.as_ref().and_then(|result| call.created_task(result));
         let work = self.work(outcome, &object, result.as_ref());
-        Ok(McpAnswer { object, result, outcome, task, work })
+        let challenge = match (&result, outcome) {
+            (_, CallOutcome::Success) => None,
+            _ if self.upstream.handling.oauth.is_none() => None,
+            (Some(result), _) => challenge_in(result),
+            (None, _) => object.object("error").and_then(|error| challenge_in(&error)),
+        };
+        Ok(McpAnswer { object, result, outcome, task, challenge, work })
     }
 
     async fn mask(&self, masks: &[Arc<Mask>], answer: &McpAnswer) -> Masked<McpAnswer, RpcError> {

@@ -7,6 +7,7 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_pipeline::{Admitted, Failure, Released};
 use serde_json::value::RawValue;
+use tokio::time::Instant;
 
 use crate::call::answer::{McpAnswer, McpFormat};
 use crate::call::receipt::add_receipt;
@@ -20,6 +21,8 @@ use crate::mask::{hides_data, keep_acceptable};
 use crate::pool::{expose_error, expose_result};
 use crate::ports::Refused;
 use crate::protocol::Method;
+use crate::protocol::apps::remove_hashed_domain;
+use crate::protocol::links::expose_each;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
 
@@ -42,6 +45,20 @@ impl GatewayCall {
                 let format =
                     McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
+                    Ok(Released { answer: McpAnswer { challenge: Some(header), outcome, .. }, .. }) => {
+                        let sent_at = Instant::now() - took;
+                        let error = dispatcher.catalog.answer_challenge(
+                            &self.caller,
+                            &connection.upstream,
+                            header,
+                            sent_at,
+                        );
+                        let error = Box::pin(error).await;
+                        Failure::Error(
+                            upstream_failure(&error, self.upstream(), self.session.as_deref()),
+                            outcome,
+                        )
+                    }
                     Ok(mut released) => {
                         if released.is_masked
                             && released.answer.outcome == CallOutcome::Success
@@ -146,6 +163,9 @@ impl GatewayCall {
         if self.caller.sees_prefixes() {
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }
+        if self.target.method == Method::ReadResource {
+            expose_each(&mut result, "contents", remove_hashed_domain);
+        }
         if let Some(note) = note.filter(|_| task.is_none()) {
             note.add_to_result(self.target.method, &mut result);
         }
@@ -202,7 +222,7 @@ impl GatewayCall {
             None => params,
         };
         dispatcher.lifecycle.tasks.spawn(async move {
-            let _ = connection.send(&notification(CANCELLED, Some(params.to_raw()))).await;
+            let _ = connection.send_for_call(&notification(CANCELLED, Some(params.to_raw()))).await;
         });
     }
 }

@@ -2,7 +2,7 @@
 //! the evaluator that guards the calls.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,7 +29,6 @@ use crate::ports::CallerInfo;
 use crate::protocol::apps::AppRole;
 use crate::protocol::{Cursor, Item, ListKind, Listed};
 use crate::session::Session;
-use crate::upstream::UpstreamError;
 
 const UNAVAILABLE: &str = "only1mcp/unavailable";
 
@@ -37,6 +36,8 @@ pub(crate) struct Gathered {
     state: Arc<State>,
     /// Without a list: the caller has to log in there.
     pub(super) lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
+    /// The upstreams whose tools end with the login tool.
+    logins: BTreeSet<UpstreamId>,
     /// The decoy tools that follow each upstream's own.
     decoys: BTreeMap<UpstreamId, Vec<Item>>,
     pub(super) unavailable: Vec<serde_json::Value>,
@@ -150,24 +151,27 @@ impl Catalog {
         kind: ListKind,
         patience: Duration,
     ) -> Gathered {
-        let fetched = join_all(
-            upstreams.iter().map(|upstream| self.pool.items_within(upstream, session, kind, patience)),
-        )
+        let fetched = join_all(upstreams.iter().map(|upstream| async move {
+            let list = self.pool.items_within(upstream, session, kind, patience).await;
+            (kind == ListKind::Tools && self.offers_login(session, upstream, list.as_ref().err()).await, list)
+        }))
         .await;
         let mut gathered = Gathered {
             state: self.cluster.state(),
             lists: Vec::new(),
+            logins: BTreeSet::new(),
             decoys: BTreeMap::new(),
             unavailable: Vec::new(),
         };
-        for (upstream, fetched) in upstreams.into_iter().zip(fetched) {
+        for (upstream, (offers_login, fetched)) in upstreams.into_iter().zip(fetched) {
+            gathered.logins.extend(offers_login.then(|| upstream.id.clone()));
             let list = match fetched {
                 Ok(list) => Some(list),
                 Err(error) => {
                     gathered
                         .unavailable
                         .push(json!({"upstream": upstream.id.as_str(), "error": error.to_string()}));
-                    if kind != ListKind::Tools || !matches!(error, UpstreamError::LoginRequired { .. }) {
+                    if !offers_login {
                         continue;
                     }
                     None
@@ -222,10 +226,11 @@ impl Catalog {
                     definition: Some(item),
                 })
             });
-            let login = list.is_none().then(|| Cow::Owned(login_tool(caller, &upstream.id)));
+            let login =
+                gathered.logins.contains(&upstream.id).then(|| Cow::Owned(login_tool(caller, &upstream.id)));
             listed.chain(login.map(|raw| Shown {
                 upstream: &upstream.id,
-                ordinal: 0,
+                ordinal: u32::MAX,
                 item: None,
                 raw,
                 definition: None,

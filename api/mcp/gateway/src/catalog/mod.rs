@@ -21,5 +21,5 @@ pub(crate) use definition::as_approved;
 pub(crate) use search::{CALL_TOOL, FIND_TOOLS};
 pub(crate) use skills::SkillView;
 pub(crate) use state::Catalog;
-pub(crate) use upstream_login::{LOG_IN, ask_to_log_in};
+pub(crate) use upstream_login::{LOG_IN, ask_to_log_in, challenge_in};
 pub(crate) use virtual_server::as_offered;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use only1mcp_pipeline::Pipeline;
 
 use crate::catalog::search::ToolUsage;
+use crate::catalog::upstream_login::Renewals;
 use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::pool::UpstreamPool;
@@ -14,6 +15,7 @@ use crate::shared::Shared;
 /// Builds the lists that a caller sees and resolves the names in them.
 pub(crate) struct Catalog {
     pub(crate) uses: ToolUsage,
+    pub(super) renewals: Renewals,
     pub(crate) config: Arc<Config>,
     pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) pipeline: Arc<Pipeline>,
@@ -27,6 +29,7 @@ impl Catalog {
     pub(crate) fn new(shared: &Shared, pool: &Arc<UpstreamPool>) -> Arc<Self> {
         Arc::new(Self {
             uses: ToolUsage::default(),
+            renewals: Renewals::default(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),
             pipeline: shared.pipeline.clone(),

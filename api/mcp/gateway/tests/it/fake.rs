@@ -69,11 +69,15 @@ pub struct Fake {
     pub permits: Arc<Semaphore>,
     /// How many identity tokens were signed.
     pub identity_tokens: AtomicUsize,
+    /// Answers requests for upstream tokens. Without it, everybody has one.
+    pub tokens: Mutex<Option<TokenScript>>,
     pub now_ms: AtomicU64,
     pub is_cut_off: Mutex<bool>,
     pub state: Mutex<State>,
     pub effects: broadcast::Sender<Effect>,
 }
+
+type TokenScript = fn(TokenRequest) -> Result<Option<String>, NoToken>;
 
 impl Fake {
     pub fn new(node: u64, upstreams: Vec<Upstream>) -> Arc<Self> {
@@ -103,6 +107,7 @@ impl Fake {
             queued: watch::Sender::new(false),
             waiting_admissions: Arc::default(),
             permits: Arc::new(Semaphore::new(1_000)),
+            tokens: Mutex::default(),
             identity_tokens: AtomicUsize::new(0),
             is_cut_off: Mutex::default(),
             state: Mutex::new(formed()),
@@ -513,8 +518,9 @@ impl UpstreamAccess for Fake {
         None
     }
 
-    fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
-        Box::pin(async { Ok(Some("sample-token".to_owned())) })
+    fn upstream_token(&self, request: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
+        let scripted = self.tokens.lock().map(|script| script(request));
+        Box::pin(async { scripted.unwrap_or(Ok(Some("sample-token".to_owned()))) })
     }
 
     fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
