@@ -35,8 +35,8 @@ pub struct Config {
     pub listen_ms_max: u64,
     /// How long a request that is safe to repeat is retried, from the start of the upstream's outage.
     pub retry_ms_max: u64,
-    /// The same for polling the task of a running call, or resuming its stream.
-    pub running_call_retry_ms_max: u64,
+    /// The same for polling a task, resuming the stream of a call, and renewing a subscription.
+    pub work_retry_ms_max: u64,
     /// How long a call waits at an upstream that has reached its concurrency limit.
     pub permit_wait_ms_max: u64,
     /// A call that its client cancels after this time without a sign of work counts as timed out in the upstream's health.
@@ -136,7 +136,7 @@ impl Default for Config {
             installation_ms_max: 1_800_000,
             listen_ms_max: 500,
             retry_ms_max: 4_000,
-            running_call_retry_ms_max: 60_000,
+            work_retry_ms_max: 60_000,
             permit_wait_ms_max: 2_000,
             hung_after_ms: 25_000,
             abandoned_after_ms: 60_000,

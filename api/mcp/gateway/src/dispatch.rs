@@ -150,10 +150,14 @@ impl Dispatcher {
                     Target::read(method, message.params()?, caller.server.as_deref()).ok()
                 });
                 target.is_some_and(|target| {
-                    match target.upstream.and_then(|id| self.directory.upstream(&caller.tenant, &id)) {
+                    match target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id))
+                    {
                         Some(upstream) => is_per_session(&upstream),
-                        // It may be an alias, or a tool of an app, which only the lists show.
-                        None => target.method == Method::CallTool && self.has_session_upstreams(caller),
+                        // It may be an alias, or an item of an app, which only the lists show.
+                        None => {
+                            (target.method == Method::CallTool || target.is_bare_uri())
+                                && self.has_session_upstreams(caller)
+                        }
                     }
                 })
             }
@@ -235,6 +239,9 @@ impl Dispatcher {
                     Ok(mut target) => {
                         if self.catalog.needs_resolving(&sender.caller, &target) {
                             Box::pin(self.catalog.resolve_tool(sender, &mut target)).await;
+                        }
+                        if target.is_bare_uri() {
+                            Box::pin(self.catalog.resolve_app_resource(sender, &mut target)).await;
                         }
                         self.start_call(sender, id, target)
                     }
@@ -408,7 +415,7 @@ impl Dispatcher {
     fn send_to_upstream(&self, connection: Option<Arc<Connection>>, object: RawObject) {
         let Some(connection) = connection else { return };
         self.lifecycle.tasks.spawn(async move {
-            if let Err(error) = connection.send(&object).await {
+            if let Err(error) = connection.send_for_call(&object).await {
                 tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not accept a message");
             }
         });
@@ -426,19 +433,8 @@ impl Dispatcher {
         if let Some(session) = &sender.session {
             session.set_log_level(level.to_owned());
             self.store.session_changed(session).await;
-            let params = RawObject::default().with("level", level.to_owned()).to_raw();
-            let open = session.slots().into_iter().filter_map(|slot| slot.open_connection());
-            let requests = open.filter(|connection| connection.offers.logging).map(|connection| {
-                let params = params.clone();
-                async move {
-                    let within = ms(self.config.list_ms_max);
-                    let answer = timeout(within, connection.ask("logging/setLevel", params)).await;
-                    if !matches!(answer, Ok(Ok(_))) {
-                        tracing::debug!(upstream = %connection.upstream.id, "an upstream did not accept the log level");
-                    }
-                }
-            });
-            join_all(requests).await;
+            let open: Vec<_> = session.slots().iter().filter_map(|slot| slot.open_connection()).collect();
+            join_all(open.iter().map(|connection| connection.set_log_level(level.to_owned()))).await;
         }
         Ok(RawObject::default().to_raw())
     }

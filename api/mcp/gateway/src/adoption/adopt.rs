@@ -9,11 +9,10 @@ use super::copies::{CopyVersion, SessionCopy};
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, string, string_of};
-use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::pool::UpstreamPool;
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
-use crate::protocol::{expose_name, expose_uri, split_uri};
+use crate::protocol::{ListKind, expose_name, expose_uri, split_uri};
 use crate::session::{Session, SessionLimitReached, SessionStore, TokenText};
 use crate::sessionless::Envelope;
 use crate::shared::Shared;
@@ -25,7 +24,6 @@ const SUBSCRIPTIONS_BYTES_MAX: usize = 128 << 10;
 pub(crate) struct Adopter {
     config: Arc<Config>,
     metrics: Arc<Metrics>,
-    lifecycle: Arc<Lifecycle>,
     policy: Arc<dyn CallPolicy>,
     session_control: Arc<dyn SessionControl>,
     directory: Arc<dyn UpstreamDirectory>,
@@ -45,7 +43,6 @@ impl Adopter {
         Arc::new(Self {
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
-            lifecycle: shared.lifecycle.clone(),
             policy: shared.policy.clone(),
             session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
@@ -132,7 +129,7 @@ impl Adopter {
             }
         }
         for slot in session.slots() {
-            self.lifecycle.tasks.spawn(self.pool.reopen(slot, session.clone()));
+            self.pool.recover(&slot, &ListKind::ANNOUNCED);
         }
     }
 }

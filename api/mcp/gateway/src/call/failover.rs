@@ -1,4 +1,5 @@
-//! Takes a call to a replica, and to the next one while it has certainly not run. All attempts share one admission.
+//! Sends a call, and retries it or takes it to the next replica while it has certainly not run.
+//! All attempts share one admission.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use crate::config::ms;
 use crate::dispatch::Dispatcher;
 use crate::pool::Slot;
 use crate::session::Session;
-use crate::upstream::{Connection, Replica, UpstreamError, UpstreamState};
+use crate::upstream::{Connection, Replica, Retry, UpstreamError, UpstreamState};
 
 /// An admitted call on its way to the upstream.
 pub(super) struct PendingCall<'a> {
@@ -23,6 +24,36 @@ pub(super) struct PendingCall<'a> {
 
 impl PendingCall<'_> {
     pub(super) async fn send(&self, slot: &Arc<Slot>) -> End {
+        let mut retry = Retry::for_request(&slot.state, &self.dispatcher.config);
+        loop {
+            let error = match self.send_once(slot).await {
+                End::Failed(error) => error,
+                end => return end,
+            };
+            let request = self.sent.request.lock().take();
+            let next = match request {
+                Some((connection, _)) if self.is_safe_after(&error) => retry.after(&connection, error).await,
+                // A handshake has had its own retries.
+                _ => Err(error.without_session_loss()),
+            };
+            if let Err(error) = next {
+                return End::Failed(error);
+            }
+        }
+    }
+
+    fn is_safe_after(&self, error: &UpstreamError) -> bool {
+        let state = &self.sent.state;
+        self.call.target.method.is_subscription()
+            || match error {
+                // The upstream has not read the request, unless it failed while doing so.
+                UpstreamError::SessionLost { status } => !state.has_started() && *status < 500,
+                // If the upstream has rejected it, its client decides what to do.
+                _ => state.is_repeatable() && state.status().is_none(),
+            }
+    }
+
+    async fn send_once(&self, slot: &Arc<Slot>) -> End {
         let state = &slot.state;
         if let Err(error) = state.check_circuit() {
             return End::Failed(error);
@@ -86,15 +117,7 @@ impl PendingCall<'_> {
 
     async fn send_to(&self, slot: &Arc<Slot>, replica: &Replica, permit_wait_ms: u64) -> End {
         let Some(_permit) = replica.permit(ms(permit_wait_ms)).await else { return End::Overloaded };
-        match exchange(self, slot).await {
-            // The upstream lost the session before it read the request, so the request is sent again in a new one.
-            End::Failed(UpstreamError::SessionLost { .. }) if !self.sent.state.has_started() => {}
-            end => return end,
-        }
-        match exchange(self, slot).await {
-            End::Failed(error) => End::Failed(slot.state.retry_error(error)),
-            end => end,
-        }
+        exchange(self, slot).await
     }
 }
 

@@ -10,6 +10,7 @@ mod message;
 mod object;
 mod outline;
 mod send_state;
+mod surrogates;
 
 pub(crate) use depth::too_deep;
 pub use error::is_temporary;
@@ -21,3 +22,4 @@ pub(crate) use message::{
 };
 pub(crate) use object::{RawObject, number, raw, string, string_of};
 pub(crate) use send_state::SendState;
+pub(crate) use surrogates::well_formed;

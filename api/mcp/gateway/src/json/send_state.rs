@@ -92,6 +92,11 @@ impl SendState {
         self.0.as_ref().is_some_and(|attempts| attempts.has_started.load(Relaxed))
     }
 
+    /// Whether the request is a client's own, and not one that the gateway sends for itself or about a running call.
+    pub(crate) fn is_of_client(&self) -> bool {
+        self.0.is_some() && !self.has_started()
+    }
+
     /// Records that the upstream answers with an event stream.
     pub(crate) fn streamed(&self) {
         if let Some(attempts) = &self.0 {

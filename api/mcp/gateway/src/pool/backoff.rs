@@ -1,14 +1,8 @@
 //! The delay after failed handshakes. Each slot has its own, so that what one session met keeps no other away.
 
-use only1mcp_domain::backoff::Backoff;
 use tokio::time::{Duration, Instant};
 
-use crate::upstream::UpstreamError;
-
-/// Its maximum is the longest time after an outage until the upstream is used again.
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
-/// The longest delay that an upstream may ask for.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
+use crate::upstream::{BACKOFF, UpstreamError};
 
 #[derive(Default)]
 pub(super) struct HandshakeBackoff {
@@ -32,12 +26,8 @@ impl HandshakeBackoff {
     pub(super) fn record(&mut self, error: Option<&UpstreamError>) {
         let before = std::mem::take(self).failures;
         let Some(error) = error else { return };
-        let own = before.checked_sub(1).map_or(Duration::ZERO, |retry| BACKOFF.delay(retry));
-        let asked = match error {
-            UpstreamError::Status { retry_after: Some(asked), .. } => *asked,
-            _ => Duration::ZERO,
-        };
-        let at = Instant::now() + own.max(asked.min(RETRY_AFTER_MAX));
+        let own = if before == 0 { Duration::ZERO } else { BACKOFF.delay(before) };
+        let at = Instant::now() + own.max(error.retry_after());
         *self = Self { failures: before.saturating_add(1), retry: Some((at, error.to_string())) };
     }
 }

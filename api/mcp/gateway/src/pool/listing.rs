@@ -11,10 +11,11 @@ use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, timeout, timeout_at};
 
 use crate::config::ms;
+use crate::pool::recovery::may_recover;
 use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::{ListKind, Listed, fetch};
 use crate::session::Session;
-use crate::upstream::{Connection, MetadataCache, UpstreamError, UpstreamState};
+use crate::upstream::{Connection, MetadataCache, Retry, UpstreamError, UpstreamState};
 
 /// How long an upstream that is connected may take for a list.
 const FETCH_WITHIN: Duration = Duration::from_secs(30);
@@ -24,6 +25,17 @@ type Fetched = Result<Arc<Listed>, UpstreamError>;
 /// The newest request of a slot for each kind of list.
 #[derive(Default)]
 pub(crate) struct Listings(Mutex<HashMap<ListKind, Arc<Listing>>>);
+
+impl Listings {
+    /// Returns the kinds whose newest request has failed.
+    pub(super) fn failed(&self) -> Vec<ListKind> {
+        let all = self.0.lock();
+        all.iter()
+            .filter(|(_, last)| matches!(last.result.get(), Some(Err(_))))
+            .map(|(kind, _)| *kind)
+            .collect()
+    }
+}
 
 struct Listing {
     /// What clients get after `until`.
@@ -146,6 +158,15 @@ impl UpstreamPool {
             .ok()
     }
 
+    pub(super) async fn list_again(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Fetched {
+        self.listing(slot, session, kind).result.wait().await.clone()
+    }
+
     /// Returns the request that is under way, or begins one.
     fn listing(
         self: &Arc<Self>,
@@ -164,6 +185,10 @@ impl UpstreamPool {
                 None
             }
             None => known_list(&slot.state, session, kind),
+        };
+        let retry = match listings.get(&kind).and_then(|last| last.result.get()) {
+            Some(Err(_)) => Retry::never(),
+            Some(Ok(_)) | None => Retry::for_request(&slot.state, &self.config),
         };
         let has_listed = matches!(listings.get(&kind).and_then(|last| last.result.get()), Some(Ok(_)));
         let is_known = known.is_some() && (has_listed || known_for(&slot.state, session).has_own_list(kind));
@@ -185,6 +210,7 @@ impl UpstreamPool {
             slot.clone(),
             session.cloned(),
             kind,
+            retry,
         ));
         listing
     }
@@ -206,6 +232,7 @@ impl UpstreamPool {
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
         kind: ListKind,
+        mut retry: Retry,
     ) -> Fetched {
         let replicas = &slot.state.replicas;
         let mut attempts = replicas.iter().count();
@@ -213,10 +240,11 @@ impl UpstreamPool {
             let connection = self.connect(slot, session).await?;
             let list = replicas
                 .unless_taken_out(&connection.replica, Box::pin(self.fetch_current(&connection, kind)));
-            attempts -= 1;
+            attempts = attempts.saturating_sub(1);
             match timeout(FETCH_WITHIN, list).await {
                 Ok(Err(error)) if error.is_outage() && attempts > 0 && connection.leave_replica() => {}
-                Ok(result) => return result,
+                Ok(Err(error)) => retry.after(&connection, error).await?,
+                Ok(list) => return list,
                 Err(_) => {
                     slot.state.suspect();
                     return Err(UpstreamError::TimedOut);
@@ -231,6 +259,7 @@ impl UpstreamPool {
         slot: Arc<Slot>,
         session: Option<Arc<Session>>,
         kind: ListKind,
+        retry: Retry,
     ) {
         // Overlapping sessions would keep a listing connection for ever, and with it an outdated process.
         let is_old = |open: &Connection| open.opened_at.elapsed() >= ms(self.config.listing_age_ms_max);
@@ -238,21 +267,18 @@ impl UpstreamPool {
             // A change between the two connections is announced by neither.
             listing.is_missed.store(true, Ordering::SeqCst);
         }
-        let attempt = || self.fetch_from_any_replica(&slot, session.as_ref(), kind);
-        let result = match attempt().await {
-            // Only the session was lost. The list is asked for again in a new one.
-            Err(UpstreamError::SessionLost { .. }) => {
-                attempt().await.map_err(|error| slot.state.retry_error(error))
-            }
-            result => result,
-        };
+        let result = self.fetch_from_any_replica(&slot, session.as_ref(), kind, retry).await;
         if result.is_ok() {
             slot.state.known.everybody.set_late(kind, false);
         }
         // A process that hangs must not keep its lists from later sessions.
         slot.disconnect_if(|_| slot.is_listing && matches!(result, Err(UpstreamError::TimedOut)));
         let differs = !texts(result.as_deref().ok()).eq(texts(listing.known.as_deref()));
+        let is_due = result.as_ref().is_err_and(may_recover);
         let _ = listing.result.set(result);
+        if is_due {
+            self.recover(&slot, &[kind]);
+        }
         if differs && listing.is_missed.load(Ordering::SeqCst) {
             self.announce_change(&slot, &kind.changed_method());
         }

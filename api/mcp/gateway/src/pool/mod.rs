@@ -7,6 +7,7 @@ mod connections;
 mod leases;
 mod listing;
 mod peer_health;
+mod recovery;
 mod relay;
 mod rotation;
 mod shared_listing;

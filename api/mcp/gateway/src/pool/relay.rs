@@ -183,7 +183,7 @@ async fn decline(connection: &Arc<Connection>, id: &RequestId, error: &RpcError)
 }
 
 async fn reply_to_upstream(connection: &Arc<Connection>, object: &RawObject) {
-    if let Err(error) = connection.send(object).await {
+    if let Err(error) = connection.send_for_call(object).await {
         tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not accept an answer");
     }
 }

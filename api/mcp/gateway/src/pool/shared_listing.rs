@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{Digest, TenantId};
 use only1mcp_domain::model::{HomeMode, SessionMode, Upstream};
 use parking_lot::{Mutex, MutexGuard};
@@ -149,7 +150,11 @@ impl UpstreamPool {
         self.shared_listings.retain(|_, listing| !Arc::ptr_eq(listing.slot(), slot));
         for session in self.sessions_listing_on(slot) {
             if let Some(own) = self.slot(&slot.state.upstream, Some(&session)) {
-                self.lifecycle.tasks.spawn(self.reopen(own, session.clone()));
+                let (pool, session) = (self.clone(), session.clone());
+                // Boxed, because the task that serves a connection opens the next one here.
+                let opening: BoxFuture<'static, ()> =
+                    Box::pin(async move { drop(pool.connect(&own, Some(&session)).await) });
+                self.lifecycle.tasks.spawn(opening);
             }
             session.announce_all_lists();
         }

@@ -1,32 +1,55 @@
 //! Unsolicited messages of an upstream: those on its listening stream, and those on a process's single stream that do
 //! not say to which call they belong.
 
+use std::future::pending;
 use std::pin::pin;
 use std::sync::{Arc, Weak};
 
+use futures_util::FutureExt as _;
 use futures_util::stream::{StreamExt as _, poll_fn};
 use only1mcp_domain::model::{SessionMode, Upstream};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
 
-use crate::config::ms;
 use crate::inspection::{CallInspection, SUBJECTS_NOT_RECORDED, contents, decline, inspect_interim};
-use crate::json::{Kind, Message, RawObject, notification, string};
+use crate::json::{Kind, Message, notification};
 use crate::mask::{hides_data, without_data};
-use crate::pool::relay::{Outgoing, may_follow, notification_out, reject_server_request, request_out};
+use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
 use crate::pool::{ActiveCall, Slot, UpstreamPool};
 use crate::protocol::{ListKind, expose_name};
 use crate::session::Session;
-use crate::upstream::{Connection, number_of};
+use crate::upstream::{Connection, GAP, number_of};
 
-/// Handles the unsolicited messages of one connection until it closes.
-pub(crate) async fn handle_unsolicited(
+/// Serves one connection until it closes. `uris` are the subscriptions of the slot's earlier connection.
+pub(crate) async fn serve_connection(
     pool: Arc<UpstreamPool>,
     slot: Weak<Slot>,
     connection: Weak<Connection>,
+    unsolicited: mpsc::Receiver<Message>,
+    uris: Vec<String>,
+) {
+    let Some(ended) = connection.upgrade().map(|connection| connection.ended()) else { return };
+    let keep_subscribed = async {
+        let subscribing = pool.subscribe_again(&slot, &connection, uris).then(|()| pending());
+        let is_lost = tokio::select! {
+            is_lost = ended => is_lost,
+            never = Box::pin(subscribing) => never,
+        };
+        // A connection that the gateway has released is gone, whereas its slot still holds a broken one.
+        if let Some(slot) =
+            slot.upgrade().filter(|slot| !slot.is_closed() && (is_lost || connection.strong_count() > 0))
+        {
+            pool.recover(&slot, &ListKind::ANNOUNCED);
+        }
+    };
+    tokio::join!(keep_subscribed, handle_unsolicited(&pool, &slot, &connection, unsolicited));
+}
+
+async fn handle_unsolicited(
+    pool: &Arc<UpstreamPool>,
+    slot: &Weak<Slot>,
+    connection: &Weak<Connection>,
     mut unsolicited: mpsc::Receiver<Message>,
 ) {
-    send_subscriptions(&pool, &slot, &connection).await;
     let Some(closed) = connection.upgrade().map(|connection| connection.closed()) else { return };
     let mut messages = pin!(poll_fn(|context| unsolicited.poll_recv(context)).take_until(closed));
     while let Some(message) = messages.next().await {
@@ -39,53 +62,16 @@ pub(crate) async fn handle_unsolicited(
             None => None,
         };
         tokio::select! {
-            () = handle_message(&pool, session.as_ref(), &slot, &connection, message) => {}
+            () = handle_message(pool, session.as_ref(), &slot, &connection, message) => {}
             () = connection.closed() => break,
         }
-    }
-    resume_subscriptions(&pool, &slot, &connection).await;
-}
-
-/// Reopens a lost upstream session so that the client's subscriptions continue. Needed if the session was lost while no
-/// call was running.
-async fn resume_subscriptions(pool: &Arc<UpstreamPool>, slot: &Weak<Slot>, connection: &Weak<Connection>) {
-    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
-    let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
-    let is_lost = !connection.is_usable();
-    // An upstream that loses every session immediately must not be reconnected to in a loop.
-    let has_lasted = connection.opened_at.elapsed() >= ms(pool.config.session_reopen_ms_min);
-    drop(connection);
-    if is_lost && has_lasted && !slot.subscriptions().is_empty() {
-        pool.reopen(slot, session).await;
     }
 }
 
 /// Sends the session's log level over a new connection.
-pub(crate) async fn send_log_level(pool: &UpstreamPool, slot: &Weak<Slot>, connection: &Connection) {
-    let level = slot.upgrade().and_then(|slot| slot.owner()?.upgrade()?.log_level());
-    if let Some(level) = level.filter(|_| connection.offers.logging) {
-        let params = RawObject::default().with("level", level);
-        // An upstream that does not answer must still get its calls.
-        let _ =
-            timeout(ms(pool.config.list_ms_max), connection.ask("logging/setLevel", params.to_raw())).await;
-    }
-}
-
-/// Sends the session's subscriptions over a new connection.
-async fn send_subscriptions(pool: &UpstreamPool, slot: &Weak<Slot>, connection: &Weak<Connection>) {
-    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
-    let within = ms(pool.config.list_ms_max);
-    for uri in slot.subscriptions() {
-        // INVARIANT: P4
-        let session = slot.owner().and_then(Weak::upgrade);
-        if session.is_some_and(|session| !may_follow(pool, &session, &connection, &uri)) {
-            continue;
-        }
-        let params = RawObject::default().with("uri", string(&uri));
-        let subscribed = timeout(within, connection.ask("resources/subscribe", params.to_raw())).await;
-        if !matches!(subscribed, Ok(Ok(_))) {
-            tracing::debug!(upstream = %connection.upstream.id, "a subscription was lost with its connection");
-        }
+pub(crate) async fn send_log_level(slot: &Weak<Slot>, connection: &Connection) {
+    if let Some(level) = slot.upgrade().and_then(|slot| slot.owner()?.upgrade()?.log_level()) {
+        connection.set_log_level(level).await;
     }
 }
 
@@ -96,6 +82,9 @@ async fn handle_message(
     connection: &Arc<Connection>,
     message: Message,
 ) {
+    if message.method() == GAP {
+        return pool.close_gap(slot, connection, message.params().and_then(|params| params.text("uri")));
+    }
     if let Some(call) = call_with_progress_token(slot, &message) {
         call.silence.interrupt();
         // INVARIANT: P2
@@ -220,13 +209,11 @@ async fn all_sealed(pool: &UpstreamPool, active: &[ActiveCall]) -> bool {
 impl UpstreamPool {
     /// Announces a changed list to the sessions that get it from `slot`.
     pub(super) fn announce_change(&self, slot: &Arc<Slot>, method: &str) {
-        let sessions = match slot.owner() {
-            Some(owner) => owner.upgrade().into_iter().collect(),
-            None if slot.is_listing => self.sessions_listing_on(slot),
-            None => return self.announce_shared_change(&slot.state.upstream, method),
-        };
+        if slot.owner().is_none() && !slot.is_listing {
+            return self.announce_shared_change(&slot.state.upstream, method);
+        }
         let line = notification(method, None).to_line();
-        sessions.iter().for_each(|session| session.notify_client(line.clone()));
+        self.sessions_on(slot).iter().for_each(|session| session.notify_client(line.clone()));
     }
 
     /// Announces changed lists of a shared upstream to every session that may use it. The notification is written by
@@ -237,14 +224,16 @@ impl UpstreamPool {
             ListKind::changed_by(method).iter().for_each(|kind| lists.drop_cached_list(*kind));
         }
         let line = notification(method, None).to_line();
-        for session in self.store.sessions.all() {
-            let seen = self.directory.upstream(&session.caller.tenant, &upstream.id);
-            let same = seen.is_some_and(|seen| {
+        self.sessions_sharing(upstream).iter().for_each(|session| session.notify_client(line.clone()));
+    }
+
+    pub(super) fn sessions_sharing(&self, upstream: &Upstream) -> Vec<Arc<Session>> {
+        let mut sessions = self.store.sessions.all();
+        sessions.retain(|session| {
+            self.directory.upstream(&session.caller.tenant, &upstream.id).is_some_and(|seen| {
                 seen.tenant == upstream.tenant && seen.session_mode == SessionMode::SharedStateless
-            });
-            if same {
-                session.notify_client(line.clone());
-            }
-        }
+            })
+        });
+        sessions
     }
 }

@@ -61,6 +61,12 @@ impl Listeners {
         }
     }
 
+    /// Ends the streams that follow resources. Their clients listen again, and are told which ones still work.
+    pub(crate) fn end_subscribed(&self) {
+        let all = self.lock();
+        all.values().filter(|listener| !listener.uris.is_empty()).for_each(|listener| listener.log.finish());
+    }
+
     pub(crate) fn end(&self) {
         self.lock().values().for_each(|listener| listener.log.finish());
     }

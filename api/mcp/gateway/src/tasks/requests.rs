@@ -23,7 +23,7 @@ use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
 use crate::protocol::tokens::task_tokens;
 use crate::session::{EventLog, Flight};
-use crate::upstream::{Connection, InitializeParams, Received, UpstreamError};
+use crate::upstream::{Connection, InitializeParams, Received, Retry, UpstreamError};
 
 pub(crate) struct TaskRequest {
     pub(crate) sender: Sender,
@@ -94,7 +94,7 @@ impl Dispatcher {
             let permit = self.pipeline.check_right(caller, &task.origin()).await?;
             crate::mask::check_task(self, caller, &task.item, task.parked.as_ref()).map(|()| permit)
         };
-        let permit = check_right().await?;
+        let mut permit = check_right().await?;
         session.iter().filter(|_| !is_sessionless).for_each(|session| session.tasks.add(&shown, &task));
         self.check_input_responses(caller, &task.item, &params)
             .await
@@ -107,8 +107,15 @@ impl Dispatcher {
         let within =
             ms(if method == "tasks/result" { limits::CALL_TIMEOUT_MS_MAX } else { upstream.call_timeout_ms });
         let params = forwarded::params(params)?.with("taskId", string(&task.id));
-        let answer =
-            timeout(within, self.exchange_about(permit, request, (&upstream, &task), method, &params)).await;
+        // Requests about a task are safe to repeat.
+        let mut retry = Retry::for_request(&self.pool.upstream_state(&upstream), &self.config);
+        let answer = loop {
+            let asking = self.exchange_about(permit, request, (&upstream, &task), method, &params);
+            match timeout(within, asking).await {
+                Ok(Err(error)) if retry.wait(&error).await => permit = check_right().await?,
+                answer => break answer,
+            }
+        };
         // An error can have the upstream's text too.
         let clearance = self.release_for(request, task.origin()).await?;
         let answer = answer.unwrap_or(Err(UpstreamError::TimedOut)).map_err(|error| match error {

@@ -7,6 +7,8 @@ use http::header::WWW_AUTHENTICATE;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use only1mcp_domain::model::Flow;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
 
 use crate::json::Line;
 use crate::ports::{Challenge, NoToken, TokenRequest, UpstreamAccess};
@@ -16,13 +18,34 @@ use crate::upstream::{HttpClient, UpstreamError};
 pub(super) struct Bearer {
     access: Arc<dyn UpstreamAccess>,
     request: TokenRequest,
-    /// Of the personal key with which the connection began. Unset if its session has state to keep.
+    /// Of the personal key with which the connection began, or of the login that it lacked. Unset if its session has state to keep.
     key_revision: Arc<OnceLock<Option<u64>>>,
+    session: Arc<OnceLock<BoundSession>>,
+}
+
+/// Some servers tie a session to the token that opened it, and reject every later one.
+struct BoundSession {
+    lost: CancellationToken,
+    rejection: Mutex<Option<Challenge>>,
 }
 
 impl Bearer {
     pub(super) fn new(access: Arc<dyn UpstreamAccess>, request: TokenRequest) -> Self {
-        Self { access, request, key_revision: Arc::default() }
+        Self { access, request, key_revision: Arc::default(), session: Arc::default() }
+    }
+
+    /// From now on, the rejection of a renewed token ends the session instead of the login.
+    pub(super) fn enter_session(&self, lost: CancellationToken) {
+        self.session.get_or_init(|| BoundSession { lost, rejection: Mutex::default() });
+    }
+
+    /// Reports the rejection that ended the session, because a new session did not help.
+    /// Errors: the login that is needed.
+    pub(super) async fn report_rejection(&self) -> Result<(), UpstreamError> {
+        let Some(rejection) = self.session.get().and_then(|session| session.rejection.lock().take()) else {
+            return Ok(());
+        };
+        self.token(Some(rejection)).await.map(drop)
     }
 
     /// Whether the person has replaced or removed their key. The connection's session and lists belong to the old one.
@@ -45,7 +68,7 @@ impl Bearer {
             .map_err(|_| UpstreamError::Connect { why: "one of its headers is not valid" })?;
         let is_key = oauth.flow == Flow::PersonalKey;
         let mut token = self.token(None).await?;
-        if is_key && !handling.stateful {
+        if (is_key || token.is_none()) && !handling.stateful {
             self.key_revision.get_or_init(|| self.access.login_revision(&self.request));
         }
         for is_repeated in [false, true] {
@@ -60,8 +83,11 @@ impl Bearer {
                 record(token);
             }
             let response = client.send(request).await?;
-            let challenges =
-                response.headers().get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
+            let challenges = response
+                .headers()
+                .get_all(WWW_AUTHENTICATE)
+                .iter()
+                .map(|value| String::from_utf8_lossy(value.as_bytes()));
             let header = challenges.collect::<Vec<_>>().join(", ");
             let lacks_scope =
                 response.status() == StatusCode::FORBIDDEN && header.contains("insufficient_scope");
@@ -71,7 +97,13 @@ impl Bearer {
             if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
                 return Ok(response);
             }
-            token = self.token(Some(Challenge { header, token, lacks_scope, is_repeated })).await?;
+            let challenge = Challenge { header, token, lacks_scope, is_repeated };
+            if let Some(session) = self.session.get().filter(|_| is_repeated && !lacks_scope) {
+                *session.rejection.lock() = Some(challenge);
+                session.lost.cancel();
+                return Err(UpstreamError::SessionLost { status: status.as_u16() });
+            }
+            token = self.token(Some(challenge)).await?;
         }
         Err(UpstreamError::Status { status: StatusCode::UNAUTHORIZED.as_u16(), retry_after: None })
     }

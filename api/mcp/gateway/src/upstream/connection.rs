@@ -353,13 +353,7 @@ impl Connection {
     }
 
     pub(crate) fn cached_list(&self, kind: ListKind, config: &Config) -> Option<Arc<Listed>> {
-        let announced = match kind {
-            ListKind::Tools => self.offers.announces_tools,
-            ListKind::Prompts => self.offers.announces_prompts,
-            ListKind::Resources | ListKind::Templates => self.offers.announces_resources,
-            // Nothing announces that a file, and so its digest, has changed.
-            ListKind::Skills => false,
-        };
+        let announced = self.offers.announces(kind);
         let ttl = ms(if announced { config.list_ttl_ms } else { config.list_ttl_unannounced_ms });
         self.lists
             .lock()

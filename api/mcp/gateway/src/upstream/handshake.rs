@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 
 use crate::json::{Message, RawObject, raw, string};
 use crate::protocol::modern::SKILLS;
-use crate::protocol::{Method, Version};
+use crate::protocol::{ListKind, Method, Version};
 use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::{HomeRequest, Replica, UpstreamError};
 
@@ -116,6 +116,16 @@ impl Offers {
             announces_prompts: announces("prompts"),
             announces_resources: announces("resources"),
         })
+    }
+
+    pub(crate) fn announces(&self, kind: ListKind) -> bool {
+        match kind {
+            ListKind::Tools => self.announces_tools,
+            ListKind::Prompts => self.announces_prompts,
+            ListKind::Resources | ListKind::Templates => self.announces_resources,
+            // Nothing announces that a file, and so its digest, has changed.
+            ListKind::Skills => false,
+        }
     }
 
     /// Whether the upstream supports `method`. Other requests are not sent, because they might never be answered.

@@ -13,6 +13,7 @@ use crate::json::{Line, Message, RawObject};
 use crate::upstream::exchange::Inbox;
 use crate::upstream::listen::listen;
 use crate::upstream::post::post;
+use crate::upstream::session_check::Check;
 use crate::upstream::wire::{Wire, status_error};
 use crate::upstream::{Exchange, Inbound, UpstreamError};
 
@@ -47,9 +48,6 @@ impl HttpLink {
                 () = closed.cancelled() => Err(UpstreamError::Closed),
             };
             if let Err(error) = end {
-                if matches!(error, UpstreamError::SessionLost { .. }) {
-                    wire.session_lost.cancel();
-                }
                 to.put(Inbound::Failed(error));
             }
         };
@@ -65,7 +63,6 @@ impl HttpLink {
             return Ok(());
         }
         if self.wire.has_lost_session(status, false).await {
-            self.wire.session_lost.cancel();
             return Err(UpstreamError::SessionLost { status: status.as_u16() });
         }
         Err(status_error(&response))
@@ -76,10 +73,7 @@ impl HttpLink {
         if let Ok(value) = http::HeaderValue::from_str(version) {
             let _ = self.wire.version.set(value);
         }
-    }
-
-    pub(crate) fn is_lost(&self) -> bool {
-        self.wire.session_lost.is_cancelled()
+        self.wire.check.get_or_init(Check::ping);
     }
 
     /// Reads the upstream's unsolicited messages in the background, and ends its session when the connection closes.

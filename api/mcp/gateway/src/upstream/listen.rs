@@ -2,76 +2,74 @@
 
 use std::time::Duration;
 
-use http::StatusCode;
-use only1mcp_domain::backoff::Backoff;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::json::Message;
-use crate::upstream::UpstreamError;
-use crate::upstream::wire::{SseBody, Wire, is_event_stream, parse_messages};
+use crate::upstream::Retry;
+use crate::upstream::gap::report_gap;
+use crate::upstream::wire::{Wire, parse_messages};
 
 /// The wait before the stream is opened again, unless the server states one.
-const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// The shortest wait that a server may ask for. It avoids a busy loop.
-const RETRY_AFTER_MIN: Duration = Duration::from_millis(50);
-/// The longest wait while the upstream cannot be reached, unless it asked for more.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
+const REOPEN_AFTER: Duration = Duration::from_millis(500);
+/// After this many internal errors, a server that has never opened the stream is taken to offer none.
+const INTERNAL_ERRORS_MAX: u32 = 3;
 
-/// Listens until the upstream refuses the stream. A refusal means that it offers none, and says nothing about its other
-/// requests. If there was a stream before, the upstream may have lost the session, and this is checked.
-/// `tried` is cancelled when the first attempt has an outcome.
+/// Listens until the session is lost. If the upstream refuses the first stream, it offers none, which says nothing about
+/// its other requests. `tried` is cancelled when the first attempt has an outcome.
 pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, tried: CancellationToken) {
-    let (mut last_event_id, mut has_listened) = (None::<String>, false);
-    let (mut retry, mut wait) = (RETRY_AFTER, RETRY_AFTER);
+    let (mut last_event_id, mut has_listened, mut internal_errors) = (None::<String>, false, 0);
+    let (mut retry, mut reopen_after, mut has_gap) = (Retry::endless(), REOPEN_AFTER, false);
     loop {
-        let response = wire.get(last_event_id.as_deref(), None).await;
+        let opened = wire.events(last_event_id.as_deref(), None).await;
         tried.cancel();
-        match response {
-            Ok(response) if response.status() == StatusCode::OK && is_event_stream(&response) => {
-                has_listened = true;
-                let mut events = SseBody::new(response, wire);
-                loop {
-                    let event = match events.next().await {
-                        Ok(Some(event)) => event,
-                        Ok(None) => break,
-                        Err(error) => {
-                            tracing::debug!(%error, "skipped an unreadable event of an upstream");
-                            continue;
-                        }
-                    };
-                    if let Some(ms) = event.retry_ms {
-                        retry = Duration::from_millis(ms).max(RETRY_AFTER_MIN);
-                    }
-                    wait = retry;
-                    if let Some(id) = event.id {
-                        last_event_id = Some(id).filter(|id| !id.is_empty());
-                    }
-                    let Some(data) = event.data.filter(|data| !data.trim().is_empty()) else { continue };
-                    for message in parse_messages(data).unwrap_or_default() {
-                        if unsolicited.send(message).await.is_err() {
-                            return;
-                        }
-                    }
+        let mut events = match opened {
+            Ok(events) => events,
+            Err(error) => {
+                internal_errors += u32::from(error.is_internal() && !has_listened);
+                if !has_listened && (!error.is_transient() || internal_errors == INTERNAL_ERRORS_MAX) {
+                    return;
                 }
+                if has_listened && (!error.is_transient() || error.is_internal()) && wire.fails_check().await
+                {
+                    return;
+                }
+                // The session lives, so the upstream may have refused to resume.
+                last_event_id.take_if(|_| !error.is_transient());
+                has_gap = true;
+                retry.pause(error.retry_after().max(reopen_after)).await;
+                continue;
             }
-            Err(UpstreamError::Redirected { .. }) => return,
-            Err(_) => {}
-            Ok(response) if is_temporary(response.status()) => {}
-            Ok(_) => {
-                if has_listened && wire.refuses_ping().await {
-                    wire.session_lost.cancel();
+        };
+        has_listened = true;
+        if std::mem::take(&mut has_gap) && last_event_id.is_none() {
+            report_gap(&unsolicited, None).await;
+        }
+        let opened_at = Instant::now();
+        loop {
+            let event = match events.next().await {
+                Ok(Some(event)) => event,
+                Ok(None) => break,
+                Err(error) => {
+                    tracing::debug!(%error, "skipped an unreadable event of an upstream");
+                    continue;
                 }
-                return;
+            };
+            reopen_after = event.retry_ms.map_or(reopen_after, Duration::from_millis);
+            if let Some(id) = event.id {
+                retry.reset();
+                last_event_id = Some(id).filter(|id| !id.is_empty());
+            }
+            let Some(data) = event.data.filter(|data| !data.trim().is_empty()) else { continue };
+            for message in parse_messages(data).unwrap_or_default() {
+                if unsolicited.send(message).await.is_err() {
+                    return;
+                }
             }
         }
-        tokio::time::sleep(wait).await;
-        wait = Backoff::new(retry, retry.max(RETRY_AFTER_MAX)).after(wait);
+        retry.reset_if_lasted(opened_at);
+        has_gap = !retry.is_flapping();
+        retry.pause(reopen_after).await;
     }
-}
-
-/// Whether a status is temporary: a limit, or a proxy that cannot reach the upstream. It does not say whether there is
-/// a stream.
-fn is_temporary(status: StatusCode) -> bool {
-    matches!(status.as_u16(), 408 | 429 | 502..=504)
 }

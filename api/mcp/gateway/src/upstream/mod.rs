@@ -13,6 +13,7 @@ mod error;
 mod exchange;
 #[cfg(test)]
 mod fuzz_tests;
+mod gap;
 mod group;
 mod handshake;
 mod held;
@@ -52,6 +53,7 @@ pub(crate) use client::HttpClient;
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
 pub(crate) use error::UpstreamError;
 use exchange::{Exchange, Inbound};
+pub(crate) use gap::GAP;
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};
 pub(crate) use held::Received;
 pub(crate) use homes::{HomeGuard, HomeRequest, HostedProcesses, NODE_LOST};

@@ -6,13 +6,14 @@ use http::{HeaderMap, StatusCode};
 use hyper::Response;
 use hyper::body::Incoming;
 
-use crate::json::{Kind, Line, Message, SendState};
+use crate::json::{Kind, Line, Message, SendState, code};
 use crate::upstream::exchange::Inbox;
 use crate::upstream::ids::number_of;
+use crate::upstream::session_check::error_code;
 use crate::upstream::wire::{
     SESSION, SseBody, Wire, is_event_stream, is_json, media_type, parse_messages, status_error, whole_body,
 };
-use crate::upstream::{Inbound, UpstreamError};
+use crate::upstream::{Inbound, Retry, UpstreamError};
 
 /// The most attempts to resume a broken stream without a new event.
 const RESUMES_MAX: u32 = 5;
@@ -45,7 +46,9 @@ pub(super) async fn post(
     if !status.is_success() {
         let error = status_error(&response);
         // The body of a 401 is not forwarded. It concerns the operator's key, and clients would take it for their own.
-        let readable = is_json(&response) && status != StatusCode::UNAUTHORIZED;
+        // And an error in the body of a passing failure must not keep the gateway from retrying its own request.
+        let is_retried = error.is_transient() && !error.is_internal() && !state.is_of_client();
+        let readable = is_json(&response) && status != StatusCode::UNAUTHORIZED && !is_retried;
         let messages = if readable {
             wire.messages(response).await.unwrap_or_default()
         } else {
@@ -98,9 +101,14 @@ async fn settle(
     error: UpstreamError,
     to: &Inbox,
 ) -> Result<(), UpstreamError> {
-    if messages.iter().any(|message| is_answer(message, id)) {
-        if !status.is_success() && Box::pin(wire.has_lost_session(status, true)).await {
-            wire.session_lost.cancel();
+    if let Some(answer) = messages.iter().find(|message| is_answer(message, id)) {
+        let code = error_code(answer);
+        let is_lost = !status.is_success()
+            && code != Some(code::MISSING_CAPABILITY)
+            && Box::pin(wire.has_lost_session(status, true)).await;
+        // These are checked before a request runs.
+        if is_lost && matches!(code, Some(code::UNSUPPORTED_VERSION | code::HEADER_MISMATCH)) {
+            return Err(UpstreamError::SessionLost { status: status.as_u16() });
         }
         deliver(id, messages, to);
         return Ok(());
@@ -111,7 +119,7 @@ async fn settle(
     if is_refused && Box::pin(wire.has_lost_session(status, false)).await {
         return Err(UpstreamError::SessionLost { status: status.as_u16() });
     }
-    match refusal.filter(|_| !error.is_outage()) {
+    match refusal.filter(|_| !error.is_transient() || error.is_internal()) {
         Some(refusal) => {
             to.put(Inbound::Answer(refusal));
             Ok(())
@@ -174,13 +182,15 @@ async fn stream(
         };
         resumes += 1;
         tokio::time::sleep(retry).await;
-        let response = wire.get(Some(last), Some(call)).await?;
         // The upstream has accepted the request, so it is never sent again, whatever the refusal.
-        if !response.status().is_success() || !is_event_stream(&response) {
-            return Err(UpstreamError::Closed);
-        }
-        events = SseBody::new(response, wire);
+        call.started();
+        events = Box::pin(resume(wire, last, call)).await.map_err(|_| UpstreamError::Closed)?;
     }
+}
+
+async fn resume(wire: &Wire, last_event_id: &str, call: &SendState) -> Result<SseBody, UpstreamError> {
+    let config = &wire.state.connector.get().ok_or(UpstreamError::Closed)?.config;
+    Retry::for_work(config).run(&wire.session_lost, || wire.events(Some(last_event_id), Some(call))).await
 }
 
 fn is_answer(message: &Message, id: u64) -> bool {

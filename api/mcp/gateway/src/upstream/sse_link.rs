@@ -11,7 +11,7 @@ use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::link::LinkContext;
 use crate::upstream::post::read_explanation;
-use crate::upstream::wire::{SseBody, Wire, is_event_stream, parse_messages, status_error};
+use crate::upstream::wire::{SseBody, Wire, parse_messages, status_error};
 use crate::upstream::{Exchange, UpstreamError};
 
 #[derive(Clone)]
@@ -24,13 +24,12 @@ pub(super) struct SseLink {
 impl SseLink {
     /// `None` if the upstream does not support this transport.
     pub(super) async fn open(wire: &Wire, link_context: &LinkContext) -> Option<Result<Self, UpstreamError>> {
-        let response = wire
-            .get(None, None)
-            .await
-            .ok()
-            .filter(|response| response.status().is_success() && is_event_stream(response))?;
-        let mut events = SseBody::new(response, wire);
-        let endpoint = wire.to_endpoint(events.endpoint().await?.trim());
+        let mut events = match wire.events(None, None).await {
+            Ok(events) => events,
+            Err(error) => return error.is_transient().then_some(Err(error)),
+        };
+        let Some(endpoint) = events.endpoint().await else { return Some(Err(UpstreamError::Closed)) };
+        let endpoint = wire.to_endpoint(endpoint.trim());
         Some(endpoint.map(|endpoint| {
             let pending = PendingExchanges::default();
             link_context.tasks.spawn(read(events, pending.clone(), link_context.clone()));

@@ -3,7 +3,7 @@
 //! Its health depends on handshakes, health checks and transport failures, never on the answer to one request.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 
 use only1mcp_domain::ids::{TenantId, UpstreamId};
@@ -82,7 +82,7 @@ pub(crate) struct UpstreamState {
     pub(super) connector: OnceLock<Connector>,
     state: Mutex<HealthRecord>,
     /// A new session was "lost" immediately, so this upstream uses that status for something else.
-    misreports_lost_sessions: AtomicBool,
+    pub(super) misreports_lost_sessions: AtomicBool,
 }
 
 impl UpstreamState {
@@ -193,17 +193,9 @@ impl UpstreamState {
         }
     }
 
-    pub(crate) fn misreports_lost_sessions(&self) -> bool {
-        self.misreports_lost_sessions.load(Ordering::Relaxed)
-    }
-
-    /// Returns the error of a request that was sent again after its session was lost. If the new session is reported
-    /// lost as well, the upstream uses that status for something else.
-    pub(crate) fn retry_error(&self, error: UpstreamError) -> UpstreamError {
-        if matches!(error, UpstreamError::SessionLost { .. }) {
-            self.misreports_lost_sessions.store(true, Ordering::Relaxed);
-        }
-        error.without_session_loss()
+    pub(super) fn failing_since(&self) -> Option<Instant> {
+        let state = self.state.lock();
+        matches!(state.health, Health::Failing { .. }).then_some(state.since)
     }
 
     /// Records the result of a list, and logs its left-out items if they have changed.

@@ -7,7 +7,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::json::{RawObject, SendState, string_of};
 use crate::upstream::http::NOTIFY_WITHIN;
-use crate::upstream::{Connection, Exchange};
+use crate::upstream::{Connection, Exchange, Retry};
 
 /// Runs `cancel` if the returned sender is dropped unused.
 pub(super) fn unless_done(
@@ -38,12 +38,16 @@ impl Exchange {
             let Some(id) = task.as_ref().and_then(|task| task.get("taskId")) else { return Ok(answer) };
             state.started();
             let named = RawObject::default().with("taskId", id.to_owned());
-            let mut result = connection.request("tasks/result", &named, state.clone()).await;
-            let done = unless_done(&tasks, async move {
-                connection.request("tasks/cancel", &named, state).await.answer().await
+            let done = unless_done(&tasks, {
+                let (connection, named, state) = (connection.clone(), named.clone(), state.clone());
+                async move { connection.request("tasks/cancel", &named, state).await.answer().await }
             });
             on_task(string_of(id).unwrap_or_default()).await;
-            result.relay_until_answer(&to).await.inspect(|_| done.send(()).unwrap_or_default())
+            let attempt = || async {
+                connection.request("tasks/result", &named, state.clone()).await.relay_until_answer(&to).await
+            };
+            let result = Retry::for_work(&connection.config).run(&connection.closed, attempt).await;
+            result.inspect(|_| done.send(()).unwrap_or_default())
         })
     }
 }

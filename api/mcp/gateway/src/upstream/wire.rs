@@ -22,6 +22,7 @@ use crate::upstream::bearer::Bearer;
 use crate::upstream::client::host_header;
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sent_tokens::SentTokens;
+use crate::upstream::session_check::Check;
 use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
 
@@ -48,9 +49,11 @@ pub(crate) struct Wire {
     pub(crate) session: OnceLock<HeaderValue>,
     pub(crate) version: OnceLock<HeaderValue>,
     pub(crate) message_bytes_max: usize,
-    /// Cancelled once the upstream has lost the session. Running requests continue, and no new ones are sent in it.
+    /// Cancelled once a new handshake is needed. Running requests continue, and no new ones are sent.
     pub(crate) session_lost: CancellationToken,
-    /// The number of the next `ping` that checks whether the session still exists.
+    /// Set by the handshake.
+    pub(super) check: OnceLock<Check>,
+    /// The number of the next check.
     pub(crate) checks: AtomicU64,
 }
 
@@ -88,6 +91,7 @@ impl Wire {
             version: OnceLock::new(),
             message_bytes_max,
             session_lost: CancellationToken::new(),
+            check: OnceLock::new(),
             checks: AtomicU64::new(1),
         })
     }
@@ -140,17 +144,22 @@ impl Wire {
     }
 
     /// Opens a stream, or resumes that of `call`.
-    pub(crate) async fn get(
+    pub(crate) async fn events(
         &self,
         last_event_id: Option<&str>,
         call: Option<&SendState>,
-    ) -> Result<Response<Incoming>, UpstreamError> {
+    ) -> Result<SseBody, UpstreamError> {
         let mut headers = self.headers(&[(ACCEPT, HeaderValue::from_static("text/event-stream"))]);
         headers.extend(last_event_id.and_then(|id| Some((LAST_EVENT_ID, HeaderValue::from_str(id).ok()?))));
         if let Some(call) = call {
             self.add_cookies(self.uri.path(), call, &mut headers);
         }
-        self.send(Method::GET, Line::default(), &headers).await
+        let response = self.send(Method::GET, Line::default(), &headers).await?;
+        if response.status().is_success() && is_event_stream(&response) {
+            Ok(SseBody::new(response, self))
+        } else {
+            Err(status_error(&response))
+        }
     }
 
     pub(super) async fn send_empty(&self, method: Method) -> Result<Response<Incoming>, UpstreamError> {

@@ -15,7 +15,7 @@ fn error(id: &Value) -> String {
 type Words = fn(&Asked) -> Response;
 
 /// The responses by which servers report an unknown session.
-const LOSSES: [(&str, Words); 9] = [
+const LOSSES: [(&str, Words); 8] = [
     ("404", |_| status(404)),
     ("404 and an error", |_| with_status(404, "application/json", &error(&Value::Null))),
     ("400", |_| status(400)),
@@ -25,7 +25,6 @@ const LOSSES: [(&str, Words); 9] = [
     }),
     ("400 and a text", |_| with_status(400, "text/plain", "Missing session ID")),
     ("401", |_| status(401)),
-    ("500", |_| status(500)),
     ("200 and an error", |_| with_status(200, "application/json", &error(&Value::Null))),
 ];
 
@@ -47,6 +46,19 @@ async fn lost_session_is_replaced_however_it_is_reported() {
             world.shutdown().await;
         }
     }
+}
+
+#[tokio::test]
+async fn call_that_failed_with_500_is_not_repeated_in_the_new_session() {
+    let upstream = Sessioned::new(|asked| (!asked.is_known).then(|| status(500))).await;
+    let world = World::new(vec![http("up", upstream.addr)]).await;
+    let client = world.ann().await;
+    client.call(1, "up__t", json!({})).await;
+    upstream.forget();
+    assert_eq!(client.call(2, "up__t", json!({})).await["error"]["message"], "upstream up answered HTTP 500");
+    assert_eq!(upstream.count("tools/call"), 2);
+    assert!(client.call(3, "up__t", json!({})).await.get("result").is_some());
+    world.shutdown().await;
 }
 
 #[tokio::test]
@@ -172,8 +184,7 @@ async fn subscriptions_are_restored_in_the_new_session() {
         })
     })
     .await;
-    let world =
-        World::with(1, vec![http("up", upstream.addr)], |config| config.session_reopen_ms_min = 0).await;
+    let world = World::new(vec![http("up", upstream.addr)]).await;
     let client = world.ann().await;
     let watched = client.ask(1, "resources/subscribe", json!({"uri": "up+file:///a"})).await;
     assert_eq!(watched["error"], Value::Null);

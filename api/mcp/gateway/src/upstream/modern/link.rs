@@ -21,10 +21,13 @@ use crate::trace;
 use crate::upstream::exchange::Inbox;
 use crate::upstream::handshake::{Offers, result_of};
 use crate::upstream::link::{Channel, LinkContext};
+use crate::upstream::session_check::Check;
 use crate::upstream::{Exchange, InitializeParams, UpstreamError, implementation};
 
+const DISCOVER: &str = "server/discover";
+
 pub(in crate::upstream) struct ModernLink {
-    carrier: Channel,
+    pub(super) carrier: Channel,
     pub(super) link_context: LinkContext,
     pub(super) capabilities: RawObject,
     /// Its client speaks this version too.
@@ -87,7 +90,7 @@ impl ModernLink {
             next: AtomicU64::new(2),
             kept: Mutex::default(),
         });
-        let discover = || link.ask("server/discover", RawObject::default());
+        let discover = || link.ask(DISCOVER, RawObject::default());
         let result = match discover().await {
             // Only a server of this era says so, perhaps one of several behind a balancer.
             Err(UpstreamError::Refused { code: UNSUPPORTED_VERSION, .. }) => discover().await?,
@@ -98,6 +101,11 @@ impl ModernLink {
         let version = versions.into_iter().find(|version| version == Version::SESSIONLESS.text());
         let offers = version.and_then(|version| Offers::of(version, &result));
         let offers = offers.ok_or(UpstreamError::Protocol { why: "it does not speak 2026-07-28" })?;
+        if let Channel::Http(http) = &link.carrier {
+            let params = link.with_meta(RawObject::default(), 0);
+            let headers = headers::of_request(DISCOVER, &params, &[]);
+            http.wire.check.get_or_init(|| Check { method: DISCOVER, params, headers });
+        }
         link.listen_for_changes(&offers);
         Ok((link, offers))
     }
@@ -209,14 +217,8 @@ impl ModernLink {
         self.send_with(method, params, HeaderMap::new(), SendState::default()).await
     }
 
-    async fn send_with(
-        &self,
-        method: &str,
-        params: RawObject,
-        more: HeaderMap,
-        send_state: SendState,
-    ) -> SentRequest<'_> {
-        let id = self.next_id();
+    /// Adds what every request has to state.
+    fn with_meta(&self, params: RawObject, id: u64) -> RawObject {
         let mut meta = params
             .object("_meta")
             .unwrap_or_default()
@@ -231,7 +233,18 @@ impl ModernLink {
         if meta.source("progressToken").is_some() {
             meta.set("progressToken", number(id));
         }
-        let params = params.with("_meta", meta.to_raw());
+        params.with("_meta", meta.to_raw())
+    }
+
+    async fn send_with(
+        &self,
+        method: &str,
+        params: RawObject,
+        more: HeaderMap,
+        send_state: SendState,
+    ) -> SentRequest<'_> {
+        let id = self.next_id();
+        let params = self.with_meta(params, id);
         let line = request(number(id), method, RawValue::NULL.to_owned()).to_line_with("params", &params);
         let line = line.tracked_by(send_state);
         let exchange = match &self.carrier {

@@ -2,19 +2,18 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::backoff::Backoff;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
-use tokio::time::{Duration, sleep};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::ModernLink;
 use crate::json::{CANCELLED, Kind, RawObject, raw};
 use crate::protocol::modern::ACKNOWLEDGED;
+use crate::upstream::gap::report_gap;
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::{Inbound, SUBSCRIPTIONS_MAX, UpstreamError};
-
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+use crate::upstream::link::Channel;
+use crate::upstream::{Inbound, Retry, SUBSCRIPTIONS_MAX, UpstreamError};
 
 type ListenAck = oneshot::Sender<Result<(), UpstreamError>>;
 
@@ -29,7 +28,7 @@ impl ModernLink {
                 "promptsListChanged": prompts,
                 "resourcesListChanged": resources,
             });
-            self.link_context.spawn(self.clone().listen(filter, None));
+            self.link_context.spawn(self.clone().listen(filter, None, None));
         }
     }
 
@@ -40,18 +39,21 @@ impl ModernLink {
         }
         let ((begun, acknowledged), ended) = (oneshot::channel(), CancellationToken::new());
         let guard = ended.clone().drop_guard();
-        let listening = self.clone().listen(json!({"resourceSubscriptions": [&uri]}), Some(begun));
+        let listening =
+            self.clone().listen(json!({"resourceSubscriptions": [&uri]}), Some(uri.clone()), Some(begun));
         self.link_context.spawn(ended.run_until_cancelled_owned(listening));
         acknowledged.await.unwrap_or(Err(UpstreamError::Closed))?;
         self.kept().subscriptions.insert(uri, guard);
         Ok(())
     }
 
-    async fn listen(self: Arc<Self>, filter: Value, mut begun: Option<ListenAck>) {
-        let (params, mut wait) = (RawObject::default().with("notifications", raw(&filter)), BACKOFF.first());
+    async fn listen(self: Arc<Self>, filter: Value, uri: Option<String>, mut begun: Option<ListenAck>) {
+        let params = RawObject::default().with("notifications", raw(&filter));
         let mut notify_client = |result| drop(begun.take().map(|begun| begun.send(result)));
+        let (mut retry, mut has_gap, mut has_listened) = (Retry::endless(), false, false);
         loop {
-            let mut sent = self.send("subscriptions/listen", params.clone()).await;
+            let (mut sent, began) = (self.send("subscriptions/listen", params.clone()).await, Instant::now());
+            let mut is_open = false;
             let end = loop {
                 let message = match sent.exchange.next().await {
                     Inbound::Interim(message) => message,
@@ -61,17 +63,30 @@ impl ModernLink {
                 let Kind::Notification { method } = &message.kind else { continue };
                 match method.as_str() {
                     ACKNOWLEDGED => {
-                        wait = BACKOFF.first();
+                        has_listened = true;
                         notify_client(Ok(()));
+                        is_open = true;
+                        if std::mem::take(&mut has_gap) {
+                            report_gap(&self.link_context.unsolicited, uri.as_deref()).await;
+                        }
                     }
                     CANCELLED => break None,
                     _ => drop(self.link_context.unsolicited.send(message).await),
                 }
             };
             drop(sent);
-            notify_client(Err(end.unwrap_or(UpstreamError::Closed)));
-            sleep(wait).await;
-            wait = BACKOFF.after(wait);
+            let error = end.unwrap_or(UpstreamError::Closed);
+            // The upstream has changed. The next connection subscribes again, or tells the client.
+            if let Channel::Http(http) = &self.carrier
+                && has_listened
+                && !error.is_transient()
+            {
+                return http.wire.session_lost.cancel();
+            }
+            notify_client(Err(error.clone()));
+            retry.reset_if_lasted(began);
+            has_gap |= !is_open || !retry.is_flapping();
+            retry.pause(error.retry_after()).await;
         }
     }
 }

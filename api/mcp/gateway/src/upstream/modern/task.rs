@@ -4,17 +4,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::json;
-use tokio::time::{Duration, sleep};
+use tokio::time::{Duration, sleep, timeout};
 
 use super::ModernLink;
 use super::link::CallContext;
 use crate::json::{Message, RawObject, code, raw};
 use crate::protocol::modern::{CAPABILITIES, TASKS};
-use crate::upstream::UpstreamError;
 use crate::upstream::task::unless_done;
+use crate::upstream::{Retry, UpstreamError};
 
 /// The least, usual and longest time between two looks at a task.
 const POLL_MS: (u64, u64, u64) = (50, 1_000, 30_000);
+/// After this time a poll is taken for lost, and sent again.
+const POLL_WITHIN: Duration = Duration::from_secs(60);
 
 impl ModernLink {
     pub(super) async fn call(
@@ -51,10 +53,28 @@ impl ModernLink {
         self.wait_for_task(named, to).await.inspect(|_| done.send(()).unwrap_or_default())
     }
 
+    /// Responses name their questions, so an update is as safe to repeat as a poll.
+    async fn ask_about_task(
+        &self,
+        method: &str,
+        params: &RawObject,
+        to: &CallContext<'_>,
+    ) -> Result<RawObject, UpstreamError> {
+        let attempt = || async {
+            let asking = self.ask_within(to.send_state.clone(), method, params.clone());
+            match timeout(POLL_WITHIN, asking).await {
+                // A task outlives a deployment, during which another version may answer.
+                Ok(Err(UpstreamError::SessionLost { .. })) => Err(UpstreamError::Closed),
+                answer => answer.unwrap_or(Err(UpstreamError::TimedOut)),
+            }
+        };
+        Retry::for_work(&self.link_context.config).run(&self.link_context.closed, attempt).await
+    }
+
     async fn wait_for_task(&self, named: RawObject, to: &CallContext<'_>) -> Result<Message, UpstreamError> {
         let mut answered = BTreeSet::<String>::new();
         loop {
-            let task = self.ask_within(to.send_state.clone(), "tasks/get", named.clone()).await?;
+            let task = self.ask_about_task("tasks/get", &named, to).await?;
             match (task.text("status").unwrap_or_default().as_str(), task.get("result"), task.get("error")) {
                 ("completed", Some(result), _) => return Ok(Message::with_result(result.to_owned())),
                 ("failed", _, Some(error)) => {
@@ -77,12 +97,8 @@ impl ModernLink {
             std::mem::replace(&mut answered, shown).iter().for_each(|name| questions.remove(name));
             if questions.names().next().is_some() {
                 let responses = self.ask_all(&questions, to).await?;
-                self.ask_within(
-                    to.send_state.clone(),
-                    "tasks/update",
-                    named.clone().with("inputResponses", responses.to_raw()),
-                )
-                .await?;
+                let update = named.clone().with("inputResponses", responses.to_raw());
+                self.ask_about_task("tasks/update", &update, to).await?;
             }
             let (least, usual, longest) = POLL_MS;
             sleep(Duration::from_millis(
