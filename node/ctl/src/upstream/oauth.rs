@@ -38,7 +38,7 @@ pub(crate) struct OAuthArgs {
     #[arg(long, value_name = "REFERENCE", value_parser = secret::reference)]
     #[arg(requires = "client_id", conflicts_with = "client_secret_env")]
     client_secret_ref: Option<String>,
-    /// The authorization server at which the client is registered.
+    /// The authorization server, or the URL of its metadata. Default: the one that the upstream names.
     #[arg(long, value_name = "URL", requires = "oauth")]
     issuer: Option<String>,
     /// Its token endpoint, if it has no metadata.
@@ -47,7 +47,7 @@ pub(crate) struct OAuthArgs {
     /// Its authorization endpoint, if it has no metadata.
     #[arg(long, value_name = "URL", requires = "token_url")]
     authorize_url: Option<String>,
-    /// A scope to request. May be repeated.
+    /// A scope to request. Logins then request no others. May be repeated.
     #[arg(long, requires = "oauth")]
     scope: Vec<String>,
     /// The audience to request, if the authorization server requires one.
