@@ -20,15 +20,15 @@ const DIRECT_SPAWNS: &str = "
     api/admin/src/principals/mail.rs 1 one request or stream
     api/admin/src/read_ahead.rs 1 one unit of a scan
     api/admin/src/records/watch.rs 1 one request or stream
-    api/mcp/gateway/src/adoption/adopt.rs 1 one call or session
     api/mcp/gateway/src/call/conclude.rs 1 one call or session
     api/mcp/gateway/src/call/running.rs 1 one call or session
     api/mcp/gateway/src/catalog/review.rs 3 one review of tools
     api/mcp/gateway/src/dispatch.rs 1 one call or session
     api/mcp/gateway/src/http/handle.rs 1 one model call
     api/mcp/gateway/src/lifecycle.rs 1 spawns supervised tasks
-    api/mcp/gateway/src/pool/connections.rs 3 one listing or connection
+    api/mcp/gateway/src/pool/connections.rs 2 one listing or connection
     api/mcp/gateway/src/pool/listing.rs 1 one listing or connection
+    api/mcp/gateway/src/pool/recovery.rs 1 one listing or connection
     api/mcp/gateway/src/pool/shared_listing.rs 1 one listing or connection
     api/mcp/gateway/src/pool/slot.rs 1 one listing or connection
     api/mcp/gateway/src/pool/trial.rs 1 one listing or connection
