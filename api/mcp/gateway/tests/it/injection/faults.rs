@@ -13,6 +13,8 @@ pub const LONG: Duration = Duration::from_secs(600);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Transport {
     Http,
+    /// HTTP without session ids, notifications or questions. All clients share one connection.
+    Stateless,
     Sse,
     Stdio,
 }
@@ -81,12 +83,14 @@ impl Fault {
         let is_stream = point.is_any(&[IDLE, "GET"]);
         let is_request = !is_stream && !point.is_any(&["notifications/", "response", "DELETE"]);
         match self {
+            Self::OtherEra | Self::Restart(404) => true,
+            Self::OlderVersion => dialect.version == SESSIONS,
+            // It would meet the other faults as any HTTP upstream does.
+            _ if dialect.transport == Transport::Stateless => false,
             Self::Status(_) | Self::RetryAfter | Self::Closed => has_http && !point.is_any(&[IDLE]),
             Self::Cut | Self::Ended => (has_http && is_stream) || (is_http && is_request),
             Self::InternalError => is_request,
-            Self::Restart(404) | Self::OtherEra => true,
             Self::Restart(_) => has_http && dialect.version == SESSIONS,
-            Self::OlderVersion => dialect.version == SESSIONS,
             Self::Outage | Self::Overload => {
                 has_http && (is_stream || point.is_any(&["tasks/", "resources/sub", "subscriptions/"]))
             }
@@ -129,6 +133,12 @@ impl Fault {
 impl Point {
     pub fn is_safe_to_repeat(&self) -> bool {
         !self.is_any(&["tools/call", "resources/read", "prompts/get", "completion/", "response"])
+    }
+
+    /// Whether a new connection waits for the upstream's answer to the message before it carries a request.
+    pub fn is_awaited(&self, transport: Transport) -> bool {
+        self.label != "subscriptions/listen"
+            && (transport != Transport::Stdio || !self.is_any(&["notifications/"]))
     }
 
     fn is_any(&self, prefixes: &[&str]) -> bool {

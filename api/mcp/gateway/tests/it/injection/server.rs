@@ -29,6 +29,7 @@ pub struct Session {
 #[derive(Default)]
 pub struct Server {
     pub version: &'static str,
+    pub is_stateless: bool,
     pub sessions: BTreeMap<String, Session>,
     /// The open `subscriptions/listen` requests.
     listeners: Vec<(Value, Sink)>,
@@ -46,11 +47,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Only the tasks of 2026-07-28 are durable. Earlier ones end with their session.
-    pub fn restart(&mut self, version: &'static str) {
-        if (self.version, version) != (SESSIONLESS, SESSIONLESS) {
-            self.tasks.clear();
-        }
+    pub fn restart(&mut self, version: &'static str, keeps_tasks: bool) {
+        self.tasks.retain(|_, _| keeps_tasks);
         self.version = version;
         self.sessions.clear();
         self.listeners.clear();
@@ -112,6 +110,7 @@ impl Server {
             return Some(unsupported_version(request));
         }
         if !is_sessionless
+            && !self.is_stateless
             && !matches!(method, "initialize" | "ping")
             && !self.session(session).is_initialized
         {
@@ -120,10 +119,11 @@ impl Server {
         if self.is_resource_gone && params.to_string().contains(RESOURCE) {
             return Some(error(request, -32602, "no such resource"));
         }
+        let notifies = !self.is_stateless;
         let capabilities = json!({
-            "tools": {"listChanged": true},
-            "prompts": {"listChanged": true},
-            "resources": {"listChanged": true, "subscribe": true},
+            "tools": {"listChanged": notifies},
+            "prompts": {"listChanged": notifies},
+            "resources": {"listChanged": notifies, "subscribe": notifies},
             "completions": {},
             "logging": {},
         });

@@ -7,13 +7,14 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::client::{Client, Problem};
-use super::faults::{Fault, Point};
+use super::faults::{Fault, Point, Transport};
 use super::server::{LOG_LEVEL, SESSIONLESS};
 use super::upstream::Upstream;
 
 /// The upstream's call timeout. The client waits longer, for answers and for notifications.
 pub const CALL_TIMEOUT_MS: u64 = 60_000;
 const PATIENCE: Duration = Duration::from_secs(90);
+const PATIENCE_IN_REAL_TIME: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(50);
 /// Later problems of a case mostly follow from the first.
 const PROBLEMS_MAX: usize = 2;
@@ -68,6 +69,7 @@ pub struct Session {
     client: Client,
     router: Router,
     upstream: Upstream,
+    transport: Transport,
     /// The steps that have succeeded.
     done: Vec<Step>,
     /// Marks what the current step causes.
@@ -75,14 +77,21 @@ pub struct Session {
 }
 
 impl Session {
-    pub fn new(router: Router, version: &'static str, upstream: Upstream) -> Self {
-        Self { client: Client::new(router.clone(), version), router, upstream, done: Vec::new(), ticket: 0 }
+    pub fn new(router: Router, version: &'static str, upstream: Upstream, transport: Transport) -> Self {
+        Self {
+            client: Client::new(router.clone(), version),
+            router,
+            upstream,
+            transport,
+            done: Vec::new(),
+            ticket: 0,
+        }
     }
 
     /// Runs the steps up to the fault, checks what the client had set up by then, and runs all steps again. Returns what
     /// went wrong.
     pub async fn run(&mut self, plan: Option<&(Point, Fault)>) -> Vec<String> {
-        let (mut steps, mut problems) = (STEPS.into_iter(), Vec::new());
+        let (mut steps, mut problems) = (STEPS.into_iter().filter(possible(self.transport)), Vec::new());
         let (fault, hit) = loop {
             let Some(step) = steps.next() else { return problems };
             let result = self.perform(step).await;
@@ -90,7 +99,7 @@ impl Session {
             match (result, plan) {
                 (Ok(()), _) => {}
                 (Err(problem), None) => return vec![format!("before the fault, {step:?}: {problem}")],
-                (Err(Problem::Reported(_)), Some((point, fault))) if self.may_fail(point, *fault) => {}
+                (Err(Problem::Reported(_)), Some((point, fault))) if self.may_fail(step, point, *fault) => {}
                 (Err(Problem::Silence(_)), Some((_, fault))) if fault.is_long() => {}
                 (Err(problem), Some(_)) => problems.push(format!("during {step:?}: {problem}")),
             }
@@ -131,16 +140,18 @@ impl Session {
         let checks =
             lasting.into_iter().filter(|(setup, _)| self.done.contains(setup)).map(|(_, check)| check);
         let again = STEPS.into_iter().filter(|step| !matches!(step, Step::Connect | Step::Idle(_)));
-        first.into_iter().chain(checks).chain(again).collect()
+        first.into_iter().chain(checks).chain(again).filter(possible(self.transport)).collect()
     }
 
-    /// Whether the current step may end with an error.
-    fn may_fail(&self, point: &Point, fault: Fault) -> bool {
+    /// Whether the step during which the fault came may end with an error.
+    fn may_fail(&self, step: Step, point: &Point, fault: Fault) -> bool {
         let (server, ticket) = (&self.upstream.state().server, self.ticket());
-        let has_lost_call = fault.downtime().is_some()
-            && server.executed.contains(&(ticket.clone(), false))
-            && !server.tasks.contains_key(&ticket);
-        !point.is_safe_to_repeat() || has_lost_call || fault.is_long()
+        let is_lost =
+            server.executed.contains(&(ticket.clone(), false)) && !server.tasks.contains_key(&ticket);
+        let may_be_in_transit = step == Step::Read && !point.is_awaited(self.transport);
+        fault.is_long()
+            || !point.is_safe_to_repeat()
+            || (fault.downtime().is_some() && (is_lost || may_be_in_transit))
     }
 
     /// A client that is told to reconnect does so once, and sets up again what it had.
@@ -162,10 +173,14 @@ impl Session {
 
     async fn attempt(&mut self, step: Step) -> Result<(), Problem> {
         self.ticket += 1;
-        let result = timeout(3 * PATIENCE, Box::pin(self.step(step))).await;
+        let result = timeout(3 * self.patience(), Box::pin(self.step(step))).await;
         result.map_err(|_| Problem::Wrong("no answer".to_owned()))??;
         self.done.push(step);
         Ok(())
+    }
+
+    fn patience(&self) -> Duration {
+        if self.transport == Transport::Stdio { PATIENCE_IN_REAL_TIME } else { PATIENCE }
     }
 
     fn ticket(&self) -> String {
@@ -285,10 +300,28 @@ impl Session {
         let mut inbox = self.client.inbox.subscribe();
         let has_come = |all: &[Value]| all.iter().any(|one| one.to_string().contains(text));
         let waiting = inbox.wait_for(|inbox| inbox.must_reconnect || has_come(&inbox.notifications));
-        let must_reconnect =
-            timeout(PATIENCE, waiting).await.map_err(|_| Problem::Silence(what))?.unwrap().must_reconnect;
+        let must_reconnect = timeout(self.patience(), waiting)
+            .await
+            .map_err(|_| Problem::Silence(what))?
+            .unwrap()
+            .must_reconnect;
         self.client.inbox.send_modify(|inbox| inbox.notifications.clear());
         if must_reconnect { Err(Problem::MustReconnect) } else { Ok(()) }
+    }
+}
+
+fn possible(transport: Transport) -> impl Fn(&Step) -> bool {
+    move |step| {
+        let needs_session = matches!(
+            step,
+            Step::ListChange
+                | Step::Subscribe
+                | Step::Update
+                | Step::SetLevel
+                | Step::Call("echo" | "ask")
+                | Step::Idle("a list change" | "subscribing" | "an update")
+        );
+        !needs_session || transport != Transport::Stateless
     }
 }
 

@@ -26,11 +26,12 @@ use super::faults::{Dialect, Fault, IDLE, LONG, Point, Transport, label};
 use super::server::{SESSIONLESS, Server, Sink, error, unsupported_version};
 use crate::scripted::{json_body, sse_body, status};
 use crate::sessioned::with_status;
-use crate::world::{hold_port, http, upstream};
+use crate::world::{hold_port, http, shared, upstream};
 
 pub const TRACE: &str = "ONLY1MCP_TEST_TRACE";
-/// Connects a process's standard streams to the port in `$0`, and exits when the server closes the connection.
-const BRIDGE: &str = "exec 3<>/dev/tcp/127.0.0.1/$0 || exit; cat <&0 >&3 & exec cat <&3";
+/// Connects a process's standard streams to the port in `$0`, and exits when either side closes.
+const BRIDGE: &str =
+    "exec 3<>/dev/tcp/127.0.0.1/$0 || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)";
 
 #[derive(Clone)]
 pub struct Upstream(Arc<Mutex<State>>);
@@ -53,7 +54,7 @@ pub struct State {
 impl Upstream {
     pub fn start(Dialect { transport, version }: Dialect, plan: Option<(Point, Fault)>) -> Self {
         let mut server = Server::default();
-        server.restart(version);
+        (server.version, server.is_stateless) = (version, transport == Transport::Stateless);
         let upstream = Self(Arc::new(Mutex::new(State {
             server,
             received: Vec::new(),
@@ -76,11 +77,18 @@ impl Upstream {
 
     pub fn record(&self) -> model::Upstream {
         let state = self.state();
-        if state.transport != Transport::Stdio {
-            return http("up", state.port.1);
+        let address = state.port.1;
+        match state.transport {
+            Transport::Http | Transport::Sse => http("up", address),
+            Transport::Stateless => shared(http("up", address)),
+            Transport::Stdio => {
+                let args = vec!["-c".to_owned(), BRIDGE.to_owned(), address.port().to_string()];
+                upstream(
+                    "up",
+                    model::Transport::Stdio { command: "/bin/bash".to_owned(), args, env: [].into() },
+                )
+            }
         }
-        let args = vec!["-c".to_owned(), BRIDGE.to_owned(), state.port.1.port().to_string()];
-        upstream("up", model::Transport::Stdio { command: "/bin/bash".to_owned(), args, env: [].into() })
     }
 
     /// A point between two messages.
@@ -138,14 +146,15 @@ impl Upstream {
         let session = self.state().open_session(Some(sink.clone()));
         loop {
             tokio::select! {
-                Some(message) = outgoing.recv() => writer.write_all(format!("{message}\n").as_bytes()).await?,
-                line = lines.next_line() => {
-                    let Some(line) = line? else { return Ok(()) };
-                    let (message, mut state) = (serde_json::from_str(&line)?, self.state());
-                    let fault = state.receive(label(&message));
-                    state.handle(&session, &message, &sink, fault);
-                }
-            }
+                            Some(message) = outgoing.recv() => writer.write_all(format!("{message}\n").as_bytes()).await?,
+                            line = lines.next_line() => {
+                                let Some(line) = line? else { return Ok(()) };
+                                let (message, mut state) = (serde_json::from_str(&line)?, self.state());
+                                if state.running.is_cancelled() { return Ok(()); }
+            let fault = state.receive(label(&message));
+                                state.handle(&session, &message, &sink, fault);
+                            }
+                        }
         }
     }
 }
@@ -165,7 +174,10 @@ impl State {
         if let Some(downtime) = fault.downtime() {
             let after =
                 fault.dialect_after(Dialect { transport: self.transport, version: self.server.version });
-            self.server.restart(after.version);
+            // Other tasks end with their session or process.
+            let keeps_tasks = (self.server.version, after.version) == (SESSIONLESS, SESSIONLESS)
+                && self.transport != Transport::Stdio;
+            self.server.restart(after.version, keeps_tasks);
             (self.transport, self.recovers_at) = (after.transport, Instant::now() + downtime);
             self.running.cancel();
         }
@@ -232,39 +244,37 @@ impl State {
         if request.uri.path() != "/mcp" {
             return status(404);
         }
-        if self.server.version == SESSIONLESS {
-            if request.method != Method::POST {
-                return status(405);
-            }
-            if header("mcp-protocol-version") != Some(SESSIONLESS) && fault.is_none() {
+        let (version, used) = (self.server.version, header("mcp-protocol-version"));
+        let has_sessions = version != SESSIONLESS && !self.server.is_stateless;
+        if !has_sessions && request.method != Method::POST {
+            return status(405);
+        }
+        let is_handshake = message["method"] == "initialize";
+        let session = match header("mcp-session-id") {
+            _ if fault == Some(Fault::InternalError) => None,
+            _ if version == SESSIONLESS && used != Some(SESSIONLESS) => {
                 return json_with(400, &unsupported_version(message));
             }
-            self.handle("", message, &sink, fault);
-            drop(sink);
-            return response(outgoing, fault);
-        }
-        let session = match header("mcp-session-id") {
-            _ if message["method"] == "initialize" || fault == Some(Fault::InternalError) => {
-                self.open_session(None)
-            }
-            None => return refuse(400, "Bad Request: Missing session ID"),
-            Some(id) if !self.server.sessions.contains_key(id) => {
+            _ if has_sessions && is_handshake => Some(self.open_session(None)),
+            None if has_sessions => return refuse(400, "Bad Request: Missing session ID"),
+            Some(id) if has_sessions && !self.server.sessions.contains_key(id) => {
                 return refuse(self.unknown_session_status, "No valid session ID provided");
             }
-            Some(_) if header("mcp-protocol-version").is_some_and(|used| used > self.server.version) => {
+            _ if !is_handshake && used.is_some_and(|used| used > version) => {
                 return refuse(400, "Bad Request: Unsupported protocol version");
             }
-            Some(id) => id.to_owned(),
+            id => id.map(str::to_owned),
         };
+        let id = session.as_deref().unwrap_or_default();
         match request.method {
-            Method::GET => self.server.sessions.get_mut(&session).unwrap().stream = Some(sink.clone()),
-            Method::DELETE => drop(self.server.sessions.remove(&session)),
-            _ => self.handle(&session, message, &sink, fault),
+            Method::GET => self.server.sessions.get_mut(id).unwrap().stream = Some(sink.clone()),
+            Method::DELETE => drop(self.server.sessions.remove(id)),
+            _ => self.handle(id, message, &sink, fault),
         }
         drop(sink);
         let mut response = response(outgoing, fault);
-        if message["method"] == "initialize" && fault != Some(Fault::InternalError) {
-            response.headers_mut().insert("mcp-session-id", session.parse().unwrap());
+        if let Some(id) = session.filter(|_| is_handshake) {
+            response.headers_mut().insert("mcp-session-id", id.parse().unwrap());
         }
         response
     }
