@@ -111,8 +111,9 @@ impl ProtectedResource<'_> {
             result.as_ref().is_err_and(|error| kinds.contains(&error.kind))
         };
         let mut result = self.request(client, &url, grant).await;
-        if is_refused(&result)
-            && let Some(mut other) = self.alternative(client)
+        if let Err(error) = &result
+            && is_refused(&result)
+            && let Some(mut other) = self.alternative(client, error)
         {
             let second = self.request(&mut other, &url, grant).await;
             if !is_refused(&second) {
@@ -136,8 +137,11 @@ impl ProtectedResource<'_> {
         (secret, if configured.is_empty() { &client.method } else { configured })
     }
 
-    /// Returns the way to authenticate that remains once the server has refused a client.
-    fn alternative(&self, client: &OAuthClient) -> Option<OAuthClient> {
+    /// Returns what remains to be tried once the server has refused a client.
+    fn alternative(&self, client: &OAuthClient, error: &TokenError) -> Option<OAuthClient> {
+        if error.code == "invalid_target" && client.resource.is_empty() {
+            return Some(OAuthClient { resource: self.urls().next()?.into(), ..client.clone() });
+        }
         match self.credentials(client) {
             ("", _) => None,
             _ if self.oauth.options.client_auth == POST => None,
@@ -198,7 +202,9 @@ impl ProtectedResource<'_> {
         };
         // A client that the gateway registered itself is replaced by the next login.
         let is_lost = error.kind == TokenErrorKind::Client && !is_given;
-        TokenFailure { why, kind: if is_lost { TokenErrorKind::Grant } else { error.kind } }
+        // The TypeScript SDK's server reports any error of its provider with status 500, also that a grant is dead.
+        let kind = if error.status == Some(500) { TokenErrorKind::Other } else { error.kind };
+        TokenFailure { why, kind: if is_lost { TokenErrorKind::Grant } else { kind } }
     }
 
     /// Names the setting that avoids an error, if there is one.

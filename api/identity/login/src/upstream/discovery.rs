@@ -2,14 +2,16 @@
 //! MCP 2025-03-26 and 2026-07-28, "Authorization".
 
 use http::{Request, StatusCode};
+use only1mcp_domain::model::OAuth;
 use only1mcp_outbound::oauth::reported;
 use serde_json::{Value, json};
-use url::Url;
+use url::{Origin, Url};
 
 use super::tokens::{ProtectedResource, safe_url};
 
 /// The most authorization servers of one upstream that are tried.
 const SERVERS_MAX: usize = 8;
+const WELL_KNOWN: &str = "/.well-known/";
 const OF_RESOURCE: &str = "/.well-known/oauth-protected-resource";
 const OF_SERVER: &str = "/.well-known/oauth-authorization-server";
 const OF_OPENID: &str = "/.well-known/openid-configuration";
@@ -65,6 +67,13 @@ fn origin_and_path(url: &Url) -> (String, &str) {
 }
 
 impl ProtectedResource<'_> {
+    /// Whether the administrator vouches for an authorization server whose metadata is wrong. A configured client needs
+    /// an issuer anyway, so there only the URL of the metadata itself says so.
+    pub(super) fn trusts_server(&self) -> bool {
+        let OAuth { issuer, client_id, .. } = self.oauth;
+        issuer.contains(WELL_KNOWN) || (client_id.is_empty() && !issuer.is_empty())
+    }
+
     /// `hint`: where the upstream has said that its metadata is; may be empty.
     pub(super) async fn discover(&self, mut hint: &str) -> Result<Server, String> {
         let oauth = self.oauth;
@@ -163,12 +172,11 @@ impl ProtectedResource<'_> {
                     "issuer": issuer,
                     "authorization_endpoint": format!("{origin}/authorize"),
                     "token_endpoint": format!("{origin}/token"),
-                    "registration_endpoint": format!("{origin}/register"),
                 }))
             }
             (None, _) => {
-                Err("its authorization server has no metadata; an administrator can correct --issuer, or \
-                              set --token-url, and --authorize-url for logins"
+                Err("its authorization server has no metadata; an administrator can correct the issuer, or \
+                              give its endpoints, beginning with --token-url"
                     .to_owned())
             }
         }
@@ -177,7 +185,6 @@ impl ProtectedResource<'_> {
     async fn metadata_of(&self, issuer: &str) -> Result<Option<Value>, String> {
         let url = safe_url(issuer)?;
         let ((origin, path), is_registered) = (origin_and_path(&url), !self.oauth.client_id.is_empty());
-        let is_document = path.contains("/.well-known/");
         let mut places = vec![
             format!("{origin}{OF_SERVER}{path}"),
             format!("{origin}{OF_OPENID}{path}"),
@@ -186,19 +193,20 @@ impl ProtectedResource<'_> {
         ];
         // The root may describe another tenant of the host, which must not get a configured client's secret.
         places.extend((!is_registered).then(|| format!("{origin}{OF_SERVER}")));
-        let places = if is_document { vec![issuer.to_owned()] } else { places };
+        let places = if path.contains(WELL_KNOWN) { vec![issuer.to_owned()] } else { places };
         let (document, at) = match self.look_up(&["token_endpoint"], places).await? {
             Lookup::Found { document, at } => (document, at),
             Lookup::Absent => return Ok(None),
             Lookup::Unknown(status) => return Err(format!("its authorization server returned {status}")),
         };
-        // A host may speak for its own issuers. A claim to be another host's could be a mix-up attack (RFC 9207), so it
-        // needs an `--issuer` that has no other purpose than to accept it.
+        // A host may speak for its own issuers. A claim to be another host's could be a mix-up attack (RFC 9207).
         let stated = text(&document, "issuer");
-        let is_own =
-            Url::parse(stated).is_ok_and(|stated| [url.origin(), at.origin()].contains(&stated.origin()));
-        let is_accepted = issuer == self.oauth.issuer && (is_document || !is_registered);
-        if is_own || is_accepted {
+        let Some(origin) = Url::parse(stated).ok().map(|url| url.origin()).filter(Origin::is_tuple) else {
+            let mut document = document.as_object().cloned().unwrap_or_default();
+            document.insert("issuer".to_owned(), issuer.into());
+            return Ok(Some(document.into()));
+        };
+        if origin == at.origin() || Url::parse(stated) == Ok(url) || self.trusts_server() {
             return Ok(Some(document));
         }
         Err(format!(

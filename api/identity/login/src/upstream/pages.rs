@@ -33,6 +33,7 @@ use crate::tenant_gate::check_tenant;
 use crate::upstream::UpstreamTokens;
 
 const OFFLINE: &str = "offline_access";
+const TO_TRUST: &str = "an administrator who trusts it can set --issuer to the URL of its metadata";
 const INTERACTIVE: &[Flow] = &[Flow::Login, Flow::PersonalKey];
 
 /// What the browser keeps while it is at the authorization server.
@@ -160,10 +161,10 @@ impl UpstreamTokens {
             return Ok(asked.forget(site, self.ask_for_key(site, &protected, credential)?));
         }
         let server = protected.server_for(link_request).await.map_err(failed)?;
-        if !server.may_support("code_challenge_methods_supported", "S256") {
-            let why = "its authorization server does not advertise PKCE with S256; if it supports that, an administrator \
-                       can set --client-id, --authorize-url and --token-url";
-            return Err(failed(why.to_owned()));
+        if !server.may_support("code_challenge_methods_supported", "S256") && !protected.trusts_server() {
+            return Err(failed(format!(
+                "its authorization server does not offer PKCE with S256; {TO_TRUST}"
+            )));
         }
         let endpoint = safe_url(server.text("authorization_endpoint")).map_err(failed)?;
         let had = self.stored_scopes(&protected, &(site.tenant.id.clone(), principal.clone()));
@@ -187,7 +188,8 @@ impl UpstreamTokens {
             client: protected.client(&server, &pages, &scope).await.map_err(failed)?,
             link: LinkRequest { principal: Some(principal.to_string()), ..link_request.clone() },
             issuer: server.text("issuer").to_owned(),
-            names_itself: server.has("authorization_response_iss_parameter_supported"),
+            names_itself: server.has("authorization_response_iss_parameter_supported")
+                && !protected.trusts_server(),
         };
         let query = [
             ("response_type", "code"),
@@ -302,12 +304,14 @@ pub(crate) async fn callback(
     }
     // Source: RFC 9207.
     let (named, expected) = (request.get("iss"), &authorization.issuer);
-    let is_checked = authorization.names_itself || !(named.is_empty() || expected.is_empty());
-    let is_configured = !named.is_empty() && named == protected.oauth.issuer;
-    if is_checked && named != expected && !is_configured {
+    if named.is_empty() && authorization.names_itself {
+        let why = format!("its authorization server did not name itself in the response; {TO_TRUST}");
+        return Err(failed(site, upstream, &why));
+    }
+    if !named.is_empty() && !expected.is_empty() && named != expected && named != protected.oauth.issuer {
         let why = format!(
-            "the response came from a different authorization server (\"{}\"); an administrator who trusts that one \
-             can name it with --issuer",
+            "the response came from a different authorization server ({}); an administrator who trusts that one can \
+             name it with --issuer",
             reported(named, "")
         );
         return Err(failed(site, upstream, &why));

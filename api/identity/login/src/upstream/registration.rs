@@ -40,16 +40,19 @@ impl ProtectedResource<'_> {
         if !given.id.is_empty() {
             return Ok(given);
         }
-        let refusal = match server.text("registration_endpoint") {
-            "" => "it takes no registrations".to_owned(),
-            endpoint => match self.register(server, endpoint, (pages, scope)).await? {
-                Ok(client) => return Ok(client),
-                Err(refusal) => refusal,
-            },
+        let has_documents = server.has("client_id_metadata_document_supported");
+        let by_document = OAuthClient { id: format!("{pages}/client.json"), ..given };
+        let endpoint = match server.text("registration_endpoint") {
+            "" if has_documents => return Ok(by_document),
+            // The default of MCP 2025-03-26.
+            "" => format!("{}/register", safe_url(&by_document.token_url)?.origin().ascii_serialization()),
+            advertised => advertised.to_owned(),
         };
-        if server.has("client_id_metadata_document_supported") {
-            return Ok(OAuthClient { id: format!("{pages}/client.json"), ..given });
-        }
+        let refusal = match self.register(server, &endpoint, (pages, scope)).await? {
+            Ok(client) => return Ok(client),
+            Err(_) if has_documents => return Ok(by_document),
+            Err(refusal) => refusal,
+        };
         Err(format!(
             "its authorization server did not register the gateway ({refusal}); an administrator has to register it \
              there, and give --client-id"

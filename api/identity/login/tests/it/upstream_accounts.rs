@@ -100,6 +100,7 @@ async fn refused_refresh_offers_a_login_and_only_a_dead_grant_ends_one() {
         (400, "interaction_required", true, false),
         (200, "invalid_refresh_token", true, false),
         (403, "unheard_of", true, true),
+        (500, "server_error", true, true),
         (401, "invalid_client", false, true),
         (200, "ratelimited", false, true),
         (503, "invalid_grant", false, true),

@@ -89,6 +89,37 @@ async fn issuer_of_another_host_needs_the_setting_that_the_error_names() {
 }
 
 #[tokio::test]
+async fn metadata_that_weakens_a_login_needs_a_trusted_issuer() {
+    for (changes, is_refused_at_once) in [
+        (json!({"code_challenge_methods_supported": ["plain"]}), true),
+        (json!({"authorization_response_iss_parameter_supported": true}), false),
+    ] {
+        let mut vendor = Vendor::new().await;
+        vendor.serve(SERVER, 200, metadata(&changes));
+        let mut browser = vendor.begin().await;
+        if is_refused_at_once { &mut browser } else { browser.come_back("").await }.says("--issuer");
+        vendor.oauth.issuer = format!("{WIKI}{SERVER}");
+        vendor.log_in().await;
+    }
+}
+
+#[tokio::test]
+async fn incomplete_metadata_is_filled_in() {
+    let vendor = Vendor::bare().await;
+    vendor.serve(
+        SERVER,
+        200,
+        metadata(&json!({"issuer": "wiki.example:443", "registration_endpoint": null})),
+    );
+    vendor.route("/token", |form| match form["resource"] == format!("{WIKI}/mcp") {
+        true => (200, json!({"access_token": "first"})),
+        false => (400, json!({"error": "invalid_target"})),
+    });
+    vendor.begin().await.come_back(&format!("&iss={OTHER}")).await.says("different authorization server");
+    vendor.log_in().await;
+}
+
+#[tokio::test]
 async fn no_token_is_requested_for_another_resource() {
     let mut vendor = Vendor::new().await;
     vendor.advertise(&json!({"resource": OTHER}));

@@ -50,7 +50,7 @@ async fn pkce_is_sent_unless_the_server_lists_only_other_methods() {
         if is_sent {
             assert_eq!(page.parameter("code_challenge_method"), "S256", "{methods} {client_id}");
         } else {
-            assert!(page.to.is_empty() && page.text.contains("--authorize-url"), "{}", page.text);
+            assert!(page.to.is_empty() && page.text.contains("--issuer"), "{}", page.text);
         }
     }
 }
