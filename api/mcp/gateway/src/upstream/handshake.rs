@@ -12,7 +12,7 @@ use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::{HomeRequest, Replica, UpstreamError};
 
 /// Supported protocol versions of upstreams. Their messages are alike in everything that the gateway reads.
-const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
+const VERSIONS: [&str; 5] = ["2024-10-07", "2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
 
 /// The client's version and capabilities as stated to an upstream.
 #[derive(Clone)]
@@ -98,13 +98,14 @@ impl Offers {
     pub(super) fn of(version: String, result: &RawObject) -> Option<Self> {
         let can = result.object("capabilities")?;
         let announces = |name: &str| can.object(name).is_some_and(|one| one.is_true("listChanged"));
-        // The oldest version supports completions, but has no capability of that name.
-        let completions = version == VERSIONS[0] || can.get("completions").is_some();
+        // The oldest versions support completions, but have no capability of that name.
+        let completions = version.as_str() <= Version::FIRST || can.get("completions").is_some();
         let skills = can.object("extensions").and_then(|all| all.object(SKILLS));
         Some(Self {
             version,
             instructions: result.text("instructions").unwrap_or_default(),
-            tools: can.get("tools").is_some(),
+            // A server that declares nothing to use has forgotten its tools.
+            tools: can.get("tools").is_some() || can.get("prompts").or(can.get("resources")).is_none(),
             prompts: can.get("prompts").is_some(),
             resources: can.get("resources").is_some(),
             logging: can.get("logging").is_some(),

@@ -221,6 +221,7 @@ impl StartedLink {
         let refusal = match link.initialize(initialize).await {
             Err(
                 refusal @ (UpstreamError::Refused { .. }
+                | UpstreamError::Redirected { .. }
                 | UpstreamError::Status { status: 400 | 404 | 405, .. }),
             ) => refusal,
             other => return other,
@@ -260,8 +261,11 @@ impl Link {
         if let Self::Http(http) = &self {
             http.set_version(&offers.version);
         }
-        self.send(&notification("notifications/initialized", None)).await?;
-        Ok((self, offers))
+        match self.send(&notification("notifications/initialized", None)).await {
+            // Some servers take nothing but requests, and need no more than `initialize`.
+            Ok(()) | Err(UpstreamError::Status { status: 400 | 404 | 405 | 422, .. }) => Ok((self, offers)),
+            Err(error) => Err(error),
+        }
     }
 
     pub(super) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {

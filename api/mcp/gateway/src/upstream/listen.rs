@@ -6,10 +6,11 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::json::Message;
-use crate::upstream::Retry;
+use crate::json::{Kind, Message};
+use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::gap::report_gap;
 use crate::upstream::wire::{Wire, parse_messages};
+use crate::upstream::{Retry, UpstreamError};
 
 /// The wait before the stream is opened again, unless the server states one.
 const REOPEN_AFTER: Duration = Duration::from_millis(500);
@@ -23,6 +24,10 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
     let (mut retry, mut reopen_after, mut has_gap) = (Retry::endless(), REOPEN_AFTER, false);
     loop {
         let opened = wire.events(last_event_id.as_deref(), None).await;
+        let pending = PendingExchanges::default();
+        if opened.is_ok() {
+            *wire.listening.lock() = Some(pending.clone());
+        }
         tried.cancel();
         let mut events = match opened {
             Ok(events) => events,
@@ -63,11 +68,14 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
             }
             let Some(data) = event.data.filter(|data| !data.trim().is_empty()) else { continue };
             for message in parse_messages(data).unwrap_or_default() {
-                if unsolicited.send(message).await.is_err() {
+                if matches!(message.kind, Kind::Response { .. }) {
+                    route(message, &pending, &unsolicited);
+                } else if unsolicited.send(message).await.is_err() {
                     return;
                 }
             }
         }
+        pending.end(&UpstreamError::Closed);
         retry.reset_if_lasted(opened_at);
         has_gap = !retry.is_flapping();
         retry.pause(reopen_after).await;

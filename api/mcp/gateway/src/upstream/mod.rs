@@ -21,6 +21,7 @@ mod homes;
 mod http;
 mod id_scanner;
 mod ids;
+mod inflate;
 mod launch;
 mod lines;
 mod link;

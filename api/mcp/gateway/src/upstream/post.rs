@@ -13,7 +13,7 @@ use crate::upstream::session_check::error_code;
 use crate::upstream::wire::{
     SESSION, SseBody, Wire, is_event_stream, is_json, media_type, parse_messages, status_error, whole_body,
 };
-use crate::upstream::{Inbound, Retry, UpstreamError};
+use crate::upstream::{Exchange, Inbound, Retry, UpstreamError};
 
 /// The most attempts to resume a broken stream without a new event.
 const RESUMES_MAX: u32 = 5;
@@ -41,6 +41,8 @@ pub(super) async fn post(
     // Only requests of 2026-07-28 bring a version of their own.
     let has_sessions = !headers.contains_key(super::wire::VERSION);
     let state = body.send_state.clone();
+    // Before the request is sent, because an answer there may overtake the response.
+    let listening = wire.listening.lock().as_ref().map(|pending| pending.enter(id));
     let response = wire.post_with(body, headers).await?;
     let status = response.status();
     if !status.is_success() {
@@ -62,14 +64,26 @@ pub(super) async fn post(
     }
     if is_event_stream(&response) {
         state.streamed();
-        return Box::pin(stream(wire, id, SseBody::new(response, wire), &state, to)).await;
+        return Box::pin(stream(wire, id, SseBody::new(response, wire), listening, &state, to)).await;
     }
-    if !is_json(&response) {
-        return Err(UpstreamError::NotMcp { kind: kind_of(&response) });
+    let messages = if is_json(&response) {
+        wire.messages(response).await
+    } else {
+        Err(UpstreamError::NotMcp { kind: kind_of(&response) })
+    };
+    let is_deferred =
+        status == StatusCode::ACCEPTED && !messages.iter().flatten().any(|one| is_answer(one, id));
+    if let Some(listening) = listening.filter(|_| is_deferred) {
+        return await_on(listening, to).await;
     }
-    let messages = wire.messages(response).await?;
     let error = UpstreamError::Protocol { why: "no answer to the request" };
-    settle(wire, id, status, messages, error, to).await
+    settle(wire, id, status, messages?, error, to).await
+}
+
+/// Some servers only acknowledge a request, and answer it on the listening stream.
+async fn await_on(mut listening: Exchange, to: &Inbox) -> Result<(), UpstreamError> {
+    to.put(Inbound::Answer(listening.answer().await?));
+    Ok(())
 }
 
 /// Reads the body of a 503, which may say that the server got the request.
@@ -134,9 +148,15 @@ async fn stream(
     wire: &Wire,
     id: u64,
     mut events: SseBody,
+    listening: Option<Exchange>,
     call: &SendState,
     to: &Inbox,
 ) -> Result<(), UpstreamError> {
+    if let Some(listening) = listening
+        && events.is_empty().await
+    {
+        return await_on(listening, to).await;
+    }
     let (mut last_event_id, mut retry, mut resumes) = (None, RESUME_AFTER, 0);
     loop {
         let (mut broken, mut refusal) = (None, None);

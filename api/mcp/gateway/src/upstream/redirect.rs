@@ -2,7 +2,7 @@
 //! upstream's URL. Requests carry secrets, which no other server may see.
 
 use http::header::LOCATION;
-use http::{HeaderMap, StatusCode, Uri};
+use http::{HeaderMap, Method, StatusCode, Uri};
 
 use crate::upstream::UpstreamError;
 
@@ -12,12 +12,14 @@ pub(super) const REDIRECTS_MAX: usize = 5;
 /// Returns the address to which a redirect leads. `None` if the response is no redirect.
 /// Errors: the redirect leads to another origin or to no valid address, or would turn a POST into a GET.
 pub(super) fn next(
+    method: &Method,
     from: &Uri,
     status: StatusCode,
     headers: &HeaderMap,
 ) -> Result<Option<Uri>, UpstreamError> {
     match status.as_u16() {
         307 | 308 => {}
+        301..=303 if method == Method::GET => {}
         301..=303 => {
             return Err(UpstreamError::Redirected {
                 why: "redirects with HTTP 301 to 303, which is not followed because it would drop the request's body: \
@@ -101,7 +103,7 @@ mod tests {
 
     fn to(from: &str, location: &str) -> Result<Option<String>, UpstreamError> {
         let headers = HeaderMap::from_iter([(LOCATION, location.parse().unwrap())]);
-        let next = next(&from.parse().unwrap(), StatusCode::TEMPORARY_REDIRECT, &headers)?;
+        let next = next(&Method::POST, &from.parse().unwrap(), StatusCode::TEMPORARY_REDIRECT, &headers)?;
         Ok(next.map(|uri| uri.to_string()))
     }
 
@@ -146,7 +148,9 @@ mod tests {
     #[test]
     fn only_redirects_that_keep_the_request_are_followed() {
         let headers = HeaderMap::from_iter([(LOCATION, "/x".parse().unwrap())]);
-        let next = |code| next(&"http://h/".parse().unwrap(), StatusCode::from_u16(code).unwrap(), &headers);
+        let next = |code| {
+            next(&Method::POST, &"http://h/".parse().unwrap(), StatusCode::from_u16(code).unwrap(), &headers)
+        };
         assert!([301, 302, 303].into_iter().all(|code| next(code).is_err()));
         assert!([307, 308].into_iter().all(|code| next(code).is_ok_and(|next| next.is_some())));
         assert!([200, 304, 404].into_iter().all(|code| next(code) == Ok(None)));

@@ -7,19 +7,25 @@ use std::time::Duration;
 use bytes::Bytes;
 use bytestring::ByteString;
 use futures_util::FutureExt as _;
-use http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
+use http::header::{
+    ACCEPT, ACCEPT_ENCODING, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER,
+    USER_AGENT,
+};
 use http::{Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Body, Incoming};
 use only1mcp_domain::model::HeaderSecret;
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_inspection::Redactor;
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::cookies::CookieJar;
 use crate::json::{BadMessage, Line, Message, SendState};
 use crate::upstream::bearer::Bearer;
 use crate::upstream::client::host_header;
+use crate::upstream::exchange::PendingExchanges;
+use crate::upstream::inflate::{Inflated, inflated};
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sent_tokens::SentTokens;
 use crate::upstream::session_check::Check;
@@ -51,6 +57,8 @@ pub(crate) struct Wire {
     pub(crate) message_bytes_max: usize,
     /// Cancelled once a new handshake is needed. Running requests continue, and no new ones are sent.
     pub(crate) session_lost: CancellationToken,
+    /// The requests that may be answered on the listening stream. `None` until the upstream has opened one.
+    pub(super) listening: Mutex<Option<PendingExchanges>>,
     /// Set by the handshake.
     pub(super) check: OnceLock<Check>,
     /// The number of the next check.
@@ -91,6 +99,7 @@ impl Wire {
             version: OnceLock::new(),
             message_bytes_max,
             session_lost: CancellationToken::new(),
+            listening: Mutex::default(),
             check: OnceLock::new(),
             checks: AtomicU64::new(1),
         })
@@ -104,7 +113,9 @@ impl Wire {
     /// Errors: it has another origin, which must not get the headers.
     pub(super) fn to_endpoint(&self, endpoint: &str) -> Result<Self, UpstreamError> {
         let location = HeaderMap::from_iter(endpoint.parse().ok().map(|value| (LOCATION, value)));
-        let uri = redirect::next(&self.uri, StatusCode::TEMPORARY_REDIRECT, &location).ok().flatten();
+        let uri = redirect::next(&Method::POST, &self.uri, StatusCode::TEMPORARY_REDIRECT, &location)
+            .ok()
+            .flatten();
         let uri =
             uri.ok_or(UpstreamError::Protocol { why: "its endpoint for messages is not at its own origin" })?;
         Self::new(
@@ -179,8 +190,10 @@ impl Wire {
             *request.method_mut() = method.clone();
             *request.uri_mut() = uri.clone();
             *request.headers_mut() = headers.clone();
+            // Web application firewalls refuse a request without one.
+            request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static("only1mcp"));
             let response = self.send_once(request, method == Method::POST).await?;
-            match redirect::next(&uri, response.status(), response.headers())? {
+            match redirect::next(&method, &uri, response.status(), response.headers())? {
                 Some(next) => uri = next,
                 None => return Ok(response),
             }
@@ -239,7 +252,7 @@ impl Wire {
         let host = host_header(&self.uri);
         let known = [(HOST, host.as_ref()), (SESSION, self.session.get()), (VERSION, self.version.get())];
         let known = known.into_iter().filter_map(|(name, value)| Some((name, value?.clone())));
-        let mut headers = HeaderMap::new();
+        let mut headers = HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static("identity"))]);
         for (name, value) in own.iter().cloned().chain(known).chain(self.secrets.iter().cloned()) {
             headers.insert(name, value);
         }
@@ -248,13 +261,13 @@ impl Wire {
 
     /// Reads a bounded JSON body: one message, or a batch of an old server.
     pub(crate) async fn messages(&self, response: Response<Incoming>) -> Result<Vec<Message>, UpstreamError> {
-        let body = whole_body(response, self.message_bytes_max).await?;
+        let body = whole_body(inflated(response), self.message_bytes_max).await?;
         parse_messages(text_of(body))
     }
 }
 
 pub(super) async fn whole_body(
-    mut response: Response<Incoming>,
+    mut response: Response<impl Body<Data = Bytes, Error: std::error::Error + Send + Sync + 'static> + Unpin>,
     bytes_max: usize,
 ) -> Result<Bytes, UpstreamError> {
     let sent = take_redactor(&mut response);
@@ -268,7 +281,7 @@ pub(super) async fn whole_body(
     Ok(sent.bytes(body))
 }
 
-pub(super) fn take_redactor(response: &mut Response<Incoming>) -> Redactor {
+pub(super) fn take_redactor<B>(response: &mut Response<B>) -> Redactor {
     response.extensions_mut().remove().unwrap_or_default()
 }
 
@@ -336,7 +349,7 @@ pub(crate) fn status_error(response: &Response<Incoming>) -> UpstreamError {
 
 /// A response body that is read as events.
 pub(crate) struct SseBody {
-    body: Incoming,
+    body: Inflated,
     parser: SseParser,
     sent: Redactor,
     tokens: Arc<SentTokens>,
@@ -347,7 +360,13 @@ impl SseBody {
     pub(crate) fn new(mut response: Response<Incoming>, wire: &Wire) -> Self {
         let (sent, tokens, bytes_max) =
             (take_redactor(&mut response), wire.tokens.clone(), wire.message_bytes_max);
-        Self { sent, tokens, body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
+        Self {
+            sent,
+            tokens,
+            body: inflated(response).into_body(),
+            parser: SseParser::new(bytes_max),
+            bytes_max,
+        }
     }
 
     /// Returns the address with which a stream of HTTP+SSE begins.
@@ -360,6 +379,13 @@ impl SseBody {
                 return Some(endpoint);
             }
         }
+    }
+
+    /// Waits for the first bytes. Returns true if the stream ends regularly without any.
+    pub(super) async fn is_empty(&mut self) -> bool {
+        let Some(frame) = self.body.frame().await else { return true };
+        self.parser.push(&frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default());
+        false
     }
 
     /// Reads the end of the stream after its answer, because a connection is used again only then.

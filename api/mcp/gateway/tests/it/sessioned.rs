@@ -22,6 +22,7 @@ pub struct Asked {
     /// Whether the request's session is known, or it needs none.
     pub is_known: bool,
     pub secret: Option<String>,
+    pub user_agent: Option<String>,
     /// `Null` for a request without a body.
     pub message: Value,
 }
@@ -78,6 +79,7 @@ impl Sessioned {
             path: parts.uri.to_string(),
             is_known: is_first || self.known.lock().contains(&session),
             secret: header("x-secret"),
+            user_agent: header("user-agent"),
             message,
         };
         self.seen.lock().push(asked.clone());
