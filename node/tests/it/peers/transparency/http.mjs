@@ -13,14 +13,14 @@ import { HOST } from './processes.mjs';
  * @param {number} port
  * @param {(request: Request, body: Buffer, response: Response) => void} handle
  */
-export async function listen(port, handle) {
+export async function listen(port, handle, host = HOST) {
   const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
     buffer(request)
       .then((body) => handle(request, body, response))
       .catch(() => response.destroy());
   });
-  await once(server.listen(port, HOST), 'listening');
-  return `http://${HOST}:${port}`;
+  await once(server.listen(port, host), 'listening');
+  return `http://${host}:${port}`;
 }
 
 /**

@@ -18,6 +18,8 @@ import { HOST } from '../processes.mjs';
 
 /** What a server gets in place of an expired token. */
 export const EXPIRED = 'Bearer expired';
+/** A second address of each service. */
+export const OTHER_HOST = '127.0.0.2';
 const HOP_HEADERS = ['host', 'connection', 'keep-alive', 'content-length', 'transfer-encoding'];
 
 /** @param {Iterable<[string, any]>} headers */
@@ -58,13 +60,16 @@ export async function startFront(port, serverPort, variations) {
     (/** @type {Handler} */ next, variation) => async (request) => variation(request, next),
     forwardTo(serverPort),
   );
-  const origin = await listen(port, async (request, body, response) => {
+  const origin = `http://${HOST}:${port}`;
+  /** @type {Parameters<typeof listen>[1]} */
+  const serve = async (request, body, response) => {
     const { pathname: path, search: query } = new URL(String(request.url), origin);
     const headers = endToEnd(Object.entries(request.headers));
     const message = { method: String(request.method), origin, path, query, headers, body: String(body) };
     const answer = await handle(message).catch((error) => new Response(error.stack, { status: 502 }));
     response.writeHead(answer.status, endToEnd(answer.headers)).flushHeaders();
     pipeline(Readable.from(answer.body ?? []), response, () => {});
-  });
+  };
+  for (const host of [HOST, OTHER_HOST]) await listen(port, serve, host);
   return () => used.forEach((token) => expired.add(token));
 }

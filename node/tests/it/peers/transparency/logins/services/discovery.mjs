@@ -1,4 +1,6 @@
 // Deviations in metadata, and in where it is found.
+import { HOST } from '../../processes.mjs';
+import { OTHER_HOST } from '../front.mjs';
 import {
   RESOURCE_METADATA,
   SERVER_METADATA,
@@ -23,8 +25,14 @@ const coversOrigin = resourceMetadata((_, { origin }) => ({ resource: origin }))
 const names = (/** @type {string} */ path) =>
   resourceMetadata((_, { origin }) => ({ authorization_servers: [origin + path] }));
 const states = (/** @type {string} */ path) => serverMetadata((_, { origin }) => ({ issuer: origin + path }));
-const onLocalhost = (/** @type {any} */ value) =>
-  JSON.parse(JSON.stringify(value).replaceAll('127.0.0.1', 'localhost'));
+const onHost = (/** @type {string} */ host, /** @type {any} */ value) =>
+  JSON.parse(JSON.stringify(value).replaceAll(HOST, host));
+/** Moves the authorization server to another name of its machine. */
+const issuerOn = (/** @type {string} */ host) => [
+  resourceMetadata(({ authorization_servers }) => onHost(host, { authorization_servers })),
+  serverMetadata((metadata) => onHost(host, metadata)),
+];
+const trustMetadata = (/** @type {string} */ origin) => ['--issuer', origin + SERVER_METADATA];
 
 /** Serves the metadata only as an OpenID provider does. */
 const openIdAt = (/** @type {string} */ path) => [
@@ -115,20 +123,22 @@ export const DISCOVERY = {
   // The MCP server republishes the metadata of its company's identity provider, as it would in a mix-up attack.
   'issuer-elsewhere': {
     variations: [withoutResourceMetadata, serverMetadata(() => ({ issuer: 'https://sso.example' }))],
-    unsafe: (origin) => ['--issuer', origin + SERVER_METADATA],
+    unsafe: trustMetadata,
   },
   // An upstream could otherwise direct the gateway's requests to any host of the internal network.
   'issuer-on-private-host': {
-    variations: [
-      resourceMetadata(({ authorization_servers }) => onLocalhost({ authorization_servers })),
-      serverMetadata(onLocalhost),
-    ],
-    unsafe: (origin) => ['--issuer', onLocalhost(origin)],
+    variations: issuerOn(OTHER_HOST),
+    unsafe: (origin) => ['--issuer', onHost(OTHER_HOST, origin)],
   },
+  'issuer-on-localhost': { variations: issuerOn('localhost') },
   'pkce-unadvertised': { variations: [serverMetadata(() => ({ code_challenge_methods_supported: undefined }))] },
-  'pkce-misadvertised': { variations: [serverMetadata(() => ({ code_challenge_methods_supported: ['plain'] }))] },
+  'pkce-misadvertised': {
+    variations: [serverMetadata(() => ({ code_challenge_methods_supported: ['plain'] }))],
+    unsafe: trustMetadata,
+  },
   'iss-promised-but-missing': {
     variations: [serverMetadata(() => ({ authorization_response_iss_parameter_supported: true }))],
+    unsafe: trustMetadata,
   },
   'endpoints-with-query': {
     variations: [
@@ -147,6 +157,12 @@ export const DISCOVERY = {
   'url-ends-with-slash': { path: '/mcp/', variations: [move('/mcp', '/mcp/'), noHeader, atRoot] },
   'url-of-http-sse': { path: '/sse', variations: [coversOrigin] },
   'url-with-query': { path: '/mcp?project=7', variations: [noHeader] },
+  // An upstream could otherwise obtain tokens that are meant for another server.
+  'resource-of-another-server': {
+    variations: [resourceMetadata(() => ({ resource: 'https://other.example/mcp' }))],
+    unsafe: () => ['--omit-resource'],
+    defeatsSdks: true,
+  },
   'resource-required': {
     variations: [
       withoutResourceMetadata,
