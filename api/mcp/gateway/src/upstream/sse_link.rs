@@ -26,7 +26,7 @@ impl SseLink {
     pub(super) async fn open(wire: &Wire, link_context: &LinkContext) -> Option<Result<Self, UpstreamError>> {
         let mut events = match wire.events(None, None).await {
             Ok(events) => events,
-            Err(error) => return error.is_transient().then_some(Err(error)),
+            Err(error) => return (error.is_transient() || !error.depends_on_replica()).then_some(Err(error)),
         };
         let Some(endpoint) = events.endpoint().await else { return Some(Err(UpstreamError::Closed)) };
         let endpoint = wire.to_endpoint(endpoint.trim());
