@@ -26,6 +26,7 @@ pub(super) struct Bearer {
 /// Some servers tie a session to the token that opened it, and reject every later one.
 struct BoundSession {
     lost: CancellationToken,
+    /// The last rejection, unless a request has been accepted since.
     rejection: Mutex<Option<Challenge>>,
 }
 
@@ -95,13 +96,20 @@ impl Bearer {
             // Many servers reject a key with 403. From an HTTP API, that is also the result of one operation.
             let rejects_key = is_key && status == StatusCode::FORBIDDEN && handling.openapi.is_empty();
             if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
+                if let Some(session) = self.session.get().filter(|_| insists) {
+                    *session.rejection.lock() = None;
+                }
                 return Ok(response);
             }
             let challenge = Challenge { header, token, lacks_scope, is_repeated };
-            if let Some(session) = self.session.get().filter(|_| is_repeated && !lacks_scope) {
-                *session.rejection.lock() = Some(challenge);
-                session.lost.cancel();
-                return Err(UpstreamError::SessionLost { status: status.as_u16() });
+            if let Some(session) = self.session.get() {
+                let earlier = session.rejection.lock().replace(challenge.clone());
+                let is_renewed =
+                    is_repeated || earlier.is_some_and(|earlier| earlier.token != challenge.token);
+                if is_renewed && !lacks_scope {
+                    session.lost.cancel();
+                    return Err(UpstreamError::SessionLost { status: status.as_u16() });
+                }
             }
             token = self.token(Some(challenge)).await?;
         }
