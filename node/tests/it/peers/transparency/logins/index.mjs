@@ -18,7 +18,7 @@ export { compare } from './compare.mjs';
  * @typedef {{requests: string[][], error?: string}} Outcome `requests` has the scopes of each login
  * @typedef {import('../site.mjs').Site} Site
  * @typedef {import('./services/index.mjs').Service} Service
- * @typedef {{url: string, origin: string, expire: () => unknown}} Running
+ * @typedef {{url: string, origin: string, expire: () => unknown, isRetried?: boolean}} Running
  */
 
 export const GATEWAY_SIDES = ['gateway'];
@@ -32,11 +32,15 @@ const CALL_MS_MAX = 60_000;
  * @param {Running} running
  * @returns {Promise<Outcome>}
  */
-async function work(client, { requests }, { expire }) {
-  for (const text of CALLS) {
+async function work(client, { requests }, { expire, isRetried }) {
+  // Where results report the expiry, the gateway takes a second one within minutes for the end of the login.
+  for (const text of isRetried ? CALLS.slice(0, 2) : CALLS) {
     try {
       if (text !== CALLS[0]) await expire();
-      assert.equal(await Promise.race([client.echo(text), sleep(CALL_MS_MAX, 'no answer')]), text);
+      const answer = client
+        .echo(text)
+        .catch((error) => (isRetried && /try again/.test(error.message) ? client.echo(text) : Promise.reject(error)));
+      assert.equal(await Promise.race([answer, sleep(CALL_MS_MAX, 'no answer')]), text);
     } catch (/** @type {any} */ error) {
       await client.close();
       return { requests, error: `the call ${text}: ${error.message.replace(/\s+/g, ' ')}` };
@@ -97,17 +101,19 @@ async function throughGateway(site, gateway, running, { id, options }) {
  * @param {Service} service
  * @returns {Promise<Running>}
  */
-async function start(site, { server = 'typescript', scopes, requiredScopes, variations = [], path = '/mcp', waitMs }) {
+async function start(site, service) {
+  const { server = 'typescript', scopes, requiredScopes, variations = [], host = HOST, path = '/mcp' } = service;
   const [frontPort, port] = [site.nextPort(), site.nextPort()];
   const origin = `http://${HOST}:${frontPort}`;
   await SERVERS[server](site, { port, origin, scopes, requiredScopes });
   const expireTokens = await startFront(frontPort, port, variations.flat());
   return {
-    url: origin + path,
+    url: `http://${host}:${frontPort}${path}`,
+    isRetried: service.isRetried,
     origin,
     expire: () => {
       expireTokens();
-      return sleep(waitMs);
+      return sleep(service.waitMs);
     },
   };
 }

@@ -81,7 +81,7 @@ export const CHALLENGES = {
       ),
     ],
   },
-  'challenge-in-result': { variations: [openUntilCall(askInResult)], defeatsSdks: true },
+  'challenge-in-result': { variations: [openUntilCall(askInResult)], isRetried: true, defeatsSdks: true },
   'scopes-in-challenge-only': { requiredScopes: ['mail.read'] },
   'scopes-in-server-metadata-only': {
     scopes: ['mail.read'],

@@ -25,13 +25,7 @@ const coversOrigin = resourceMetadata((_, { origin }) => ({ resource: origin }))
 const names = (/** @type {string} */ path) =>
   resourceMetadata((_, { origin }) => ({ authorization_servers: [origin + path] }));
 const states = (/** @type {string} */ path) => serverMetadata((_, { origin }) => ({ issuer: origin + path }));
-const onHost = (/** @type {string} */ host, /** @type {any} */ value) =>
-  JSON.parse(JSON.stringify(value).replaceAll(HOST, host));
-/** Moves the authorization server to another name of its machine. */
-const issuerOn = (/** @type {string} */ host) => [
-  resourceMetadata(({ authorization_servers }) => onHost(host, { authorization_servers })),
-  serverMetadata((metadata) => onHost(host, metadata)),
-];
+const onLocalhost = (/** @type {any} */ value) => JSON.parse(JSON.stringify(value).replaceAll(HOST, 'localhost'));
 const trustMetadata = (/** @type {string} */ origin) => ['--issuer', origin + SERVER_METADATA];
 
 /** Serves the metadata only as an OpenID provider does. */
@@ -127,10 +121,16 @@ export const DISCOVERY = {
   },
   // An upstream could otherwise direct the gateway's requests to any host of the internal network.
   'issuer-on-private-host': {
-    variations: issuerOn(OTHER_HOST),
-    unsafe: (origin) => ['--issuer', onHost(OTHER_HOST, origin)],
+    host: OTHER_HOST,
+    variations: [noHeader, resourceMetadata(({ resource }) => ({ resource: resource.replace(HOST, OTHER_HOST) }))],
+    unsafe: (origin) => ['--issuer', origin],
   },
-  'issuer-on-localhost': { variations: issuerOn('localhost') },
+  'issuer-on-localhost': {
+    variations: [
+      resourceMetadata(({ authorization_servers }) => onLocalhost({ authorization_servers })),
+      serverMetadata(onLocalhost),
+    ],
+  },
   'pkce-unadvertised': { variations: [serverMetadata(() => ({ code_challenge_methods_supported: undefined }))] },
   'pkce-misadvertised': {
     variations: [serverMetadata(() => ({ code_challenge_methods_supported: ['plain'] }))],

@@ -12,8 +12,10 @@ import { TOKENS } from './tokens.mjs';
  * @property {string[]} [scopes] that it advertises
  * @property {string[]} [requiredScopes] of every request
  * @property {(Variation | Variation[])[]} [variations] the first is the outermost
+ * @property {string} [host] of its URL, if it is not that of its authorization server
  * @property {string} [path] of its URL, `/mcp` by default
  * @property {number} [waitMs] between an expiry and the next call
+ * @property {boolean} [isRetried] a call that meets an expiry may have run, so only the person may repeat it
  * @property {string[]} [chosenScopes] the administrator's `--scope`
  * @property {(origin: string) => string[]} [unsafe] the gateway must refuse it, unless it has this setting
  * @property {boolean} [defeatsSdks] no official client succeeds, but the gateway must, with one login
