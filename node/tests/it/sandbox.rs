@@ -5,6 +5,7 @@ mod npx;
 mod ordinary;
 mod proxy;
 mod python;
+mod saving;
 
 use serde_json::{Value, json};
 

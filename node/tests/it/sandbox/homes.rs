@@ -10,10 +10,10 @@ use crate::mcp::{Client, VERSION};
 use crate::peers::python;
 use crate::steps::{Steps, step};
 
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/mcp/notes.py");
+pub(super) const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/mcp/notes.py");
 
 /// Runs `ctl` in the tenant of these tests.
-async fn ctl(cluster: &Cluster, node: usize, line: &str) -> Value {
+pub(super) async fn ctl(cluster: &Cluster, node: usize, line: &str) -> Value {
     cluster.ctl(node, &line.split(' ').chain(["--tenant", "fresh"]).collect::<Vec<_>>()).await
 }
 
@@ -24,19 +24,19 @@ async fn add_upstream(cluster: &Cluster, id: &str, options: &str) {
 }
 
 /// Returns the key of a new person.
-async fn add_person(cluster: &Cluster, id: &str) -> String {
+pub(super) async fn add_person(cluster: &Cluster, id: &str) -> String {
     ctl(cluster, 1, &format!("principal create {id}")).await;
     ctl(cluster, 1, &format!("grant create --principal {id} --role developer")).await;
     ctl(cluster, 1, &format!("key create --principal {id} --wait")).await["key"].as_str().unwrap().to_owned()
 }
 
-async fn say(client: &mut Client, tool: &str, text: &str) -> String {
+pub(super) async fn say(client: &mut Client, tool: &str, text: &str) -> String {
     let exchange = client.call_until_sealed(tool, json!({"text": text})).await;
     exchange.text().unwrap_or_else(|| panic!("{tool}: {}", exchange.answer)).to_owned()
 }
 
 /// Calls a tool in a session of its own.
-async fn ask(cluster: &Cluster, node: usize, key: &str, tool: &str, text: &str) -> String {
+pub(super) async fn ask(cluster: &Cluster, node: usize, key: &str, tool: &str, text: &str) -> String {
     let mut client = cluster.client(node, key).await;
     let answer = say(&mut client, tool, text).await;
     client.delete().await;
@@ -44,7 +44,7 @@ async fn ask(cluster: &Cluster, node: usize, key: &str, tool: &str, text: &str) 
 }
 
 /// Returns the number of the node on which a home directory is.
-fn node_of(home: &str) -> usize {
+pub(super) fn node_of(home: &str) -> usize {
     (1..=3).find(|node| home.contains(&format!("node-{node}-sandbox"))).unwrap()
 }
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import sys
 import threading
 import time
@@ -11,11 +12,15 @@ from typing import Any
 Json = dict[str, Any]
 NOTE = Path.home() / "note"
 capabilities: Json = {}
+unsaved: list[str] = []
 
 
 def call(name: str, text: str) -> str:
     if name == "store":
         NOTE.write_text(text)
+    if name == "remember":
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+        unsaved.append(text)
     if name == "defer":
         threading.Timer(0.5, NOTE.write_text, [text]).start()
     if name == "read":
@@ -34,7 +39,7 @@ def result(method: str, params: Json) -> Json:
         offers: Json = {"tools": {}, "resources": {}}
         return {"protocolVersion": "2025-06-18", "capabilities": offers, "serverInfo": {"name": "notes"}}
     if method == "tools/list":
-        names = ["store", "defer", "recall", "read", "home", "pid", "capabilities"]
+        names = ["store", "remember", "defer", "recall", "read", "home", "pid", "capabilities"]
         return {"tools": [{"name": name, "inputSchema": {"type": "object"}} for name in names]}
     if method == "resources/list":
         return {"resources": [{"uri": "note://1", "name": NOTE.read_text()}] if NOTE.exists() else []}
@@ -49,3 +54,10 @@ for line in sys.stdin:
     if "id" in message and "method" in message:
         answer = result(message["method"], message.get("params", {}))
         print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": answer}), flush=True)
+
+if unsaved:
+    if unsaved[-1] == "on SIGTERM":
+        signal.sigwait([signal.SIGTERM])
+    time.sleep(1)
+    print("saving", file=sys.stderr, flush=True)
+    NOTE.write_text(unsaved[-1])
