@@ -218,7 +218,11 @@ impl Slot {
                 Err(error) => state.handshake_failed(error),
             }
             let slot = slot.upgrade().ok_or(UpstreamError::Closed)?;
-            slot.backoff.lock().record(made.as_ref().err().filter(|error| !error.concerns_one_caller()));
+            // A login may end a refusal at any moment.
+            let delays = |error: &&UpstreamError| {
+                !error.concerns_one_caller() && (error.is_transient() || !state.upstream.is_personal())
+            };
+            slot.backoff.lock().record(made.as_ref().err().filter(delays));
             match made {
                 Ok((connection, unsolicited)) => {
                     *slot.connection_state.lock() = ConnectionState::Open(connection.clone());
