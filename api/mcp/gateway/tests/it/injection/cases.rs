@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
 use super::faults::{Dialect, Fault, Point, Transport};
+use super::login;
 use super::server::{SESSIONLESS, SESSIONS};
 use super::session::{CALL_TIMEOUT_MS, Session};
 use super::upstream::{TRACE, Upstream};
@@ -20,12 +21,14 @@ const SAMPLE_ONE_IN: usize = 37;
 /// Two sessions need about 100, and ten minutes of retries should not need many more.
 const MESSAGES_MAX: usize = 500;
 
-const NETWORKED: [Dialect; 5] = [
+const NETWORKED: [Dialect; 7] = [
     Dialect { transport: Transport::Http, version: SESSIONS },
     Dialect { transport: Transport::Http, version: SESSIONLESS },
     Dialect { transport: Transport::Sse, version: SESSIONS },
     Dialect { transport: Transport::Stateless, version: SESSIONS },
     Dialect { transport: Transport::Stateless, version: SESSIONLESS },
+    Dialect { transport: Transport::Login, version: SESSIONS },
+    Dialect { transport: Transport::Login, version: SESSIONLESS },
 ];
 const PROCESSES: [Dialect; 2] = [
     Dialect { transport: Transport::Stdio, version: SESSIONS },
@@ -127,6 +130,8 @@ impl Case {
             let mut record = upstream.record();
             record.call_timeout_ms = CALL_TIMEOUT_MS;
             let world = World::with(1, vec![record], |config| *config = Config::default()).await;
+            login::log_in(0);
+            *world.fake.tokens.lock() = Some(login::token);
             let mut session =
                 Session::new(world.gateway.router(), self.client, upstream.clone(), self.upstream.transport);
             let mut problems = session.run(self.plan.as_ref()).await;
@@ -136,8 +141,9 @@ impl Case {
 
                 state.received.clone()
             };
-            if received.len() > MESSAGES_MAX {
-                problems.push(format!("{} messages: the gateway does not back off", received.len()));
+            let count = received.iter().filter(|point| !point.may_be_health_check()).count();
+            if count > MESSAGES_MAX {
+                problems.push(format!("{count} messages: the gateway does not back off"));
             }
             world.shutdown().await;
             Outcome { problems, received }

@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use super::login;
 use super::server::{CAPABILITIES, SESSIONLESS, TASKS, VERSION};
 use crate::client::request;
 
@@ -26,6 +27,8 @@ pub enum Problem {
     /// The session is gone, or a `subscriptions/listen` stream has ended.
     #[error("told to reconnect twice")]
     MustReconnect,
+    #[error("asked to log in")]
+    MustLogIn,
     #[error("silence instead of {0}")]
     Silence(&'static str),
     #[error("{0}")]
@@ -116,6 +119,9 @@ impl Client {
     pub async fn ask(&self, method: &str, mut params: Value) -> Result<Value, Problem> {
         let mut messages = self.start(method, params.clone()).await?;
         while let Some(mut message) = messages.next().await {
+            if message.to_string().contains(login::LINK) {
+                return Err(Problem::MustLogIn);
+            }
             if let Some(error) = message.get("error") {
                 return Err(Problem::Reported(error["message"].to_string()));
             }

@@ -15,6 +15,8 @@ pub enum Transport {
     Http,
     /// HTTP without session ids, notifications or questions. All clients share one connection.
     Stateless,
+    /// HTTP with the token of a login. A session accepts only the token that opened it.
+    Login,
     Sse,
     Stdio,
 }
@@ -48,6 +50,11 @@ pub enum Fault {
     Overload,
     /// A restart after which subscriptions to the resource are refused for good.
     ResourceGone,
+    TokenExpired,
+    /// The upstream also ends the streams of the expired token.
+    TokenAndStreamsExpired,
+    /// Renewed tokens are rejected too, until the person logs in again.
+    LoginRevoked,
 }
 
 /// The `occurrence`th message with a label, counted from 1.
@@ -58,7 +65,7 @@ pub struct Point {
 }
 
 impl Fault {
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 19] = [
         Self::Status(503),
         Self::Status(500),
         Self::Status(502),
@@ -75,6 +82,9 @@ impl Fault {
         Self::Outage,
         Self::Overload,
         Self::ResourceGone,
+        Self::TokenExpired,
+        Self::TokenAndStreamsExpired,
+        Self::LoginRevoked,
     ];
 
     pub fn can_happen(self, dialect: Dialect, point: &Point) -> bool {
@@ -82,7 +92,11 @@ impl Fault {
         let has_http = dialect.transport != Transport::Stdio;
         let is_stream = point.is_any(&[IDLE, "GET"]);
         let is_request = !is_stream && !point.is_any(&["notifications/", "response", "DELETE"]);
+        let has_login = dialect.transport == Transport::Login;
         match self {
+            Self::TokenExpired | Self::TokenAndStreamsExpired => has_login,
+            Self::LoginRevoked => has_login && point.is_any(&[IDLE]),
+            _ if has_login => false,
             Self::OtherEra | Self::Restart(404) => true,
             Self::OlderVersion => dialect.version == SESSIONS,
             // It would meet the other faults as any HTTP upstream does.
@@ -124,6 +138,10 @@ impl Fault {
         matches!(self, Self::Outage | Self::Overload)
     }
 
+    pub fn concerns_token(self) -> bool {
+        matches!(self, Self::TokenExpired | Self::TokenAndStreamsExpired | Self::LoginRevoked)
+    }
+
     /// Whether the upstream says that it did not take the request.
     pub fn is_refusal(self) -> bool {
         matches!(self, Self::Status(429 | 503) | Self::RetryAfter)
@@ -139,6 +157,11 @@ impl Point {
     pub fn is_awaited(&self, transport: Transport) -> bool {
         self.label != "subscriptions/listen"
             && (transport != Transport::Stdio || !self.is_any(&["notifications/"]))
+    }
+
+    /// Health checks keep their interval during an outage.
+    pub fn may_be_health_check(&self) -> bool {
+        self.is_any(&["ping", "server/discover"])
     }
 
     fn is_any(&self, prefixes: &[&str]) -> bool {

@@ -15,6 +15,7 @@
 mod cases;
 mod client;
 mod faults;
+mod login;
 mod server;
 mod session;
 mod upstream;

@@ -21,6 +21,8 @@ pub type Sink = UnboundedSender<Value>;
 #[derive(Default)]
 pub struct Session {
     pub stream: Option<Sink>,
+    /// The token with which it was opened.
+    pub token: u32,
     is_initialized: bool,
     is_subscribed: bool,
     has_log_level: bool,

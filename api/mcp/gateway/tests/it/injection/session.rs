@@ -8,6 +8,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::client::{Client, Problem};
 use super::faults::{Fault, Point, Transport};
+use super::login;
 use super::server::{LOG_LEVEL, SESSIONLESS};
 use super::upstream::Upstream;
 
@@ -18,6 +19,7 @@ const PATIENCE_IN_REAL_TIME: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(50);
 /// Later problems of a case mostly follow from the first.
 const PROBLEMS_MAX: usize = 2;
+const LOST_SUBSCRIPTION: &str = "subscribe again";
 const RESOURCE: &str = "up+file:///a";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,6 +39,7 @@ enum Step {
     Call(&'static str),
 }
 
+const PLAIN_CALL: Step = Step::Call("progress");
 const TOOLS: Step = Step::List("tools/list", "tools");
 
 /// Until `Read`, the lists come from a shared listing connection.
@@ -110,16 +113,29 @@ impl Session {
         // After a long failure, the gateway may back off for a while.
         let recovers_at = self.upstream.state().recovers_at;
         sleep_until(recovers_at + if fault.is_long() { PATIENCE } else { PAUSE / 10 }).await;
-        if fault == Fault::ResourceGone {
-            let told = self.notified("a message about the lost subscription", RESOURCE).await;
-            problems.extend(
-                told.err()
-                    .filter(|problem| !matches!(problem, Problem::MustReconnect))
-                    .map(|problem| problem.to_string()),
-            );
-            return problems;
+        let mut first = steps.next().filter(|_| matches!(hit, Step::Idle(_)));
+        match fault {
+            Fault::ResourceGone => {
+                return match self.notified("a message about the lost subscription", LOST_SUBSCRIPTION).await {
+                    Ok(()) | Err(Problem::MustReconnect) => problems,
+                    Err(problem) => vec![problem.to_string()],
+                };
+            }
+            Fault::LoginRevoked => {
+                let result = self.perform(PLAIN_CALL).await;
+                if !matches!(result, Err(Problem::MustLogIn)) {
+                    problems.push(format!("no link to log in: {result:?}"));
+                }
+                login::log_in(login::SECOND_LOGIN);
+                first = Some(PLAIN_CALL);
+            }
+            // The gateway decides by its last list whether to ask for a task, and the tools of 2026-07-28 do not say.
+            Fault::OtherEra if self.client.version == SESSIONLESS && first == Some(Step::Call("job")) => {
+                first = Some(PLAIN_CALL);
+            }
+            _ => {}
         }
-        for step in self.steps_after_fault(steps.next().filter(|_| matches!(hit, Step::Idle(_)))) {
+        for step in self.steps_after_fault(first) {
             if let Err(problem) = self.perform(step).await {
                 problems.push(format!("afterwards {step:?}: {problem}"));
             }
@@ -148,6 +164,9 @@ impl Session {
         let (server, ticket) = (&self.upstream.state().server, self.ticket());
         let is_lost =
             server.executed.contains(&(ticket.clone(), false)) && !server.tasks.contains_key(&ticket);
+        if fault.concerns_token() {
+            return is_lost && server.version != SESSIONLESS;
+        }
         let may_be_in_transit = step == Step::Read && !point.is_awaited(self.transport);
         fault.is_long()
             || !point.is_safe_to_repeat()

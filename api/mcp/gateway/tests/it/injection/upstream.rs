@@ -13,7 +13,7 @@ use http::{Method, Request};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
-use only1mcp_domain::model;
+use only1mcp_domain::model::{self, Flow, OAuth};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::{Dialect, Fault, IDLE, LONG, Point, Transport, label};
+use super::login;
 use super::server::{SESSIONLESS, Server, Sink, error, unsupported_version};
 use crate::scripted::{json_body, sse_body, status};
 use crate::sessioned::with_status;
@@ -45,6 +46,7 @@ pub struct State {
     plan: Option<(Point, Fault)>,
     transport: Transport,
     unknown_session_status: u16,
+    oldest_valid_token: u32,
     /// Ends the listener and its connections.
     running: CancellationToken,
     started: Instant,
@@ -63,6 +65,7 @@ impl Upstream {
             plan,
             transport,
             unknown_session_status: 404,
+            oldest_valid_token: 0,
             running: CancellationToken::new(),
             started: Instant::now(),
             port: hold_port(),
@@ -81,6 +84,11 @@ impl Upstream {
         match state.transport {
             Transport::Http | Transport::Sse => http("up", address),
             Transport::Stateless => shared(http("up", address)),
+            Transport::Login => {
+                let mut record = http("up", address);
+                record.handling.oauth = Some(Box::new(OAuth::new(Flow::Login)));
+                record
+            }
             Transport::Stdio => {
                 let args = vec!["-c".to_owned(), BRIDGE.to_owned(), address.port().to_string()];
                 upstream(
@@ -185,9 +193,23 @@ impl State {
             Fault::Restart(status) => self.unknown_session_status = status,
             Fault::Overload => self.recovers_at = Instant::now() + LONG,
             Fault::ResourceGone => self.server.is_resource_gone = true,
+            Fault::TokenExpired | Fault::TokenAndStreamsExpired | Fault::LoginRevoked => {
+                self.expire_token(fault)
+            }
             _ => {}
         }
         Some(fault)
+    }
+
+    fn expire_token(&mut self, fault: Fault) {
+        self.oldest_valid_token = if fault == Fault::LoginRevoked { login::SECOND_LOGIN } else { 1 };
+        if fault != Fault::TokenExpired {
+            self.server.take_streams();
+        }
+        // No token opens their session any more.
+        if self.server.version != SESSIONLESS {
+            self.server.tasks.clear();
+        }
     }
 
     /// A fault loses the message, except that a call runs unless the upstream says otherwise. Both are the worst case.
@@ -214,7 +236,9 @@ impl State {
             return None;
         }
         let is_post = request.method == Method::POST;
-        let fault = self.receive(if is_post { label(message) } else { request.method.to_string() });
+        let fault = self
+            .receive(if is_post { label(message) } else { request.method.to_string() })
+            .filter(|fault| !fault.concerns_token());
         if !self.running.is_cancelled() && Instant::now() < self.recovers_at {
             return Some(status(503));
         }
@@ -243,6 +267,11 @@ impl State {
         // The path of HTTP+SSE.
         if request.uri.path() != "/mcp" {
             return status(404);
+        }
+        let token = header("authorization").and_then(login::number_of).unwrap_or_default();
+        let bound = header("mcp-session-id").and_then(|id| self.server.sessions.get(id));
+        if token < self.oldest_valid_token || bound.is_some_and(|session| session.token != token) {
+            return status(401);
         }
         let (version, used) = (self.server.version, header("mcp-protocol-version"));
         let has_sessions = version != SESSIONLESS && !self.server.is_stateless;
@@ -274,6 +303,7 @@ impl State {
         drop(sink);
         let mut response = response(outgoing, fault);
         if let Some(id) = session.filter(|_| is_handshake) {
+            self.server.sessions.get_mut(&id).unwrap().token = token;
             response.headers_mut().insert("mcp-session-id", id.parse().unwrap());
         }
         response
