@@ -35,6 +35,7 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/gateway/src/pool/warm.rs 1 one listing or connection
     api/mcp/gateway/src/probe.rs 1 one call or session
     api/mcp/gateway/src/reconciler.rs 1 one answer to an upstream
+    api/mcp/gateway/src/session/named_links.rs 1 one request or stream
     api/mcp/gateway/src/sessionless/listen.rs 1 one call or session
     api/mcp/gateway/src/upstream/balance/health_check.rs 1 the checks of one replica while it is used
     api/mcp/gateway/src/upstream/child.rs 1 one process

@@ -25,7 +25,7 @@ use crate::metrics::Metrics;
 use crate::placement::Placement;
 use crate::pool::{UpstreamPool, server_request_number};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, HomeNodes, SessionControl, UpstreamDirectory};
-use crate::protocol::{ListKind, Method, forwarded};
+use crate::protocol::{ListKind, Method, Version, forwarded};
 use crate::session::{Bounds, EventLog, EventReader, Flight, InUse, Session, SessionStore};
 use crate::sessionless::ParkedCalls;
 use crate::shared::Shared;
@@ -63,6 +63,8 @@ pub(crate) struct Sender {
     pub(crate) is_leaving: bool,
     /// The client speaks 2026-07-28.
     pub(crate) is_sessionless: bool,
+    /// The version to which lists and results are adapted.
+    pub(crate) version: Version,
     pub(crate) client: Client,
 }
 
@@ -208,7 +210,7 @@ impl Dispatcher {
         };
         if let Some(kind) = ListKind::of_method(method) {
             let _awaited_at_shutdown = self.lifecycle.calls.token();
-            let page = Box::pin(self.catalog.list(&sender.caller, sender.session.as_ref(), kind, &params));
+            let page = Box::pin(self.catalog.list(sender, kind, &params));
             return page.await.map_or_else(fail, |page| Reply::Now(object_response(&id.raw, &page)));
         }
         match method {
@@ -270,7 +272,7 @@ impl Dispatcher {
         target: Target,
         task_created: Option<Arc<SetOnce<String>>>,
     ) -> Reply {
-        let Sender { caller, session, is_leaving, is_sessionless, client, .. } = sender.clone();
+        let Sender { caller, session, is_leaving, is_sessionless, version, client, .. } = sender.clone();
         self.start(sender, &id.clone(), |sink, flight| {
             run(
                 self.clone(),
@@ -283,6 +285,7 @@ impl Dispatcher {
                     flight,
                     is_leaving,
                     is_sessionless,
+                    version,
                     client,
                     task_created,
                 },

@@ -20,9 +20,10 @@ use crate::json::{CANCELLED, Line, RawObject, RpcError, code, notification, numb
 use crate::mask::{hides_data, keep_acceptable};
 use crate::pool::{expose_error, expose_result};
 use crate::ports::Refused;
-use crate::protocol::Method;
 use crate::protocol::apps::remove_hashed_domain;
 use crate::protocol::links::expose_each;
+use crate::protocol::older::adapt_result;
+use crate::protocol::{Method, fit_result};
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
 
@@ -41,7 +42,7 @@ impl GatewayCall {
             admitted.mark_unsent();
         }
         let failure = match end {
-            End::Answered { message, connection, took } => {
+            End::Answered { message, connection, took, .. } => {
                 let format =
                     McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
@@ -160,9 +161,13 @@ impl GatewayCall {
         if let Err(error) = skills.show_result(self.target.method, &mut result) {
             return (error.to_response(Some(&self.id.raw)).into(), outcome);
         }
+        fit_result(&mut result);
         if self.caller.sees_prefixes() {
+            dispatcher.store.remember_links(&self.caller, &connection.upstream.id, &result);
+            dispatcher.store.remember_subscription(&self.caller, &self.target);
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }
+        adapt_result(self.version, &mut result);
         if self.target.method == Method::ReadResource {
             expose_each(&mut result, "contents", remove_hashed_domain);
         }

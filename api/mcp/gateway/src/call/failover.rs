@@ -28,6 +28,12 @@ impl PendingCall<'_> {
         loop {
             let error = match self.send_once(slot).await {
                 End::Failed(error) => error,
+                End::Answered { error_code, .. }
+                    if self.call.target.method.is_subscription()
+                        && retry.wait_after_answer(error_code).await =>
+                {
+                    continue;
+                }
                 end => return end,
             };
             let request = self.sent.request.lock().take();

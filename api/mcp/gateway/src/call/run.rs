@@ -24,7 +24,7 @@ use crate::json::{Line, Message, RawObject, RequestId, RpcError, SendState, code
 use crate::metrics::Names;
 use crate::pool::{ActiveCall, Slot};
 use crate::ports::{CallInspection, CallerInfo, Refused};
-use crate::protocol::Method;
+use crate::protocol::{Method, Version};
 use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{Connection, NODE_LOST, Received, UpstreamError};
 use crate::waiting::{Client, with_approval};
@@ -42,6 +42,8 @@ pub(crate) struct GatewayCall {
     pub(crate) is_leaving: bool,
     /// Its client speaks 2026-07-28.
     pub(crate) is_sessionless: bool,
+    /// The version to which the result is adapted.
+    pub(crate) version: Version,
     pub(crate) client: Client,
     /// Gets the id of a task that the upstream has created, if the call goes on until it has the result.
     pub(crate) task_created: Option<Arc<SetOnce<String>>>,
@@ -89,6 +91,7 @@ pub(super) enum End {
         connection: Arc<Connection>,
         /// The time since the request was sent.
         took: Duration,
+        error_code: Option<i64>,
     },
     Failed(UpstreamError),
     /// The upstream's `limit` of `ms` milliseconds has ended it.
@@ -316,7 +319,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
                     return End::Withheld(refused);
                 }
             }
-            Received::Answer { message, has_result } => {
+            Received::Answer { message, has_result, error_code } => {
                 connection.record_answer(&sent.state);
                 slot.record_answer(admitted);
                 if call.target.method == Method::CallTool {
@@ -326,7 +329,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
                     dispatcher.store.session_changed(session).await;
                 }
-                return End::Answered { message, connection, took: sent_at.elapsed() };
+                return End::Answered { message, connection, took: sent_at.elapsed(), error_code };
             }
             Received::Failed(error) => {
                 connection.record_failure(&error);

@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 
 use crate::crypto::digest_of;
 use crate::json::{RawObject, RpcError, code, number, string};
-use crate::protocol::{Method, expose_name, forwarded, split_name, split_uri};
+use crate::protocol::{Method, expose_name, forwarded, split_name, split_uri, web_address};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
 pub(crate) const TAGS: &str = "only1mcp/tags";
@@ -95,6 +95,7 @@ impl Target {
         let (upstream, own_name) = match found {
             Some((upstream, uri)) if of_resource => (Some(upstream), normalize_uri(&uri)),
             Some((upstream, own_name)) => (Some(upstream), own_name),
+            None if of_resource => (None, normalize_uri(&requested_name)),
             None => (None, requested_name.clone()),
         };
         // Only the upstream's part of a URI is measured, so that every listed resource can be read.
@@ -150,6 +151,11 @@ impl Target {
     /// Whether it names a resource by a URI without an upstream's prefix.
     pub(crate) fn is_bare_uri(&self) -> bool {
         self.kind == ItemKind::Resource && self.upstream.is_none() && self.item == self.requested_name
+    }
+
+    /// Whether it is a web address whose upstream is not known yet.
+    pub(crate) fn is_web_link(&self) -> bool {
+        self.is_bare_uri() && web_address(&self.requested_name).is_some()
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.

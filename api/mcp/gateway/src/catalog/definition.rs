@@ -13,6 +13,7 @@ use super::marks::{MARKS, marks};
 use crate::crypto::digest_of;
 use crate::json::{RawObject, raw};
 use crate::protocol::Item;
+use crate::protocol::older::as_object_schema;
 
 /// Clients can be given the approved ones.
 const TEXTS: [&str; 2] = ["title", "description"];
@@ -38,7 +39,11 @@ fn shortened(mut kept: Map<String, Value>, rest: &Value) -> String {
 /// `kind` is that of the item's list.
 pub(super) fn seen(kind: PinKind, item: &Item) -> &ObservedTool {
     item.seen.get_or_init(|| {
-        let tool = RawObject::of(&item.raw).unwrap_or_default();
+        let mut tool = RawObject::of(&item.raw).unwrap_or_default();
+        // A server may list both forms, by the version of its connection, and they need the same pin.
+        if tool.object("outputSchema").is_some_and(|schema| schema.sorted("type") != "object") {
+            tool.set("outputSchema", raw(&as_object_schema(tool.sorted("outputSchema"))));
+        }
         let whole = Value::Object(members(&tool, &[&TEXTS[..], kind.contract()].concat()));
         // Of what is too long, a digest is kept: of the contract, or else of all.
         let with_texts =

@@ -6,14 +6,11 @@ use futures_util::future::join_all;
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, Instant, timeout_at};
 
-use crate::catalog::Catalog;
+use crate::catalog::{Catalog, fair_share};
 use crate::config::ms;
 use crate::ports::CallerInfo;
 use crate::protocol::{ListKind, expose_name};
 use crate::session::Session;
-
-/// They take room in a model's context. An upstream's that do not fit any more are left out whole.
-pub(super) const BYTES_MAX: usize = 64 << 10;
 
 impl Catalog {
     pub(crate) async fn instructions(
@@ -27,13 +24,7 @@ impl Catalog {
             upstreams.iter().map(|upstream| self.instructions_of(upstream, caller, session, patience)),
         )
         .await;
-        let mut merged = String::new();
-        for part in parts.into_iter().flatten() {
-            if merged.len() + part.len() <= BYTES_MAX {
-                merged += &part;
-            }
-        }
-        merged.trim_end().to_owned()
+        fair_share::join(parts.into_iter().flatten().collect()).trim_end().to_owned()
     }
 
     async fn instructions_of(

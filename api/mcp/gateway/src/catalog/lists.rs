@@ -23,17 +23,21 @@ use crate::catalog::tool_names::{alias_for, may_host_apps};
 use crate::catalog::unpinned::as_unpinned;
 use crate::catalog::upstream_login::login_tool;
 use crate::catalog::{Catalog, SkillView, as_offered};
+use crate::dispatch::Sender;
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
 use crate::protocol::apps::AppRole;
-use crate::protocol::{Cursor, Item, ListKind, Listed};
+use crate::protocol::older::adapt_tool;
+use crate::protocol::{Cursor, Item, ListKind, Listed, Version, expose_uri};
 use crate::session::Session;
 
 const UNAVAILABLE: &str = "only1mcp/unavailable";
 
 pub(crate) struct Gathered {
     state: Arc<State>,
+    /// The version of the client, if it checks the items against its schema.
+    version: Option<Version>,
     /// Without a list: the caller has to log in there.
     pub(super) lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
     /// The upstreams whose tools end with the login tool.
@@ -71,11 +75,11 @@ impl Catalog {
     /// Errors: `INVALID_PARAMS` for a cursor that this gateway did not issue.
     pub(crate) async fn list(
         self: &Arc<Self>,
-        caller: &CallerInfo,
-        session: Option<&Arc<Session>>,
+        sender: &Sender,
         kind: ListKind,
         params: &RawObject,
     ) -> Result<RawObject, RpcError> {
+        let (caller, session) = (&*sender.caller, sender.session.as_ref());
         let invalid = || RpcError::new(code::INVALID_PARAMS, "the cursor is not valid");
         let from = match params.get("cursor") {
             None => None,
@@ -84,7 +88,10 @@ impl Catalog {
                 Some(Cursor::parse(kind, &text).ok_or_else(invalid)?)
             }
         };
-        let gathered = self.gather(caller, session, kind, from.as_ref().map(|from| &from.upstream)).await;
+        // The form of a web address depends on the lists of all upstreams.
+        let first = from.as_ref().filter(|_| !matches!(kind, ListKind::Resources | ListKind::Templates));
+        let mut gathered = self.gather(caller, session, kind, first.map(|from| &from.upstream)).await;
+        gathered.version = Some(sender.version);
         let is_before = |one: &Shown<'_>| {
             from.as_ref().is_some_and(|from| (one.upstream, one.ordinal) < (&from.upstream, from.ordinal))
         };
@@ -158,6 +165,7 @@ impl Catalog {
         .await;
         let mut gathered = Gathered {
             state: self.cluster.state(),
+            version: None,
             lists: Vec::new(),
             logins: BTreeSet::new(),
             decoys: BTreeMap::new(),
@@ -196,7 +204,10 @@ impl Catalog {
         kind: ListKind,
         gathered: &'g Gathered,
     ) -> impl Iterator<Item = Shown<'g>> {
+        let is_older = gathered.version.is_some_and(|version| version < Version::SESSIONLESS);
+        let contested = Arc::new(self.contested_links(caller, gathered));
         gathered.lists.iter().flat_map(move |(upstream, list)| {
+            let contested = contested.clone();
             let pin_kind = gathered.pin_kind(upstream, kind);
             let decoys = gathered.decoys.get(&upstream.id).into_iter().flatten();
             let items = list.iter().flat_map(|list| &list.items).chain(decoys);
@@ -217,7 +228,14 @@ impl Catalog {
                 if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten() {
                     raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
                 }
-                let raw = as_masked(&evidence, raw);
+                if item.web_start.as_deref().is_some_and(|start| contested.contains(start)) {
+                    let prefixed = string(&expose_uri(&upstream.id, &item.own_name));
+                    raw = Cow::Owned(RawObject::of(&raw)?.with(kind.name_member(), prefixed).to_raw());
+                }
+                let mut raw = as_masked(&evidence, raw);
+                if is_older && kind == ListKind::Tools && item.needs_adapting() {
+                    raw = adapt_tool(&raw).map_or(raw, Cow::Owned);
+                }
                 Some(Shown {
                     upstream: &upstream.id,
                     ordinal,

@@ -3,6 +3,7 @@
 mod argument_names;
 mod decoys;
 mod definition;
+mod fair_share;
 mod instructions;
 mod inventory;
 mod lists;
@@ -16,6 +17,7 @@ mod tool_names;
 mod unpinned;
 mod upstream_login;
 mod virtual_server;
+mod web_links;
 
 pub(crate) use definition::as_approved;
 pub(crate) use search::{CALL_TOOL, FIND_TOOLS};

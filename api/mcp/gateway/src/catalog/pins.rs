@@ -6,7 +6,7 @@ use std::sync::Arc;
 use only1mcp_domain::model::{PinKind, Upstream};
 
 use super::definition::{approved_instructions, as_pinned, seen_instructions};
-use super::instructions::BYTES_MAX;
+use super::fair_share::{LENGTH_MAX, start_of};
 use super::unpinned::unpinned_instructions;
 use crate::call::GatewayCall;
 use crate::catalog::Catalog;
@@ -68,7 +68,7 @@ impl Catalog {
     }
 }
 
-/// Returns instructions if they are any that a client could get.
+/// Returns as much of the instructions as a client could get; `None` if there are none.
 pub(super) fn usable(instructions: &str) -> Option<&str> {
-    Some(instructions).filter(|text| !text.is_empty() && text.len() <= BYTES_MAX)
+    Some(start_of(instructions, LENGTH_MAX)).filter(|text| !text.is_empty())
 }

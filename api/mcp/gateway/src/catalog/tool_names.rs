@@ -37,6 +37,9 @@ impl Catalog {
 
     /// Whether [`Catalog::resolve_tool`] may change the target.
     pub(crate) fn needs_resolving(&self, caller: &CallerInfo, target: &Target) -> bool {
+        if target.is_web_link() {
+            return true;
+        }
         let upstream = || target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id));
         target.method == Method::CallTool
             && (target.is_wrapped
@@ -46,6 +49,9 @@ impl Catalog {
 
     /// Sets the target's upstream, and the real names of the tool and its arguments.
     pub(crate) async fn resolve_tool(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
+        if target.is_web_link() {
+            return Box::pin(self.resolve_link(sender, target)).await;
+        }
         if self.needs_resolving(&sender.caller, target) {
             self.resolve_name(sender, target).await;
             Box::pin(self.resolve_arguments(sender, target)).await;
@@ -130,7 +136,7 @@ impl Catalog {
 
     /// Falls back to the last known list. Otherwise an outage would send an app's call to another upstream's tool of
     /// the same name.
-    async fn last_items(
+    pub(super) async fn last_items(
         self: &Arc<Self>,
         upstream: &Arc<Upstream>,
         session: Option<&Arc<Session>>,

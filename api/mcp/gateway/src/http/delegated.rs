@@ -223,6 +223,8 @@ impl Frontend {
             session: Some(session),
             is_leaving: false,
             is_sessionless: false,
+            // The admin API takes results of any form.
+            version: Version::SESSIONLESS,
             client: Client::Session(ClientCapabilities::default()),
         };
         match self.dispatcher.dispatch(&sender, message).await {

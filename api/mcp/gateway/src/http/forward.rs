@@ -27,6 +27,7 @@ use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::pool::HEALTH;
 use crate::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
+use crate::session::NAMED_LINKS;
 use crate::shared::Shared;
 use crate::upstream::HostedProcesses;
 use crate::waiting::RESULTS;
@@ -188,6 +189,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
     let peer_answer = match request.method.as_str() {
         FETCH_BODY => return frontend.forwarder.bodies.answer(&request.body).into(),
         RESULTS => frontend.dispatcher.results.answer(&request.body),
+        NAMED_LINKS => frontend.store.named_links.answer(&request.body),
         HEALTH => frontend.dispatcher.pool.answer_health(&request.body),
         DELEGATED => match serde_json::from_slice(&request.body) {
             Ok(delegated) => Some(Box::pin(frontend.answer_delegated(delegated, true)).await.into()),

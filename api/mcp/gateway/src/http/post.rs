@@ -173,6 +173,7 @@ impl Frontend {
             session,
             is_leaving,
             is_sessionless: false,
+            version: token.version,
         };
         match messages.pop_if(|_| !batch) {
             Some(message) => self.reply_to_one(&sender, &token, message, accepted).await,

@@ -113,6 +113,7 @@ impl Frontend {
             session,
             is_leaving,
             is_sessionless: true,
+            version: token.version,
             client,
         };
         let headers = (!is_wrapped).then_some(incoming.headers);

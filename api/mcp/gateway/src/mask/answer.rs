@@ -15,6 +15,7 @@ use crate::catalog::as_approved;
 use crate::dispatch::Dispatcher;
 use crate::inspection::extensions;
 use crate::json::{RawObject, RpcError, code};
+use crate::protocol::older::may_be_wrapped;
 use crate::protocol::{ListKind, Method};
 
 const TAKEN_OUT: &str = "only1mcp/taken_out";
@@ -110,14 +111,18 @@ pub(super) async fn definition(
     let pin = state.tool_pin(&upstream.tenant, &upstream.id, name).filter(|_| is_pinned);
     let approved = pin.and_then(|pin| RawObject::parse(pin.approved.as_str()).ok());
     // Of a long definition only a digest is pinned.
-    if approved.as_ref().is_some_and(|approved| approved.source("digest").is_none()) {
+    let whole = approved.as_ref().filter(|approved| approved.source("digest").is_none());
+    // A pin does not say whether the upstream wraps its results on this connection.
+    if whole.is_some_and(|whole| !may_be_wrapped(whole)) {
         return Some(approved);
     }
-    let list = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
+    let Ok(list) = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await else {
+        return whole.cloned().map(Some);
+    };
     match list.items.iter().find(|tool| tool.own_name == *name) {
         Some(tool) if is_pinned => RawObject::of(&as_approved(&state, upstream, tool)?).map(Some),
         Some(tool) => RawObject::of(&tool.raw).map(Some),
-        None => approved.is_none().then_some(None),
+        None => (approved.is_none() || whole.is_some()).then(|| whole.cloned()),
     }
 }
 

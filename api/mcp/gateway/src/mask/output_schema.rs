@@ -11,6 +11,7 @@ use super::answer::definition;
 use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, raw};
+use crate::protocol::older::repeat_as_text;
 
 const NOTE: &str = "[the call has run. An inspection rule masked a value in its result, which therefore does not meet the \
                     tool's output schema and is given as text. Do not repeat the call because of that.]";
@@ -27,17 +28,13 @@ pub(crate) async fn keep_acceptable(
         let Some(schema) = tool.map(|tool| tool.sorted("outputSchema")).filter(Value::is_object) else {
             return;
         };
-        let value = structured.clone();
-        if tokio::task::spawn_blocking(move || is_valid(schema, &value)).await.unwrap_or(false) {
+        if tokio::task::spawn_blocking(move || is_valid(schema, &structured)).await.unwrap_or(false) {
             return;
         }
     }
-    let (mut content, value) =
-        (result.array("content").unwrap_or_default(), result.sorted("structuredContent"));
-    let mut texts = content.iter().filter_map(|block| RawObject::of(block)?.text("text"));
-    let has_copy = texts.any(|text| serde_json::from_str::<Value>(&text).is_ok_and(|copy| copy == value));
-    let added = (!has_copy).then_some(&*structured).into_iter().chain([NOTE]);
-    content.extend(added.map(|text| raw(&json!({"type": "text", "text": text}))));
+    repeat_as_text(result);
+    let mut content = result.array("content").unwrap_or_default();
+    content.push(raw(&json!({"type": "text", "text": NOTE})));
     result.remove("structuredContent");
     result.set("content", raw(&content));
     result.set("isError", raw(&true));

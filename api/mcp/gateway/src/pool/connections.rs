@@ -59,7 +59,7 @@ pub(crate) struct UpstreamPool {
     pub(super) upstream_access: Arc<dyn UpstreamAccess>,
     pub(super) cluster: Arc<dyn ClusterView>,
     pub(super) placement: Arc<Placement>,
-    pub(super) store: Arc<SessionStore>,
+    pub(crate) store: Arc<SessionStore>,
 }
 
 impl UpstreamPool {

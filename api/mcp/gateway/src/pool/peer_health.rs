@@ -29,6 +29,8 @@ struct Report {
     is_circuit_open: bool,
     #[serde(default)]
     models: Vec<ModelHealth>,
+    #[serde(default)]
+    left_out: Vec<String>,
 }
 
 impl Report {
@@ -43,7 +45,7 @@ impl Report {
             replicas: self.replicas,
             is_circuit_open: self.is_circuit_open,
             models: self.models,
-            left_out: Vec::new(),
+            left_out: self.left_out,
         })
     }
 }
@@ -69,6 +71,7 @@ impl UpstreamPool {
             replicas: health.replicas,
             is_circuit_open: health.is_circuit_open,
             models: health.models,
+            left_out: health.left_out,
         });
         reports.collect()
     }

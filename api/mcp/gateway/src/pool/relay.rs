@@ -9,9 +9,9 @@ use serde_json::value::RawValue;
 use crate::call::Target;
 use crate::json::{CANCELLED, Kind, Line, Message, RawObject, RequestId, RpcError, code, string};
 use crate::pool::UpstreamPool;
-use crate::protocol::links::{expose_content, expose_each, expose_member, expose_messages, expose_meta};
+use crate::protocol::links::{expose_content, expose_each, expose_messages, expose_meta};
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::protocol::{ListKind, Method, expose_uri};
+use crate::protocol::{ListKind, Method, expose_link};
 use crate::session::{SERVER_REQUESTS_MAX, ServerRequest, Session};
 use crate::upstream::Connection;
 
@@ -75,11 +75,10 @@ pub(crate) fn notification_out(
             message.object.set("params", params.to_raw());
         }
         "notifications/resources/updated" if session.is_none_or(|session| session.caller.sees_prefixes()) => {
-            let mut params = message.params()?;
-            if !expose_member(&connection.upstream.id, &mut params, "uri") {
-                return None;
-            }
-            message.object.set("params", params.to_raw());
+            let params = message.params()?;
+            let uri =
+                pool.store.subscribed_uri(&session?.caller, &connection.upstream.id, &params.text("uri")?);
+            message.object.set("params", params.with("uri", string(&uri)).to_raw());
         }
         // The upstream cancels its own request to the client.
         CANCELLED => {
@@ -245,7 +244,7 @@ fn expose_requested_uri(upstream: &UpstreamId, target: &Target, object: &mut Raw
     let uri = if own_name == target.own_name {
         target.requested_name.clone()
     } else {
-        expose_uri(upstream, &own_name)
+        expose_link(upstream, &own_name)
     };
     object.set("uri", string(&uri));
     true

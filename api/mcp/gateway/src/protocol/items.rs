@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use only1mcp_domain::decide::Hints;
+use only1mcp_domain::decide::{Hints, ambiguity};
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::{ObservedTool, PinKind};
 use only1mcp_inspection::{Schema, SchemaGap};
@@ -14,7 +14,7 @@ use super::headers::Mirrored;
 use crate::config::Config;
 use crate::json::{RawObject, string};
 use crate::protocol::apps::AppRole;
-use crate::protocol::{expose_name, expose_uri, schema};
+use crate::protocol::{expose_link, expose_name, older, schema, web_address};
 use crate::upstream::{Connection, UpstreamError};
 
 /// The most pages that are fetched for one list.
@@ -122,6 +122,8 @@ pub(crate) struct Item {
     pub(crate) raw: Box<RawValue>,
     /// Its `_meta` at the upstream, if that names resources.
     pub(crate) own_meta: Option<Box<RawValue>>,
+    /// If clients get it as a web address: that address, up to the first expression of a template.
+    pub(crate) web_start: Option<String>,
     /// The gateway added it. The upstream has no such tool.
     pub(crate) is_decoy: bool,
     /// What is compared with its pin.
@@ -130,6 +132,7 @@ pub(crate) struct Item {
     pub(crate) pin_id: OnceLock<RecordId>,
     /// What clients get instead of `raw` if it is suspicious and has no pin.
     pub(crate) marked: OnceLock<Option<Box<RawValue>>>,
+    needs_adapting: OnceLock<bool>,
     needs_task: OnceLock<bool>,
     mirrored: OnceLock<Vec<Mirrored>>,
     hints: OnceLock<Hints>,
@@ -141,7 +144,7 @@ pub(crate) struct Item {
 #[derive(Default, Debug)]
 pub(crate) struct Listed {
     pub(crate) items: Vec<Item>,
-    /// Items that the protocol forbids, each with the reason. Clients do not get them.
+    /// Items that cannot be made valid, each with the reason. Clients do not get them.
     pub(crate) left_out: Vec<String>,
     /// What differs from the pins was reported.
     pub(crate) is_reviewed: AtomicBool,
@@ -162,6 +165,11 @@ impl Item {
         self.input_schema.get_or_init(read).clone()
     }
 
+    /// Whether clients before 2026-07-28 need the tool in another form.
+    pub(crate) fn needs_adapting(&self) -> bool {
+        *self.needs_adapting.get_or_init(|| older::adapt_tool(&self.raw).is_some())
+    }
+
     /// Whether the tool runs only as a task of 2025-11-25.
     pub(crate) fn needs_task(&self) -> bool {
         let support = || RawObject::of(&self.raw)?.object("execution")?.text("taskSupport");
@@ -177,14 +185,17 @@ impl Item {
         *self.app_role.get_or_init(|| AppRole::of(&self.raw))
     }
 
-    /// Errors: why the protocol forbids the item.
+    /// The result is the same for all clients, because pins are made from it.
+    /// Errors: why no client can get the item.
     pub(crate) fn expose(kind: ListKind, upstream: &UpstreamId, element: &RawValue) -> Result<Self, String> {
-        let checked = schema::item(kind).check(element).map_err(|mismatch| mismatch.to_string())?;
-        let object = RawObject::of(checked.as_deref().unwrap_or(element));
-        let own_name = object.as_ref().and_then(|object| object.text(kind.name_member()));
-        let (Some(mut object), Some(own_name)) = (object, own_name) else {
-            return Err(format!("its {} is not a valid string", kind.name_member()));
-        };
+        let mut object = RawObject::of(element).ok_or("it is not an object with distinct members")?;
+        let member = kind.name_member();
+        let own_name = object.text(member).ok_or_else(|| format!("{member} is missing or not a string"))?;
+        schema::fit_item(kind, &mut object)?;
+        let item = expose_name(upstream, &own_name);
+        if let Some(why) = ambiguity(&item) {
+            return Err(why.to_owned());
+        }
         if let Some(name) = object.text("name") {
             object.set("name", string(&expose_name(upstream, &name)));
         }
@@ -195,11 +206,14 @@ impl Item {
             .get("_meta")
             .map(ToOwned::to_owned)
             .filter(|_| super::links::expose_meta(upstream, &mut object));
+        let mut web_start = None;
         if matches!(kind, ListKind::Resources | ListKind::Templates) {
-            object.set(kind.name_member(), string(&expose_uri(upstream, &own_name)));
+            object.set(member, string(&expose_link(upstream, &own_name)));
+            web_start = web_address(&own_name).and_then(|_| web_address(own_name.split('{').next()?));
         }
         Ok(Self {
-            item: expose_name(upstream, &own_name),
+            item,
+            web_start,
             own_name,
             raw: object.to_raw(),
             own_meta,
@@ -207,6 +221,7 @@ impl Item {
             seen: OnceLock::new(),
             pin_id: OnceLock::new(),
             marked: OnceLock::new(),
+            needs_adapting: OnceLock::new(),
             needs_task: OnceLock::new(),
             mirrored: OnceLock::new(),
             hints: OnceLock::new(),
@@ -254,7 +269,7 @@ pub(crate) fn is_end_of_list(cursor: Option<&str>, error: &UpstreamError) -> boo
         && matches!(error, UpstreamError::Refused { .. } | UpstreamError::Status { status: 400, .. })
 }
 
-/// Returns all items of one kind, from the connection's cache or from the upstream. Items that the protocol forbids are
+/// Returns all items of one kind, from the connection's cache or from the upstream. Items that cannot be made valid are
 /// left out and recorded in the upstream's state.
 /// A list ends where a cursor or a page repeats, or where the upstream refuses its own empty cursor.
 /// Errors: those of the upstream, and a list that never ends or is too long.

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use crate::json::{RawObject, raw, string};
-use crate::protocol::expose_uri;
+use crate::protocol::{expose_link, expose_uri, web_address};
 
 /// Members of `_meta` that name the resource with a tool's user interface. The first is the older form of
 /// `ui.resourceUri`.
@@ -25,10 +25,36 @@ struct Block<'a> {
 }
 
 /// Changes the URI in the member `name`. This function and those below return whether they changed anything.
-pub(crate) fn expose_member(upstream: &UpstreamId, object: &mut RawObject, name: &str) -> bool {
+fn expose_member(upstream: &UpstreamId, object: &mut RawObject, name: &str) -> bool {
     let Some(own) = object.text(name) else { return false };
     object.set(name, string(&expose_uri(upstream, &own)));
     true
+}
+
+/// Changes the URI of a link or an embedded resource.
+fn expose_resource(upstream: &UpstreamId, resource: &mut RawObject) -> bool {
+    let Some(own) = resource.text("uri") else { return false };
+    resource.set("uri", string(&expose_link(upstream, &own)));
+    true
+}
+
+/// Returns the web addresses that the links and resources of a result name. A task's result is a member of the task.
+pub(crate) fn web_addresses(result: &RawObject) -> Vec<String> {
+    let mut found = Vec::new();
+    add_web_addresses(result, 4, &mut found);
+    found
+}
+
+fn add_web_addresses(holder: &RawObject, depth: usize, found: &mut Vec<String>) {
+    found.extend(holder.text("uri").and_then(|uri| web_address(&uri)));
+    for name in ["result", "messages", "content", "contents", "resource"] {
+        if depth > 0 && holder.outline(name).may_name_resources {
+            let elements = holder.array(name).unwrap_or_default();
+            for inner in elements.iter().filter_map(|one| RawObject::of(one)).chain(holder.object(name)) {
+                add_web_addresses(&inner, depth - 1, found);
+            }
+        }
+    }
 }
 
 /// Changes URIs in the `_meta` of a tool, a result or a content block.
@@ -120,7 +146,7 @@ fn block(upstream: &UpstreamId, value: &RawValue, results: bool) -> Option<Box<R
     let mut object = RawObject::of(value)?;
     let mut changed = expose_meta(upstream, &mut object);
     changed |= match &*kind {
-        "resource_link" => expose_member(upstream, &mut object, "uri"),
+        "resource_link" => expose_resource(upstream, &mut object),
         "resource" => embedded(upstream, &mut object),
         "tool_result" if results => content(upstream, &mut object, false),
         _ => false,
@@ -130,7 +156,7 @@ fn block(upstream: &UpstreamId, value: &RawValue, results: bool) -> Option<Box<R
 
 fn embedded(upstream: &UpstreamId, block: &mut RawObject) -> bool {
     let Some(mut resource) = block.object("resource") else { return false };
-    let changed = expose_member(upstream, &mut resource, "uri");
+    let changed = expose_resource(upstream, &mut resource);
     if changed {
         block.set("resource", resource.to_raw());
     }

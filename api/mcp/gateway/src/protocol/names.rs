@@ -1,17 +1,20 @@
 //! The names under which clients see the items of upstreams: `upstream__name` and `upstream+uri`.
 //!
 //! The changed URI must stay valid, so its scheme must begin with a letter (RFC 3986, 3.1). A URI of the scheme `ui`
-//! keeps that scheme, since clients show nothing else as a user interface (MCP Apps). So there are three forms:
+//! keeps that scheme, since clients show nothing else as a user interface (MCP Apps). So there are these forms:
 //!
 //! | the upstream's own | as clients see it |
 //! |---|---|
 //! | `file:///a` of `files` | `files+file:///a` |
 //! | `file:///a` of `7files` | `u.7files+file:///a` |
 //! | `ui://board/a` of either | `ui://files+board/a`, `ui://7files+board/a` |
+//! | `notes/a`, which is no valid URI | `files+:notes/a` |
+//! | `https://example.com/a` in a link or a list | the same |
 //!
 //! The first form is accepted for every upstream and URI, because clients may have stored it.
 
 use only1mcp_domain::ids::UpstreamId;
+use url::Url;
 
 /// Upstream ids can contain neither separator, so the first separator ends the id.
 const NAME_SEPARATOR: &str = "__";
@@ -29,7 +32,25 @@ pub(crate) fn expose_uri(upstream: &UpstreamId, own: &str) -> String {
         return format!("{UI}{upstream}{URI_SEPARATOR}{rest}");
     }
     let first = if upstream.as_str().starts_with(|c: char| c.is_ascii_digit()) { LETTER_FIRST } else { "" };
-    format!("{first}{upstream}{URI_SEPARATOR}{own}")
+    let exposed = format!("{first}{upstream}{URI_SEPARATOR}{own}");
+    // Some clients reject a whole list for one URI that they cannot parse. They do not parse templates.
+    if !own.starts_with(':') && (own.contains('{') || Url::parse(&exposed).is_ok()) {
+        return exposed;
+    }
+    format!("{first}{upstream}{URI_SEPARATOR}:{own}")
+}
+
+/// Does the same for a URI that clients may also open or show by themselves.
+pub(crate) fn expose_link(upstream: &UpstreamId, own: &str) -> String {
+    if web_address(own).is_some() { own.to_owned() } else { expose_uri(upstream, own) }
+}
+
+/// Returns an `http` or `https` URI in the form to which clients normalize it. `None` for other URIs, and for a template
+/// that leaves its host open.
+pub(crate) fn web_address(uri: &str) -> Option<String> {
+    uri.get(..4).filter(|start| start.eq_ignore_ascii_case("http"))?;
+    let url = Url::parse(uri).ok()?;
+    (matches!(url.scheme(), "http" | "https") && !url.authority().contains('{')).then(|| url.into())
 }
 
 /// Returns the upstream's id and its own name for the item. `None` if the name has no valid prefix.
@@ -39,13 +60,14 @@ pub(crate) fn split_name(exposed: &str) -> Option<(UpstreamId, &str)> {
     Some((UpstreamId::new(upstream).ok()?, rest.strip_prefix(NAME_SEPARATOR)?))
 }
 
-/// Returns the upstream's id and its own URI for a resource. Accepts all three forms.
+/// Returns the upstream's id and its own URI for a resource. Accepts every form with a prefix.
 pub(crate) fn split_uri(exposed: &str) -> Option<(UpstreamId, String)> {
     let (scheme, rest) = match exposed.strip_prefix(UI) {
         Some(rest) => (UI, rest),
         None => ("", exposed.strip_prefix(LETTER_FIRST).unwrap_or(exposed)),
     };
     let (upstream, own) = rest.split_once(URI_SEPARATOR)?;
+    let own = own.strip_prefix(':').filter(|_| scheme.is_empty()).unwrap_or(own);
     Some((UpstreamId::new(upstream).ok()?, format!("{scheme}{own}")))
 }
 
@@ -91,11 +113,10 @@ mod tests {
         assert_eq!(exposed("7files", "file:///a"), "u.7files+file:///a");
         assert_eq!(exposed("7files", "ui://board/a"), "ui://7files+board/a");
         for id in ["files", "7files", "0-a"] {
-            for own in ["file:///a", "https://example.com/", "ui://a", "urn:isbn:1"] {
+            for own in ["file:///a", "https://example.com/", "ui://a", "notes/a", "db://host:table/a", ":a"] {
                 let uri = exposed(id, own);
-                let (scheme, _) = uri.split_once(':').unwrap();
-                let letters = |c: char| c.is_ascii_alphanumeric() || "+-.".contains(c);
-                assert!(scheme.starts_with(|c: char| c.is_ascii_alphabetic()) && scheme.chars().all(letters));
+                assert!(Url::parse(&uri).is_ok(), "{uri}");
+                assert_eq!(split_uri(&uri).unwrap().1, own);
             }
         }
     }

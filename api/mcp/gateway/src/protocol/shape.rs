@@ -1,23 +1,22 @@
-//! Checks JSON values against the shapes that a schema defines.
+//! Fits JSON values to the shapes that a schema defines, by leaving out what is optional and does not match.
 
 use serde_json::value::RawValue;
 
-use crate::json::{RawObject, string_of};
+use crate::json::{RawObject, raw, string_of};
 
 #[derive(Debug)]
 pub(super) enum Shape {
     Text,
-    /// A string that begins with a URI scheme.
-    Uri,
     Boolean,
-    Integer,
+    /// An integer that is not negative.
+    Count,
     /// A number from 0 to 1.
     Fraction,
+    /// A date and time with an offset. Source: RFC 3339.
+    Time,
     /// One of these strings.
     OneOf(&'static [&'static str]),
     ListOf(&'static Self),
-    /// An object whose members are all of one shape.
-    MapOf(&'static Self),
     Object(&'static [MemberShape]),
 }
 
@@ -26,24 +25,6 @@ pub(super) struct MemberShape {
     name: &'static str,
     shape: Shape,
     is_required: bool,
-}
-
-/// Why a value does not match its shape, and the path of the part that does not.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) struct Mismatch {
-    path: Vec<String>,
-    why: String,
-}
-
-impl std::fmt::Display for Mismatch {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.path.is_empty() {
-            true => write!(f, "it {}", self.why),
-            false => {
-                write!(f, "{} {}", self.path.iter().rev().cloned().collect::<Vec<_>>().join("."), self.why)
-            }
-        }
-    }
 }
 
 pub(super) const fn required(name: &'static str, shape: Shape) -> MemberShape {
@@ -55,103 +36,73 @@ pub(super) const fn optional(name: &'static str, shape: Shape) -> MemberShape {
 }
 
 impl Shape {
-    /// Checks `value`. Many servers write `null` for a missing optional member, which the schema does not allow. In
-    /// that case the value is returned without those members, otherwise `None`.
-    pub(super) fn check(&self, value: &RawValue) -> Result<Option<Box<RawValue>>, Mismatch> {
-        let demand = |holds: bool, why: &str| {
-            if holds { Ok(None) } else { Err(Mismatch { path: Vec::new(), why: why.to_owned() }) }
-        };
+    /// Returns `value` without the elements and optional members that do not match; `None` if it has no such parts.
+    /// Errors: why the value itself does not match, as the rest of a sentence that begins with its name.
+    fn fit(&self, value: &RawValue) -> Result<Option<Box<RawValue>>, String> {
+        let demand = |holds: bool, what: &str| if holds { Ok(None) } else { Err(format!("is not {what}")) };
+        let text = value.get();
         match self {
-            Self::Text => demand(value.get().starts_with('"'), "is not a string"),
-            Self::Uri => {
-                demand(string_of(value).is_some_and(|uri| has_scheme(&uri)), "is not a URI with a scheme")
-            }
-            Self::Boolean => demand(matches!(value.get(), "true" | "false"), "is neither true nor false"),
-            Self::Integer => demand(is_integer(value.get()), "is not an integer"),
+            Self::Text => demand(text.starts_with('"'), "a string"),
+            Self::Boolean => demand(matches!(text, "true" | "false"), "true or false"),
+            Self::Count => demand(text.parse::<u64>().is_ok(), "a count"),
             Self::Fraction => {
-                let is_fraction =
-                    value.get().parse::<f64>().is_ok_and(|number| (0.0..=1.0).contains(&number));
-                demand(is_fraction, "is not a number from 0 to 1")
+                demand(text.parse().is_ok_and(|number: f64| (0.0..=1.0).contains(&number)), "a fraction")
             }
+            Self::Time => demand(string_of(value).is_some_and(|time| is_time(&time)), "a time"),
             Self::OneOf(texts) => {
-                let holds = string_of(value).is_some_and(|text| texts.contains(&text.as_str()));
-                let texts: Vec<String> = texts.iter().map(|text| format!("{text:?}")).collect();
-                demand(holds, &format!("is not {}", texts.join(" or ")))
+                demand(string_of(value).is_some_and(|text| texts.contains(&text.as_str())), "a known value")
             }
             Self::ListOf(shape) => {
-                let Ok(elements) = serde_json::from_str::<Vec<&RawValue>>(value.get()) else {
-                    return demand(false, "is not an array");
+                let Ok(elements) = serde_json::from_str::<Vec<&RawValue>>(text) else {
+                    return demand(false, "an array");
                 };
-                let mut changed = false;
-                let mut checked = Vec::with_capacity(elements.len());
-                for (at, element) in elements.into_iter().enumerate() {
-                    let new = shape.check(element).map_err(|mismatch| mismatch.within(&at.to_string()))?;
-                    changed |= new.is_some();
-                    checked.push(new.unwrap_or_else(|| element.to_owned()));
-                }
-                Ok(changed.then(|| crate::json::raw(&checked)))
-            }
-            Self::MapOf(shape) => {
-                let Some(object) = RawObject::of(value) else { return demand(false, "is not an object") };
-                for name in object.names() {
-                    let member = object.get(name).unwrap_or(RawValue::NULL);
-                    shape.check(member).map_err(|mismatch| mismatch.within(name))?;
-                }
-                Ok(None)
+                let fitted: Vec<_> = elements.iter().map(|element| shape.fit(element)).collect();
+                let is_changed = fitted.iter().any(|one| !matches!(one, Ok(None)));
+                let kept = fitted.iter().zip(elements);
+                let kept = kept.filter_map(|(new, own)| Some(new.as_ref().ok()?.as_deref().unwrap_or(own)));
+                Ok(is_changed.then(|| raw(&kept.collect::<Vec<_>>())))
             }
             Self::Object(members) => {
-                let Some(object) = RawObject::of(value) else { return demand(false, "is not an object") };
-                Ok(check_members(members, &object)?.map(|object| object.to_raw()))
+                let Some(mut object) = RawObject::of(value) else { return demand(false, "an object") };
+                let is_changed =
+                    fit_members(*members, &mut object).map_err(|why| format!("is not valid: {why}"))?;
+                Ok(is_changed.then(|| object.to_raw()))
             }
         }
     }
 }
 
-fn check_members(members: &[MemberShape], object: &RawObject) -> Result<Option<RawObject>, Mismatch> {
-    let mut changed = None::<RawObject>;
+impl MemberShape {
+    pub(super) fn name(&self) -> &'static str {
+        self.name
+    }
+}
+
+/// Returns whether the object was changed. Errors: which required member is missing or does not match.
+pub(super) fn fit_members<'m>(
+    members: impl IntoIterator<Item = &'m MemberShape>,
+    object: &mut RawObject,
+) -> Result<bool, String> {
+    let mut is_changed = false;
     for MemberShape { name, shape, is_required } in members {
-        match object.get(name) {
-            None if *is_required => {
-                return Err(Mismatch { path: vec![(*name).to_owned()], why: "is missing".to_owned() });
-            }
-            None => {}
-            Some(value) if !is_required && value.get() == "null" => {
-                changed = Some(without(changed.as_ref().unwrap_or(object), name));
-            }
-            Some(value) => {
-                if let Some(new) = shape.check(value).map_err(|mismatch| mismatch.within(name))? {
-                    changed.get_or_insert_with(|| object.clone()).set(name, new);
-                }
-            }
+        match object.get(name).map(|value| shape.fit(value)) {
+            None if *is_required => return Err(format!("{name} is missing")),
+            Some(Err(why)) if *is_required => return Err(format!("{name} {why}")),
+            None | Some(Ok(None)) => continue,
+            Some(Ok(Some(fitted))) => object.set(name, fitted),
+            Some(Err(_)) => object.remove(name),
         }
+        is_changed = true;
     }
-    Ok(changed)
+    Ok(is_changed)
 }
 
-fn without(object: &RawObject, name: &str) -> RawObject {
-    let others = object.names().filter(|known| *known != name);
-    others.fold(RawObject::default(), |others, known| {
-        others.with(known, object.get(known).unwrap_or(RawValue::NULL).to_owned())
-    })
-}
-
-impl Mismatch {
-    fn within(mut self, name: &str) -> Self {
-        self.path.push(name.to_owned());
-        self
-    }
-}
-
-/// Source: RFC 3986, section 3.1.
-fn has_scheme(uri: &str) -> bool {
-    uri.split_once(':').is_some_and(|(scheme, _)| {
-        scheme.starts_with(|c: char| c.is_ascii_alphabetic())
-            && scheme.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c))
-    })
-}
-
-fn is_integer(number: &str) -> bool {
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
-    let digits = whole.strip_prefix('-').unwrap_or(whole);
-    !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()) && fraction.bytes().all(|b| b == b'0')
+/// Parsers of times also accept other forms of ISO 8601, which the TypeScript SDK does not.
+fn is_time(text: &str) -> bool {
+    let form = text.replace(|c: char| c.is_ascii_digit(), "0");
+    let Some(rest) = form.strip_prefix("0000-00-00T00:00:00") else { return false };
+    let offset = rest.strip_prefix(".0").map_or(rest, |fraction| fraction.trim_start_matches('0'));
+    let is_within =
+        |at: usize, max: &str| text.get(at..at + 2).is_some_and(|part| ("01"..=max).contains(&part));
+    matches!(offset, "Z" | "+00:00" | "-00:00") && is_within(5, "12") && is_within(8, "31")
 }

@@ -75,7 +75,7 @@ pub(crate) struct Session {
     pub(crate) version: Version,
     /// The client's capabilities as it stated them. Upstreams of this session receive the same.
     pub(crate) capabilities: Box<RawValue>,
-    /// `None` if the client has no capabilities.
+    /// Also covers the protocol era, on which output schemas depend. `None` for an older client without capabilities.
     capabilities_digest: Option<Digest>,
     pub(crate) expires_at_ms: u64,
     /// 0 at its first home. It is the upper half of the numbers of streams and requests, so no two homes give the same.
@@ -120,12 +120,13 @@ impl Session {
         config: &Config,
     ) -> Arc<Self> {
         let first = u64::from(generation) << u32::BITS;
+        let is_new = token.version == Version::SESSIONLESS;
         Arc::new(Self {
             id: token.session,
             caller,
             version: token.version,
-            capabilities_digest: (capabilities.get() != "{}")
-                .then(|| digest_of(capabilities.get().as_bytes())),
+            capabilities_digest: (is_new || capabilities.get() != "{}")
+                .then(|| digest_of(format!("{is_new} {capabilities}").as_bytes())),
             capabilities,
             expires_at_ms: token.expires_at_ms,
             generation,

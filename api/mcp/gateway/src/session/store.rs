@@ -9,7 +9,7 @@ use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
 use crate::ports::{ClusterView, HomeNodes, SessionControl};
-use crate::session::{EndReason, Fallbacks, Flights, OpenedTokens, Sessions};
+use crate::session::{EndReason, Fallbacks, Flights, NamedLinks, OpenedTokens, Sessions};
 use crate::shared::Shared;
 
 /// The sessions of this node, and their replication to the other nodes of its region.
@@ -19,6 +19,7 @@ pub(crate) struct SessionStore {
     pub(crate) copies: SessionCopies,
     pub(crate) opened_tokens: OpenedTokens,
     pub(crate) fallbacks: Fallbacks,
+    pub(crate) named_links: NamedLinks,
     /// Lets other nodes detect a restart.
     pub(crate) started_at_ms: u64,
     pub(crate) config: Arc<Config>,
@@ -37,6 +38,7 @@ impl SessionStore {
             copies: SessionCopies::default(),
             opened_tokens: OpenedTokens::default(),
             fallbacks: Fallbacks::default(),
+            named_links: NamedLinks::default(),
             started_at_ms: shared.cluster.now_ms(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),

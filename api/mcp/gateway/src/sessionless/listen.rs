@@ -84,11 +84,11 @@ impl Drop for Listening {
         uris.retain(|uri| all.values().all(|other| !other.uris.contains(uri)));
         drop(all);
         for target in uris.iter().filter_map(|uri| subscription(&session.caller, uri)) {
-            let Some(slot) = session
-                .slots()
-                .into_iter()
-                .find(|slot| Some(&slot.state.upstream.id) == target.upstream.as_ref())
-            else {
+            let Some(slot) = session.slots().into_iter().find(|slot| match &target.upstream {
+                Some(id) => *id == slot.state.upstream.id,
+                // A web address does not name its upstream.
+                None => slot.subscriptions().contains(&target.own_name),
+            }) else {
                 continue;
             };
             let open = slot.open_connection().filter(|_| slot.subscriptions().contains(&target.own_name));
@@ -173,9 +173,9 @@ impl Dispatcher {
 
     /// `None` if policy or the upstream refuses.
     async fn subscribe(self: &Arc<Self>, sender: &Sender, envelope: &Envelope, uri: &str) -> Option<()> {
-        let Reply::Later(mut reader, call) =
-            self.start_call(sender, distinct_id(envelope), subscription(&sender.caller, uri)?)
-        else {
+        let mut target = subscription(&sender.caller, uri)?;
+        self.catalog.resolve_tool(sender, &mut target).await;
+        let Reply::Later(mut reader, call) = self.start_call(sender, distinct_id(envelope), target) else {
             return None;
         };
         drop(call);

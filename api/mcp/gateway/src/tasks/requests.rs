@@ -19,9 +19,10 @@ use crate::delivery::Origin;
 use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
 use crate::pool::{expose_questions, notification_out, request_out};
-use crate::protocol::forwarded;
 use crate::protocol::links::{expose_content, expose_meta};
+use crate::protocol::older::adapt_result;
 use crate::protocol::tokens::task_tokens;
+use crate::protocol::{fit_result, forwarded};
 use crate::session::{EventLog, Flight};
 use crate::upstream::{Connection, InitializeParams, Received, Retry, UpstreamError};
 
@@ -112,9 +113,11 @@ impl Dispatcher {
         let answer = loop {
             let asking = self.exchange_about(permit, request, (&upstream, &task), method, &params);
             match timeout(within, asking).await {
-                Ok(Err(error)) if retry.wait(&error).await => permit = check_right().await?,
+                Ok(Err(error)) if retry.wait(&error).await => {}
+                Ok(Ok(Ok((_, error_code)))) if retry.wait_after_answer(error_code).await => {}
                 answer => break answer,
             }
+            permit = check_right().await?;
         };
         // An error can have the upstream's text too.
         let clearance = self.release_for(request, task.origin()).await?;
@@ -123,7 +126,7 @@ impl Dispatcher {
             error => upstream_failure(&error, upstream.id.as_str(), session.as_deref()),
         })?;
         let mut answer = match answer {
-            Ok(held) => clearance.open(held).object,
+            Ok((held, _)) => clearance.open(held).object,
             Err(withheld) => withheld.to_object(request.id.raw.clone()),
         };
         if let Some(note) = task.note.as_ref().filter(|_| method == "tasks/result") {
@@ -137,8 +140,11 @@ impl Dispatcher {
                 result.set("taskId", string(&shown));
             }
             if caller.sees_prefixes() {
+                self.store.remember_links(caller, &upstream.id, &result);
                 expose_uris(&upstream.id, &mut result);
             }
+            fit_result(&mut result);
+            adapt_result(request.sender.version, &mut result);
             let mut items = std::iter::once_with(|| (&*task.item, task_tokens(&result)));
             self.policy.count_delivered(caller, DeliveredKind::TaskResult, &mut items);
             answer.set("result", result.to_raw());
@@ -161,7 +167,7 @@ impl Dispatcher {
         Ok(clearance)
     }
 
-    /// Returns the answer, or the error with which a message before it was withheld.
+    /// Returns the answer and its error code, or the error with which a message before it was withheld.
     async fn exchange_about(
         self: &Arc<Self>,
         permit: FollowUpPermit,
@@ -169,7 +175,7 @@ impl Dispatcher {
         (upstream, task): (&Arc<Upstream>, &Task),
         method: &str,
         params: &RawObject,
-    ) -> Result<Result<Held<Message, Later>, RpcError>, UpstreamError> {
+    ) -> Result<Result<(Held<Message, Later>, Option<i64>), RpcError>, UpstreamError> {
         let session =
             request.sender.session.as_ref().filter(|_| upstream.session_mode == SessionMode::PerSession);
         let slot = self.pool.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
@@ -211,7 +217,7 @@ impl Dispatcher {
         let mut exchange = connection.follow_up(permit, method, params, &task.affinity).await;
         loop {
             let held = match exchange.next().await {
-                Received::Answer { message, .. } => return Ok(Ok(message)),
+                Received::Answer { message, error_code, .. } => return Ok(Ok((message, error_code))),
                 Received::Failed(error) => return Err(error),
                 Received::Interim(held) => held,
             };

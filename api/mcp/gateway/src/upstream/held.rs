@@ -11,6 +11,7 @@ use only1mcp_pipeline::{FollowUpPermit, SendPermit};
 use tokio_util::task::TaskTracker;
 
 use crate::json::{Kind, Line, Message, RawObject, SendState};
+use crate::upstream::session_check::error_code;
 use crate::upstream::{Affinity, Connection, Exchange, Inbound, UpstreamError};
 
 /// `I` and `A` are the kinds of [`Held`] for its interim messages and its answer.
@@ -18,7 +19,7 @@ pub(crate) struct HeldExchange<I, A>(Exchange, SendState, PhantomData<(I, A)>);
 
 pub(crate) enum Received<I, A> {
     Interim(Held<Message, I>),
-    Answer { message: Held<Message, A>, has_result: bool },
+    Answer { message: Held<Message, A>, has_result: bool, error_code: Option<i64> },
     Failed(UpstreamError),
 }
 
@@ -79,7 +80,8 @@ impl<I, A> HeldExchange<I, A> {
             }
             Inbound::Answer(message) => {
                 let has_result = message.object.source("result").is_some();
-                Received::Answer { message: Held::new(message), has_result }
+                let error_code = if has_result { None } else { error_code(&message) };
+                Received::Answer { message: Held::new(message), has_result, error_code }
             }
             Inbound::Failed(error) => Received::Failed(error),
         }

@@ -17,7 +17,7 @@ const AUDIENCES_MAX: usize = 64;
 #[derive(Clone, Copy)]
 pub(crate) struct Audience<'a> {
     pub(crate) tenant: &'a TenantId,
-    /// The digest of the client's capabilities as it stated them. `None` if it has none.
+    /// The digest of the client's protocol era and stated capabilities. `None` for an older client without any.
     pub(crate) capabilities: Option<Digest>,
 }
 

@@ -159,6 +159,12 @@ impl Retry {
         may_pass && self.pause(error.retry_after()).await
     }
 
+    /// The same for an answer that is meant for the client, and of which only the error code is known.
+    pub(crate) async fn wait_after_answer(&mut self, error_code: Option<i64>) -> bool {
+        let Some(code) = error_code else { return false };
+        self.wait(&UpstreamError::Refused { code, message: String::new() }).await
+    }
+
     /// The same for a caller that reconnects. A lost session is replaced once, without delay.
     pub(crate) async fn wait_to_reconnect(&mut self, error: &UpstreamError) -> bool {
         match error {

@@ -78,6 +78,7 @@ impl Dispatcher {
             flight,
             is_leaving,
             is_sessionless: true,
+            version: sender.version,
             client,
             task_created: None,
         };
