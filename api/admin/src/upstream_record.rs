@@ -2,6 +2,7 @@
 //! their secrets. For others, all parts that may be secrets are removed.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use only1mcp_apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
@@ -54,11 +55,19 @@ impl RecordBuilder<'_> {
             models: health.models.iter().map(model).collect(),
             in_flight: health.in_flight,
             since_ms: health.since.map(|at| at.0),
-            left_out: health.left_out.iter().map(shown).collect(),
+            left_out: Vec::new(),
         };
         let key = (upstream.tenant.clone(), upstream.id.clone());
         let unused =
             || pb::UpstreamHealth { status: UpstreamStatus::Unused.name().to_owned(), ..Default::default() };
+        let own = self.core.ports.host.upstream_health(&key.0, &key.1);
+        // Each node knows only the lists that it has fetched.
+        let known = own.iter().chain(nodes.iter().filter_map(|node| node.upstreams.as_ref()?.get(&key)));
+        let mut health = own.as_ref().map(to_wire);
+        let mut named = BTreeSet::new();
+        for item in known.flat_map(|health| &health.left_out).filter(|item| named.insert(*item)) {
+            health.get_or_insert_with(unused).left_out.push(shown(item));
+        }
         let nodes = nodes.iter().map(|NodeHealth { node, upstreams }| pb::NodeUpstreamHealth {
             node: node.0,
             node_name: state.nodes.get(node).map(|node| node.value.name.clone()).unwrap_or_default(),
@@ -72,7 +81,7 @@ impl RecordBuilder<'_> {
         pb::UpstreamRecord {
             upstream: Some(definition),
             revision: record.revision,
-            health: self.core.ports.host.upstream_health(&key.0, &key.1).as_ref().map(to_wire),
+            health,
             nodes: nodes.collect(),
             pinned: state.is_pinned(upstream),
             pending_tools: u32::try_from(self.pending_tools(upstream)).unwrap_or(u32::MAX),

@@ -1,12 +1,15 @@
 //! `only1mcp doctor` of a running cluster: asks one node for the members, and each member for its metrics. Neither needs
 //! a quorum.
 
+use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use futures_util::future::join_all;
-use only1mcp_client::doctor::{Findings, Member, MetricsUnread, check};
+use only1mcp_client::doctor::{
+    Findings, Member, MetricsUnread, check, left_out_subject, upstreams_with_left_out_items,
+};
 use only1mcp_proto::admin as pb;
 use tokio::time::timeout;
 
@@ -25,7 +28,7 @@ impl Connection {
     /// a part of it was not examined.
     pub fn examine_cluster(&self, as_json: bool) -> Pin<Box<dyn Future<Output = ExitCode> + '_>> {
         Box::pin(async move {
-            let printed = examine(self, &mut |_, _| ()).await.and_then(|found| {
+            let printed = examine_with_items(self).await.and_then(|found| {
                 line(&if as_json { format!("{:#}", findings::as_json(&found)) } else { in_words(&found) })?;
                 Ok(exit_code(&found))
             });
@@ -53,6 +56,28 @@ async fn within<T>(
     work: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
     timeout(connection.request_timeout(), work).await.context("no answer within --timeout")?
+}
+
+/// Adds the names of the items that clients cannot get. Metrics and support bundles omit them, because they may be
+/// personal data.
+async fn examine_with_items(connection: &Connection) -> anyhow::Result<Findings> {
+    let mut upstreams = BTreeSet::new();
+    let mut found =
+        examine(connection, &mut |_, members| upstreams = upstreams_with_left_out_items(members)).await?;
+    let asked = upstreams.iter().map(|(tenant, upstream)| {
+        let (tenant, upstream) = (tenant.clone(), upstream.clone());
+        within(connection, async {
+            let request = pb::GetUpstreamRequest { tenant, upstream, all_nodes: true, ..Default::default() };
+            let answer = Session::open(connection, Output::Table).await?.call_once(request).await?;
+            Ok(answer.record.and_then(|record| record.health).unwrap_or_default().left_out)
+        })
+    });
+    for (upstream, items) in upstreams.iter().zip(join_all(asked).await) {
+        for item in items.unwrap_or_else(|error| vec![format!("their names could not be read: {error}")]) {
+            found.note(&left_out_subject(upstream), format!("left out: {}", only1mcp_text::visible(&item)));
+        }
+    }
+    Ok(found)
 }
 
 /// `observe` receives what the findings are based on, if an admin port answers.

@@ -52,6 +52,7 @@ pub fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
     for member in members {
         member_checks::check(member, has_quorum, &mut found);
     }
+    super::left_out::check(members, &mut found);
     // A member that runs and was not read may serve the tenant, and any member may have given the last backup.
     if has_quorum && members.iter().all(|member| member.metrics.is_ok() || !member.status.reachable()) {
         tenants(members, &mut found);

@@ -32,6 +32,7 @@ impl Observation {
     pub async fn read(admin: &AdminClient, more_metrics: &[&'static str]) -> Result<Self, Status> {
         let mut names: Vec<String> = bounded_metrics().chain(METRICS).map(str::to_owned).collect();
         names.push(super::secrets::METRIC.to_owned());
+        names.push(super::left_out::METRIC.to_owned());
         names.extend(super::sandbox::METRICS.map(str::to_owned));
         names.extend(more_metrics.iter().map(|name| (*name).to_owned()));
         names.extend(super::network::METRICS.map(str::to_owned));

@@ -86,7 +86,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     if ctx.query.get(FRAGMENT_PARAM).is_empty() {
         return page(ctx, None).await?.reply();
     }
-    Ok(Reply::Fragment(tools::table(ctx, &*Subject::load(ctx, false).await?).await?))
+    Ok(Reply::Fragment(tools::table(ctx, &*Subject::load(ctx, true).await?).await?))
 }
 
 /// `failed_test` stands in place of the upstream's last failure.

@@ -59,8 +59,8 @@ pub(super) async fn table(ctx: &Context, subject: &Subject) -> Result<Markup, Co
     Ok(html! {
         (table)
         @if !left_out.is_empty() {
-            div.card-body { details {
-                summary { (format::quantity(left_out.len() as u64, "item violates", "items violate")) " the protocol and cannot be offered" }
+            div.card-body { details open {
+                summary { (format::quantity(left_out.len() as u64, "item is", "items are")) " invalid and cannot be offered" }
                 ul { @for item in left_out { li { (visible(item)) } } }
             } }
         }

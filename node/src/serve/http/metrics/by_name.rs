@@ -101,6 +101,12 @@ impl Sources {
         let help = "1 while calls to an upstream fail fast, by owner";
         writer.series("upstream_circuit_open", help, MetricType::Gauge, open.take(FAILING_MAX))?;
 
+        let hiding = labeled()
+            .filter(|(_, one)| !one.left_out.is_empty())
+            .map(|(labels, _)| (labels, ConstGauge::new(1_u32)));
+        let help = "1 while an upstream lists items that clients cannot get, by owner";
+        writer.series("upstream_items_left_out", help, MetricType::Gauge, hiding.take(FAILING_MAX))?;
+
         let mut models: Vec<_> =
             labeled().flat_map(|(labels, one)| one.models.iter().map(move |model| (labels, model))).collect();
         models.retain(|(_, model)| model.status != ModelStatus::Unused);
