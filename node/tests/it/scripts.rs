@@ -82,7 +82,7 @@ async fn extended_catalog_tokens_and_tasks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_clients_and_protocol_versions() {
-    run(&start(28).await, "mcp", &["token_counts", "agents", "clients", "eras"]).await;
+    run(&start(28).await, "mcp", &["token_counts", "agents", "clients", "eras", "items"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
