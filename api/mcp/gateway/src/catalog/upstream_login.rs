@@ -94,12 +94,15 @@ impl Catalog {
         failure: Option<&UpstreamError>,
     ) -> bool {
         let has_logins = upstream.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow == Flow::Login);
+        // If the caller's token is not enough, as when it lacks a scope, the tool shows them why.
+        let is_insufficient = matches!(failure, Some(UpstreamError::NoToken { .. }));
         match (failure, session) {
             (Some(UpstreamError::LoginRequired { .. }), _) => true,
-            (_, Some(session)) if has_logins && failure.is_none_or(may_be_refusal) => {
-                let checked =
-                    timeout(CHECK_WITHIN, Box::pin(self.check_login(&session.caller, upstream))).await;
-                matches!(checked, Ok(Err(UpstreamError::LoginRequired { .. })))
+            (_, Some(session)) if has_logins && (is_insufficient || failure.is_none_or(may_be_refusal)) => {
+                match timeout(CHECK_WITHIN, Box::pin(self.check_login(&session.caller, upstream))).await {
+                    Ok(Ok(())) => is_insufficient,
+                    checked => matches!(checked, Ok(Err(UpstreamError::LoginRequired { .. }))),
+                }
             }
             _ => false,
         }

@@ -74,6 +74,19 @@ async fn login_is_offered_where_a_list_is_forbidden() {
 }
 
 #[tokio::test]
+async fn login_tool_explains_a_login_that_is_not_enough() {
+    let world = world(&Scripted::new(|_| Box::pin(async { status(401) })).await).await;
+    *world.fake.tokens.lock() =
+        Some(|request| match request.challenge.and_then(|challenge| challenge.token) {
+            Some(_) => Err("it lacks a scope".into()),
+            None => Ok(Some("sample-token".to_owned())),
+        });
+    let ann = world.ann().await;
+    assert_eq!(names(&ann.ask(1, "tools/list", json!({})).await), ["up__only1mcp_log_in"]);
+    assert!(ann.call(2, "up__only1mcp_log_in", json!({})).await.to_string().contains("lacks a scope"));
+}
+
+#[tokio::test]
 async fn challenge_in_a_failure_becomes_a_link() {
     let world = world(&open_server().await).await;
     let (ann, meta) = (world.ann().await, json!({"mcp/www_authenticate": ASKS}));
