@@ -6,7 +6,7 @@ use http::{HeaderMap, StatusCode};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::json::{Line, RawObject};
+use crate::json::{Line, RawObject, SendState};
 use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::link::LinkContext;
@@ -24,7 +24,7 @@ pub(super) struct SseLink {
 impl SseLink {
     /// `None` if the upstream does not support this transport.
     pub(super) async fn open(wire: &Wire, link_context: &LinkContext) -> Option<Result<Self, UpstreamError>> {
-        let mut events = match wire.events(None, None).await {
+        let mut events = match wire.events(None, Some(&SendState::default())).await {
             Ok(events) => events,
             Err(error) => return (error.is_transient() || !error.depends_on_replica()).then_some(Err(error)),
         };

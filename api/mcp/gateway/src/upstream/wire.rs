@@ -151,10 +151,10 @@ impl Wire {
         if !more.is_empty() {
             more.extend(headers.clone());
         }
-        self.send(Method::POST, body, if more.is_empty() { headers } else { &more }).await
+        self.send(Method::POST, body, if more.is_empty() { headers } else { &more }, true).await
     }
 
-    /// Opens a stream, or resumes that of `call`.
+    /// Opens or resumes a stream. Only one on which a `call` waits renews its token, or asks for a login.
     pub(crate) async fn events(
         &self,
         last_event_id: Option<&str>,
@@ -165,7 +165,7 @@ impl Wire {
         if let Some(call) = call {
             self.add_cookies(self.uri.path(), call, &mut headers);
         }
-        let response = self.send(Method::GET, Line::default(), &headers).await?;
+        let response = self.send(Method::GET, Line::default(), &headers, call.is_some()).await?;
         if response.status().is_success() && is_event_stream(&response) {
             Ok(SseBody::new(response, self))
         } else {
@@ -174,7 +174,7 @@ impl Wire {
     }
 
     pub(super) async fn send_empty(&self, method: Method) -> Result<Response<Incoming>, UpstreamError> {
-        self.send(method, Line::default(), &self.headers(&[])).await
+        self.send(method, Line::default(), &self.headers(&[]), false).await
     }
 
     /// Sends a request and follows redirects within the origin, with the same method and body.
@@ -183,6 +183,7 @@ impl Wire {
         method: Method,
         body: Line,
         headers: &HeaderMap,
+        insists: bool,
     ) -> Result<Response<Incoming>, UpstreamError> {
         let mut uri = self.uri.clone();
         for _ in 0..=REDIRECTS_MAX {
@@ -192,7 +193,7 @@ impl Wire {
             *request.headers_mut() = headers.clone();
             // Web application firewalls refuse a request without one.
             request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static("only1mcp"));
-            let response = self.send_once(request, method == Method::POST).await?;
+            let response = self.send_once(request, insists).await?;
             match redirect::next(&method, &uri, response.status(), response.headers())? {
                 Some(next) => uri = next,
                 None => return Ok(response),
