@@ -33,11 +33,12 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, trie
             Ok(events) => events,
             Err(error) => {
                 internal_errors += u32::from(error.is_internal() && !has_listened);
-                if !has_listened && (!error.is_transient() || internal_errors == INTERNAL_ERRORS_MAX) {
+                // An outage before the first stream may have ended the session too.
+                let may_be_lost = (has_listened || has_gap) && (!error.is_transient() || error.is_internal());
+                if may_be_lost && wire.fails_check().await {
                     return;
                 }
-                if has_listened && (!error.is_transient() || error.is_internal()) && wire.fails_check().await
-                {
+                if !has_listened && (!error.is_transient() || internal_errors == INTERNAL_ERRORS_MAX) {
                     return;
                 }
                 // The session lives, so the upstream may have refused to resume.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
-use crate::json::{RawObject, SendState, string_of};
+use crate::json::{RawObject, SendState, code, string_of};
 use crate::upstream::http::NOTIFY_WITHIN;
+use crate::upstream::session_check::error_code;
 use crate::upstream::{Connection, Exchange, Retry};
 
 /// Runs `cancel` if the returned sender is dropped unused.
@@ -46,7 +47,12 @@ impl Exchange {
             let attempt = || async {
                 connection.request("tasks/result", &named, state.clone()).await.relay_until_answer(&to).await
             };
-            let result = Retry::for_work(&connection.config).run(&connection.closed, attempt).await;
+            let get_result = || Retry::for_work(&connection.config).run(&connection.closed, &attempt);
+            let mut result = get_result().await;
+            // An internal error is the task's own if it comes again.
+            if result.as_ref().is_ok_and(|answer| error_code(answer) == Some(code::UPSTREAM)) {
+                result = get_result().await;
+            }
             result.inspect(|_| done.send(()).unwrap_or_default())
         })
     }
