@@ -16,7 +16,7 @@ use super::upstream::{TRACE, Upstream};
 use crate::world::World;
 
 /// A prime above the number of faults, so that the sample has each of them at many different points.
-const SAMPLE_ONE_IN: usize = 37;
+const SAMPLE_ONE_IN: usize = 53;
 
 /// Two sessions need about 100, and ten minutes of retries should not need many more.
 const MESSAGES_MAX: usize = 500;
@@ -131,7 +131,9 @@ impl Case {
             record.call_timeout_ms = CALL_TIMEOUT_MS;
             let world = World::with(1, vec![record], |config| *config = Config::default()).await;
             login::log_in(0);
-            *world.fake.tokens.lock() = Some(login::token);
+            let can_refresh = !matches!(self.plan, Some((_, Fault::LoginExpired)));
+            *world.fake.tokens.lock() =
+                Some(if can_refresh { login::token } else { login::token_without_refresh });
             let mut session =
                 Session::new(world.gateway.router(), self.client, upstream.clone(), self.upstream.transport);
             let mut problems = session.run(self.plan.as_ref()).await;

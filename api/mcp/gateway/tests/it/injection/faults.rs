@@ -55,6 +55,8 @@ pub enum Fault {
     TokenAndStreamsExpired,
     /// Renewed tokens are rejected too, until the person logs in again.
     LoginRevoked,
+    /// The token expires, and there is no refresh token.
+    LoginExpired,
 }
 
 /// The `occurrence`th message with a label, counted from 1.
@@ -65,7 +67,7 @@ pub struct Point {
 }
 
 impl Fault {
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::Status(503),
         Self::Status(500),
         Self::Status(502),
@@ -85,6 +87,7 @@ impl Fault {
         Self::TokenExpired,
         Self::TokenAndStreamsExpired,
         Self::LoginRevoked,
+        Self::LoginExpired,
     ];
 
     pub fn can_happen(self, dialect: Dialect, point: &Point) -> bool {
@@ -94,8 +97,11 @@ impl Fault {
         let is_request = !is_stream && !point.is_any(&["notifications/", "response", "DELETE"]);
         let has_login = dialect.transport == Transport::Login;
         match self {
-            Self::TokenExpired | Self::TokenAndStreamsExpired => has_login,
-            Self::LoginRevoked => has_login && point.is_any(&[IDLE]),
+            // A session that rejects the renewed token within its handshake is a new one, so that ends the login.
+            Self::TokenExpired | Self::TokenAndStreamsExpired => {
+                has_login && point.label != "notifications/initialized"
+            }
+            Self::LoginRevoked | Self::LoginExpired => has_login && point.is_any(&[IDLE]),
             _ if has_login => false,
             Self::OtherEra | Self::Restart(404) => true,
             Self::OlderVersion => dialect.version == SESSIONS,
@@ -139,7 +145,10 @@ impl Fault {
     }
 
     pub fn concerns_token(self) -> bool {
-        matches!(self, Self::TokenExpired | Self::TokenAndStreamsExpired | Self::LoginRevoked)
+        matches!(
+            self,
+            Self::TokenExpired | Self::TokenAndStreamsExpired | Self::LoginRevoked | Self::LoginExpired
+        )
     }
 
     /// Whether the upstream says that it did not take the request.

@@ -26,6 +26,12 @@ pub fn token(request: TokenRequest) -> Result<Option<String>, NoToken> {
     current().map(Some).ok_or_else(|| NoToken::LogIn(LINK.to_owned()))
 }
 
+/// Ends the login at the first rejection.
+pub fn token_without_refresh(mut request: TokenRequest) -> Result<Option<String>, NoToken> {
+    request.challenge.iter_mut().for_each(|challenge| challenge.is_repeated = true);
+    token(request)
+}
+
 pub fn number_of(authorization: &str) -> Option<u32> {
     authorization.strip_prefix("Bearer login-token-")?.parse().ok()
 }

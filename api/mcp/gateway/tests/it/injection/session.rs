@@ -121,7 +121,7 @@ impl Session {
                     Err(problem) => vec![problem.to_string()],
                 };
             }
-            Fault::LoginRevoked => {
+            Fault::LoginRevoked | Fault::LoginExpired => {
                 let result = self.perform(PLAIN_CALL).await;
                 if !matches!(result, Err(Problem::MustLogIn)) {
                     problems.push(format!("no link to log in: {result:?}"));
@@ -134,6 +134,13 @@ impl Session {
                 first = Some(PLAIN_CALL);
             }
             _ => {}
+        }
+        // A process that has ended changes no list, so only a subscription or a request starts the next one.
+        if self.transport == Transport::Stdio
+            && fault.downtime().is_some()
+            && !self.done.contains(&Step::Subscribe)
+        {
+            first = first.filter(|step| *step != Step::ListChange).or(Some(TOOLS));
         }
         for step in self.steps_after_fault(first) {
             if let Err(problem) = self.perform(step).await {

@@ -186,6 +186,8 @@ impl State {
             let keeps_tasks = (self.server.version, after.version) == (SESSIONLESS, SESSIONLESS)
                 && self.transport != Transport::Stdio;
             self.server.restart(after.version, keeps_tasks);
+            // A new process can start at once.
+            let downtime = if after.transport == Transport::Stdio { Duration::ZERO } else { downtime };
             (self.transport, self.recovers_at) = (after.transport, Instant::now() + downtime);
             self.running.cancel();
         }
@@ -193,9 +195,7 @@ impl State {
             Fault::Restart(status) => self.unknown_session_status = status,
             Fault::Overload => self.recovers_at = Instant::now() + LONG,
             Fault::ResourceGone => self.server.is_resource_gone = true,
-            Fault::TokenExpired | Fault::TokenAndStreamsExpired | Fault::LoginRevoked => {
-                self.expire_token(fault)
-            }
+            _ if fault.concerns_token() => self.expire_token(fault),
             _ => {}
         }
         Some(fault)
@@ -203,7 +203,7 @@ impl State {
 
     fn expire_token(&mut self, fault: Fault) {
         self.oldest_valid_token = if fault == Fault::LoginRevoked { login::SECOND_LOGIN } else { 1 };
-        if fault != Fault::TokenExpired {
+        if matches!(fault, Fault::TokenAndStreamsExpired | Fault::LoginRevoked) {
             self.server.take_streams();
         }
         // No token opens their session any more.
