@@ -48,7 +48,7 @@ fn extended_clients_recover_from_every_fault_over_http() {
 /// These run in real time, and mostly wait.
 #[test]
 fn extended_clients_recover_from_every_fault_of_a_process() {
-    check(selected(matrix(&PROCESSES)), 32);
+    check(selected(matrix(&PROCESSES)), 16);
 }
 
 struct Case {

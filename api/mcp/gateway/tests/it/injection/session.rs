@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::Router;
 use serde_json::{Value, json};
-use tokio::time::{sleep, sleep_until, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::client::{Client, Problem};
 use super::faults::{Fault, Point, Transport};
@@ -110,9 +110,9 @@ impl Session {
                 break (*fault, step);
             }
         };
+        self.upstream.recovered().await;
         // After a long failure, the gateway may back off for a while.
-        let recovers_at = self.upstream.state().recovers_at;
-        sleep_until(recovers_at + if fault.is_long() { PATIENCE } else { PAUSE / 10 }).await;
+        sleep(if fault.is_long() { PATIENCE } else { PAUSE / 10 }).await;
         let mut first = steps.next().filter(|_| matches!(hit, Step::Idle(_)));
         match fault {
             Fault::ResourceGone => {

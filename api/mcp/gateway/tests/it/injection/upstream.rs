@@ -15,6 +15,7 @@ use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use only1mcp_domain::model::{self, Flow, OAuth};
 use parking_lot::{Mutex, MutexGuard};
+use rustix::process::{Pid, test_kill_process};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -27,12 +28,12 @@ use super::login;
 use super::server::{SESSIONLESS, Server, Sink, error, unsupported_version};
 use crate::scripted::{json_body, sse_body, status};
 use crate::sessioned::with_status;
-use crate::world::{hold_port, http, shared, upstream};
+use crate::world::{hold_port, http, shared, until, upstream};
 
 pub const TRACE: &str = "ONLY1MCP_TEST_TRACE";
-/// Connects a process's standard streams to the port in `$0`, and exits when either side closes.
+/// Connects a process's standard streams to the port in `$0`, sends its id, and exits when either side closes.
 const BRIDGE: &str =
-    "exec 3<>/dev/tcp/127.0.0.1/$0 || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)";
+    "exec 3<>/dev/tcp/127.0.0.1/$0 || exit; echo $$ >&3; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)";
 
 #[derive(Clone)]
 pub struct Upstream(Arc<Mutex<State>>);
@@ -47,6 +48,8 @@ pub struct State {
     transport: Transport,
     unknown_session_status: u16,
     oldest_valid_token: u32,
+    processes: Vec<Pid>,
+    ended_processes: Vec<Pid>,
     /// Ends the listener and its connections.
     running: CancellationToken,
     started: Instant,
@@ -66,6 +69,8 @@ impl Upstream {
             transport,
             unknown_session_status: 404,
             oldest_valid_token: 0,
+            processes: Vec::new(),
+            ended_processes: Vec::new(),
             running: CancellationToken::new(),
             started: Instant::now(),
             port: hold_port(),
@@ -109,6 +114,16 @@ impl Upstream {
         }
     }
 
+    /// Waits until the upstream works again, and the processes from before its restart are gone.
+    pub async fn recovered(&self) {
+        let recovers_at = self.state().recovers_at;
+        sleep_until(recovers_at).await;
+        until("processes to end", || {
+            self.state().ended_processes.iter().all(|id| test_kill_process(*id).is_err())
+        })
+        .await;
+    }
+
     fn listen(&self) -> TcpListener {
         let socket = TcpSocket::new_v4().unwrap();
         socket.set_reuseaddr(true).unwrap();
@@ -124,10 +139,13 @@ impl Upstream {
                     running.clone().run_until_cancelled_owned(self.clone().serve(accepted.unwrap().0)),
                 );
             }
-            drop(listener);
             let recovers_at = self.state().recovers_at;
-            sleep_until(recovers_at).await;
-            listener = self.listen();
+            // A new process can start at once.
+            if self.state().transport != Transport::Stdio {
+                drop(listener);
+                sleep_until(recovers_at).await;
+                listener = self.listen();
+            }
             self.state().running = CancellationToken::new();
         }
     }
@@ -151,6 +169,8 @@ impl Upstream {
     async fn serve_lines(self, connection: TcpStream) -> io::Result<()> {
         let (reader, mut writer) = connection.into_split();
         let (mut lines, (sink, mut outgoing)) = (BufReader::new(reader).lines(), unbounded_channel());
+        let id = lines.next_line().await?.and_then(|line| Pid::from_raw(line.parse().ok()?));
+        self.state().processes.extend(id);
         let session = self.state().open_session(Some(sink.clone()));
         loop {
             tokio::select! {
@@ -186,8 +206,7 @@ impl State {
             let keeps_tasks = (self.server.version, after.version) == (SESSIONLESS, SESSIONLESS)
                 && self.transport != Transport::Stdio;
             self.server.restart(after.version, keeps_tasks);
-            // A new process can start at once.
-            let downtime = if after.transport == Transport::Stdio { Duration::ZERO } else { downtime };
+            self.ended_processes = std::mem::take(&mut self.processes);
             (self.transport, self.recovers_at) = (after.transport, Instant::now() + downtime);
             self.running.cancel();
         }
@@ -356,9 +375,12 @@ fn events(
     let messages = stream::poll_fn(move |context| outgoing.poll_recv(context))
         .filter(move |message| std::future::ready(!is_broken || message.get("method").is_some()))
         .chain(stream::iter((fault == Some(Fault::Cut)).then_some(Value::Null)));
-    messages.then(
-        async |message| if message.is_null() { cut().await } else { Ok(format!("data: {message}\n\n")) },
-    )
+    let events =
+        messages.then(
+            async |message| if message.is_null() { cut().await } else { Ok(format!("data: {message}\n\n")) },
+        );
+    // The gateway takes a stream without a single byte to mean that the answer follows on the listening stream.
+    stream::iter([Ok(": open\n\n".to_owned())]).chain(events)
 }
 
 /// The pause lets hyper send what came before.
