@@ -25,6 +25,8 @@ use crate::store::LoginStore;
 
 /// Above this number, unused entries are evicted.
 const RENEWALS_MAX: usize = 20_000;
+/// Below the time for which a node claims a refresh. An answer that is given up may hold the only new refresh token.
+const ANSWER_WITHIN: Duration = Duration::from_secs(25);
 const REDIRECTS_MAX: usize = 5;
 const NOT_A_PERSON: &str = "it uses each caller's own account, which only callers of the tenant have, and not with a key \
     that somebody else has issued or holds: log in, or ask an administrator to rotate the key";
@@ -179,6 +181,7 @@ impl ProtectedResource<'_> {
             request.extensions_mut().insert(Requester::Operator);
             return self.all.named.send(request).await;
         }
+        request.extensions_mut().insert(ANSWER_WITHIN);
         let servers = [&self.oauth.issuer, &self.oauth.token_url]
             .into_iter()
             .filter_map(|named| Url::parse(named).ok());

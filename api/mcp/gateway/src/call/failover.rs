@@ -40,7 +40,7 @@ impl PendingCall<'_> {
             let next = match request {
                 Some((connection, _)) if self.is_safe_after(&error) => retry.after(&connection, error).await,
                 // A handshake has had its own retries.
-                _ => Err(error.without_session_loss()),
+                _ => Err(error),
             };
             if let Err(error) = next {
                 return End::Failed(error);

@@ -26,7 +26,7 @@ use crate::pool::{ActiveCall, Slot};
 use crate::ports::{CallInspection, CallerInfo, Refused};
 use crate::protocol::{Method, Version};
 use crate::session::{EndReason, EventLog, Flight, Session};
-use crate::upstream::{Connection, NODE_LOST, Received, UpstreamError};
+use crate::upstream::{Connection, NODE_LOST, Received, Reconnect, UpstreamError};
 use crate::waiting::{Client, with_approval};
 
 /// The largest arguments that are kept with a stream or result, to decide on a later read.
@@ -301,7 +301,16 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
                 let _ = created.set(id);
             }
         };
-        exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone(), on_task);
+        let (pool, slot, session) = (dispatcher.pool.clone(), slot.clone(), session.cloned());
+        let reconnect: Reconnect = Box::new(move || {
+            let (pool, slot, session) = (pool.clone(), slot.clone(), session.clone());
+            Box::pin(async move { pool.connect(&slot, session.as_ref()).await })
+        });
+        exchange = exchange.through_task(
+            (connection.clone(), reconnect),
+            dispatcher.lifecycle.tasks.clone(),
+            on_task,
+        );
     }
     loop {
         let inbound = tokio::select! {

@@ -69,6 +69,10 @@ impl<'p> AnswerParts<'p> {
         }
     }
 
+    fn is_bare(&self) -> bool {
+        matches!(self.shape, Some(ContentShape::List | ContentShape::Other))
+    }
+
     /// A field that is taken out of the structured content and out of its copy counts once.
     pub(super) fn into_tally(mut self) -> Tally<'p> {
         for (what, times) in self.of_texts {
@@ -121,7 +125,7 @@ impl<'p> AnswerParts<'p> {
             blocks.iter().for_each(|block| self.copies.add_block(block));
             self.shape = Some(ContentShape::of(structured));
             let roots = self.copies.roots_of(structured);
-            (self.tally, self.masked_copies) = mask(self.plan, structured, &roots);
+            (self.tally, self.masked_copies) = mask(self.plan, structured, &roots, self.is_bare());
         }
         let had_blocks = !blocks.is_empty();
         let mut blocks: Vec<_> = blocks.into_iter().filter_map(|block| self.block(block)).collect();
@@ -191,7 +195,7 @@ impl<'p> AnswerParts<'p> {
             text.as_deref().and_then(Json::parse).filter(fits).ok_or(Omission::Withheld("withheld text"))?;
         self.pass()?;
         let roots = wrappers_of(&value);
-        let (tally, _) = mask(self.plan, &mut value, &roots);
+        let (tally, _) = mask(self.plan, &mut value, &roots, self.is_bare());
         if tally.is_empty() {
             return Ok(quoted.clone());
         }

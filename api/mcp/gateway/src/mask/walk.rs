@@ -6,6 +6,7 @@ use only1mcp_content::pointer::{Cursor, Json, STRINGS_DEEP_MAX, selects_in_text}
 
 use super::plan::{MaskAction, Plan, Rule};
 use super::roots::{Roots, wrappers_of};
+use crate::protocol::older::WRAPPER;
 
 const MASKED: &str = "[masked]";
 const WITHHELD: &str = "[withheld]";
@@ -25,11 +26,23 @@ pub(super) fn count<'p>(tally: &mut Tally<'p>, what: &'p str, times: usize) {
 /// Copies that were removed whole have no entry.
 pub(super) type MaskedCopies = BTreeMap<u64, Option<String>>;
 
-/// Masks `value`. All pointers begin at each of `roots`.
-pub(super) fn mask<'p>(plan: &'p Plan, value: &mut Json<'_>, roots: &Roots) -> (Tally<'p>, MaskedCopies) {
+/// Masks `value`. All pointers begin at each of `roots`. `is_bare`: older clients get the value in a wrapper, for which
+/// a pointer may have been written.
+pub(super) fn mask<'p>(
+    plan: &'p Plan,
+    value: &mut Json<'_>,
+    roots: &Roots,
+    is_bare: bool,
+) -> (Tally<'p>, MaskedCopies) {
+    let wrapped = plan
+        .rules
+        .iter()
+        .map(RuleCursor::new)
+        .filter(|cursor| is_bare && cursor.rest.next_name() == Some(WRAPPER));
+    let unwrapped: Vec<_> = wrapped.filter_map(|cursor| cursor.to_member(WRAPPER)).collect();
     let mut walk =
         Walk { plan, tally: Tally::new(), copies: MaskedCopies::new(), changes: 0, strings_deep: 0 };
-    walk.value(value, &[], Some(roots), plan.rows_max);
+    walk.value(value, &unwrapped, Some(roots), plan.rows_max);
     (walk.tally, walk.copies)
 }
 
@@ -44,7 +57,11 @@ struct RuleCursor<'p> {
     is_searching: bool,
 }
 
-impl RuleCursor<'_> {
+impl<'p> RuleCursor<'p> {
+    fn new(rule: &'p Rule) -> Self {
+        Self { rule, rest: rule.pointer.cursor(), is_meant: true, is_searching: false }
+    }
+
     /// Turns to the rule's fallback in an object that lacks the next name.
     fn in_object(self, has_member: impl Fn(&str) -> bool) -> Self {
         let is_lost = || !self.is_searching && self.rest.next_name().is_some_and(|name| !has_member(name));
@@ -95,12 +112,7 @@ impl<'p> Walk<'p> {
         let Some(root) = roots.filter(|roots| roots.is_root) else {
             return self.follow(value, cursors, roots, rows_max);
         };
-        let begun = self.plan.rules.iter().map(|rule| RuleCursor {
-            rule,
-            rest: rule.pointer.cursor(),
-            is_meant: true,
-            is_searching: false,
-        });
+        let begun = self.plan.rules.iter().map(RuleCursor::new);
         let mut cursors: Vec<RuleCursor<'p>> = begun.chain(cursors.iter().copied()).collect();
         cursors.sort_by_key(|cursor| cursor.rule);
         // A text is an answer of its own, also where a list holds its copy.

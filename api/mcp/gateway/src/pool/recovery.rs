@@ -26,9 +26,12 @@ pub(super) struct Recovery {
     backoff: tokio::sync::Mutex<Option<(Retry, Instant)>>,
 }
 
-/// Whether the upstream may come back by itself. Ingress controllers answer 404 during a deployment.
+/// The longest pause after an error that is unlikely to pass.
+const RARE_RETRY: Duration = Duration::from_secs(30);
+
+/// Whether the upstream may come back without the caller's help. A firewall or an ingress controller can answer anything.
 pub(super) fn may_recover(error: &UpstreamError) -> bool {
-    error.is_transient() || error.is_outage() || matches!(error, UpstreamError::Status { status: 404, .. })
+    !error.concerns_one_caller()
 }
 
 impl UpstreamPool {
@@ -48,12 +51,13 @@ impl UpstreamPool {
             let mut backoff = recovery.backoff.lock().await;
             let (retry, ended_at) = backoff.get_or_insert_with(|| (Retry::endless(), Instant::now()));
             retry.reset_if_lasted(*ended_at);
-            let mut least = Duration::ZERO;
+            let (began, mut least) = (Instant::now(), Duration::ZERO);
             while !recovery.due.lock().is_empty() && retry.pause(least).await {
                 let Some(slot) = slot.upgrade() else { return };
                 least = match self.restore(&slot).await {
                     Ok(()) => Duration::ZERO,
-                    Err(error) if may_recover(&error) => error.retry_after(),
+                    Err(error) if error.is_transient() => error.retry_after(),
+                    Err(error) if may_recover(&error) => RARE_RETRY.min(began.elapsed() / 4),
                     Err(error) => {
                         self.give_up(&slot, &slot.subscriptions(), &error);
                         let due = std::mem::take(&mut *recovery.due.lock());
@@ -82,16 +86,18 @@ impl UpstreamPool {
         let session = reader.or(sessions.first()).filter(|_| slot.is_listing || slot.owner().is_some());
         self.connect(slot, session).await?;
         let due = slot.recovery.due.lock().clone();
+        let mut result = Ok(());
         for kind in due {
-            let fails_again = failed.contains(&kind)
-                && self.list_again(slot, session, kind).await.is_err_and(|error| may_recover(&error));
-            if fails_again || slot.open_connection().is_none() {
-                continue;
+            if failed.contains(&kind)
+                && let Some(error) = self.list_again(slot, session, kind).await.err().filter(may_recover)
+            {
+                result = Err(error);
+            } else if slot.open_connection().is_some() {
+                slot.recovery.due.lock().remove(&kind);
+                self.announce_change(slot, &kind.changed_method());
             }
-            slot.recovery.due.lock().remove(&kind);
-            self.announce_change(slot, &kind.changed_method());
         }
-        Ok(())
+        result
     }
 
     /// Sends the session's subscriptions over a new connection, until that ends.

@@ -14,7 +14,7 @@ use crate::json::{RawObject, raw, string_of};
 
 const OUTPUT: &str = "outputSchema";
 const STRUCTURED: &str = "structuredContent";
-const WRAPPER: &str = "result";
+pub(crate) const WRAPPER: &str = "result";
 
 /// Returns the tool for an older client; `None` if it needs no change.
 pub(crate) fn adapt_tool(listed: &RawValue) -> Option<Box<RawValue>> {

@@ -24,7 +24,9 @@ use crate::protocol::older::adapt_result;
 use crate::protocol::tokens::task_tokens;
 use crate::protocol::{fit_result, forwarded};
 use crate::session::{EventLog, Flight};
-use crate::upstream::{Connection, InitializeParams, Received, Retry, UpstreamError};
+use crate::upstream::{
+    Connection, InitializeParams, Received, Retry, UpstreamError, UpstreamSession, outlives_session,
+};
 
 pub(crate) struct TaskRequest {
     pub(crate) sender: Sender,
@@ -110,9 +112,15 @@ impl Dispatcher {
         let params = forwarded::params(params)?.with("taskId", string(&task.id));
         // Requests about a task are safe to repeat.
         let mut retry = Retry::for_request(&self.pool.upstream_state(&upstream), &self.config);
+        let mut resumed = task.session.as_ref();
         let answer = loop {
-            let asking = self.exchange_about(permit, request, (&upstream, &task), method, &params);
+            let asking = self.exchange_about(permit, request, (&upstream, &task, resumed), method, &params);
             match timeout(within, asking).await {
+                Ok(Err(error @ UpstreamError::SessionLost { .. }))
+                    if outlives_session(&task.id) && retry.wait_to_reconnect(&error).await =>
+                {
+                    resumed = None;
+                }
                 Ok(Err(error)) if retry.wait(&error).await => {}
                 Ok(Ok(Ok((_, error_code)))) if retry.wait_after_answer(error_code).await => {}
                 answer => break answer,
@@ -167,12 +175,13 @@ impl Dispatcher {
         Ok(clearance)
     }
 
-    /// Returns the answer and its error code, or the error with which a message before it was withheld.
+    /// Returns the answer and its error code, or the error with which a message before it was withheld. `resumed` is
+    /// the session in which to ask; `None` for the current one.
     async fn exchange_about(
         self: &Arc<Self>,
         permit: FollowUpPermit,
         request: &TaskRequest,
-        (upstream, task): (&Arc<Upstream>, &Task),
+        (upstream, task, resumed): (&Arc<Upstream>, &Task, Option<&UpstreamSession>),
         method: &str,
         params: &RawObject,
     ) -> Result<Result<(Held<Message, Later>, Option<i64>), RpcError>, UpstreamError> {
@@ -191,13 +200,13 @@ impl Dispatcher {
         let is_there =
             session.is_some() && slot.open_connection().is_some_and(|open| open.replica.id == replica.id);
         let slot = if is_there || !state.replicas.are_several() { slot } else { slot.pinned_to(replica) };
-        let connection = if task.session.is_none()
-            || task.session == slot.open_connection().and_then(|open| open.session())
+        let connection = if resumed.is_none()
+            || resumed == slot.open_connection().and_then(|open| open.session()).as_ref()
         {
             self.pool.connect(&slot, session).await?
         } else {
             let initialize = InitializeParams {
-                resumed: task.session.clone(),
+                resumed: resumed.cloned(),
                 replica: Some(replica.clone()),
                 ..InitializeParams::plain(self.pool.token_holder(&request.sender.caller))
             };
@@ -217,6 +226,9 @@ impl Dispatcher {
         let mut exchange = connection.follow_up(permit, method, params, &task.affinity).await;
         loop {
             let held = match exchange.next().await {
+                Received::Answer { has_result: false, .. } if connection.is_lost() => {
+                    return Err(UpstreamError::SessionLost { status: 404 });
+                }
                 Received::Answer { message, error_code, .. } => return Ok(Ok((message, error_code))),
                 Received::Failed(error) => return Err(error),
                 Received::Interim(held) => held,

@@ -12,7 +12,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::json::{Kind, Line, Message, RawObject, SendState};
 use crate::upstream::session_check::error_code;
-use crate::upstream::{Affinity, Connection, Exchange, Inbound, UpstreamError};
+use crate::upstream::{Affinity, Connection, Exchange, Inbound, Reconnect, UpstreamError};
 
 /// `I` and `A` are the kinds of [`Held`] for its interim messages and its answer.
 pub(crate) struct HeldExchange<I, A>(Exchange, SendState, PhantomData<(I, A)>);
@@ -60,7 +60,7 @@ impl<I, A> HeldExchange<I, A> {
     /// If the answer is a task, runs `on_task` and waits for the task's result.
     pub(crate) fn through_task<F: Future<Output = ()> + Send>(
         self,
-        connection: Arc<Connection>,
+        connection: (Arc<Connection>, Reconnect),
         tasks: TaskTracker,
         on_task: impl FnOnce(String) -> F + Send + 'static,
     ) -> Self {

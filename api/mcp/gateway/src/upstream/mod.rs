@@ -64,3 +64,4 @@ pub(crate) use running::RunningProcesses;
 pub(crate) use retry::{BACKOFF, Retry};
 pub(crate) use state::UpstreamState;
 pub use state::{Health, UpstreamHealth};
+pub(crate) use task::{Reconnect, outlives_session};

@@ -57,7 +57,7 @@ pub(super) async fn post(
             read_explanation(response, &state).await;
             Vec::new()
         };
-        return settle(wire, id, status, messages, error, to).await;
+        return settle(wire, (id, &state), status, messages, error, to).await;
     }
     if let Some(session) = response.headers().get(SESSION).filter(|_| has_sessions) {
         let _ = wire.session.set(session.clone());
@@ -77,7 +77,7 @@ pub(super) async fn post(
         return await_on(listening, to).await;
     }
     let error = UpstreamError::Protocol { why: "no answer to the request" };
-    settle(wire, id, status, messages?, error, to).await
+    settle(wire, (id, &state), status, messages?, error, to).await
 }
 
 /// Some servers only acknowledge a request, and answer it on the listening stream.
@@ -105,11 +105,11 @@ fn kind_of(response: &Response<Incoming>) -> String {
     }
 }
 
-/// Handles a response with a single body. An answer with the request's id is final, whatever the status, because the
+/// Handles a response with a single body. An answer with the id of a client's request is final, whatever the status, because the
 /// tool may have run. `error` is returned if there is no answer at all.
 async fn settle(
     wire: &Wire,
-    id: u64,
+    (id, state): (u64, &SendState),
     status: StatusCode,
     mut messages: Vec<Message>,
     error: UpstreamError,
@@ -120,8 +120,8 @@ async fn settle(
         let is_lost = !status.is_success()
             && code != Some(code::MISSING_CAPABILITY)
             && Box::pin(wire.has_lost_session(status, true)).await;
-        // These are checked before a request runs.
-        if is_lost && matches!(code, Some(code::UNSUPPORTED_VERSION | code::HEADER_MISMATCH)) {
+        let is_unread = matches!(code, Some(code::UNSUPPORTED_VERSION | code::HEADER_MISMATCH));
+        if is_lost && (is_unread || !state.is_of_client()) {
             return Err(UpstreamError::SessionLost { status: status.as_u16() });
         }
         deliver(id, messages, to);
@@ -195,7 +195,7 @@ async fn stream(
         }
         if let Some(refusal) = refusal {
             let error = UpstreamError::Protocol { why: "no answer to the request" };
-            return settle(wire, id, StatusCode::OK, vec![refusal], error, to).await;
+            return settle(wire, (id, call), StatusCode::OK, vec![refusal], error, to).await;
         }
         let Some(last) = last_event_id.as_deref().filter(|_| resumes < RESUMES_MAX) else {
             return Err(UpstreamError::Closed);

@@ -180,13 +180,6 @@ impl Retry {
         connection: &Connection,
         error: UpstreamError,
     ) -> Result<(), UpstreamError> {
-        // The upstream's answer to a request of a session or version that it no longer knows.
-        let error = match error {
-            UpstreamError::Refused { .. } if connection.is_lost() && !self.has_renegotiated => {
-                UpstreamError::SessionLost { status: 400 }
-            }
-            error => error,
-        };
         if self.wait_to_reconnect(&error).await {
             return Ok(());
         }

@@ -2,13 +2,17 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 
 use crate::json::{RawObject, SendState, code, string_of};
 use crate::upstream::http::NOTIFY_WITHIN;
 use crate::upstream::session_check::error_code;
-use crate::upstream::{Connection, Exchange, Retry};
+use crate::upstream::{Connection, Exchange, Retry, UpstreamError};
+
+const UNIQUE_ID_BYTES_MIN: usize = 16;
 
 /// Runs `cancel` if the returned sender is dropped unused.
 pub(super) fn unless_done(
@@ -24,11 +28,20 @@ pub(super) fn unless_done(
     done
 }
 
+/// Opens a new session for a task whose own is lost.
+pub(crate) type Reconnect =
+    Box<dyn Fn() -> BoxFuture<'static, Result<Arc<Connection>, UpstreamError>> + Send + Sync>;
+
+/// Whether a task may be asked for in another session. After a restart, a short id may name the task of somebody else.
+pub(crate) fn outlives_session(task_id: &str) -> bool {
+    task_id.len() >= UNIQUE_ID_BYTES_MIN
+}
+
 impl Exchange {
     /// If the answer is a task, runs `on_task` with its id and waits for the task's result.
     pub(crate) fn through_task<F: Future<Output = ()> + Send>(
         mut self,
-        connection: Arc<Connection>,
+        (first, reconnect): (Arc<Connection>, Reconnect),
         tasks: TaskTracker,
         state: SendState,
         on_task: impl FnOnce(String) -> F + Send + 'static,
@@ -39,15 +52,29 @@ impl Exchange {
             let Some(id) = task.as_ref().and_then(|task| task.get("taskId")) else { return Ok(answer) };
             state.started();
             let named = RawObject::default().with("taskId", id.to_owned());
+            let (id, current) = (string_of(id).unwrap_or_default(), Arc::new(Mutex::new(first.clone())));
             let done = unless_done(&tasks, {
-                let (connection, named, state) = (connection.clone(), named.clone(), state.clone());
-                async move { connection.request("tasks/cancel", &named, state).await.answer().await }
+                let (current, named, state) = (current.clone(), named.clone(), state.clone());
+                async move {
+                    let connection = current.lock().clone();
+                    connection.request("tasks/cancel", &named, state).await.answer().await
+                }
             });
-            on_task(string_of(id).unwrap_or_default()).await;
+            let may_move = outlives_session(&id) && first.instance.is_none();
+            on_task(id).await;
             let attempt = || async {
-                connection.request("tasks/result", &named, state.clone()).await.relay_until_answer(&to).await
+                let mut connection = current.lock().clone();
+                if may_move && connection.is_lost() {
+                    connection = reconnect().await?;
+                    *current.lock() = connection.clone();
+                }
+                let mut result = connection.request("tasks/result", &named, state.clone()).await;
+                match result.relay_until_answer(&to).await {
+                    Err(UpstreamError::SessionLost { .. }) if may_move => Err(UpstreamError::Closed),
+                    answer => answer,
+                }
             };
-            let get_result = || Retry::for_work(&connection.config).run(&connection.closed, &attempt);
+            let get_result = || Retry::for_work(&first.config).run(&first.closed, &attempt);
             let mut result = get_result().await;
             // An internal error is the task's own if it comes again.
             if result.as_ref().is_ok_and(|answer| error_code(answer) == Some(code::UPSTREAM)) {

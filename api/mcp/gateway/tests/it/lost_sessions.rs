@@ -1,10 +1,15 @@
 //! Tests of upstreams that lose their sessions and report it in different ways, and of those that only seem to.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use axum::body::Body;
 use axum::response::Response;
+use only1mcp_domain::model::{InspectionAction, Place};
 use serde_json::{Value, json};
 
-use crate::scripted::{sse_body, status};
+use crate::inspection::set_rule;
+use crate::scripted::{sse_body, status, text_result};
 use crate::sessioned::{Asked, Sessioned, with_status};
 use crate::world::{World, http, shared, until};
 
@@ -55,10 +60,72 @@ async fn call_that_failed_with_500_is_not_repeated_in_the_new_session() {
     let client = world.ann().await;
     client.call(1, "up__t", json!({})).await;
     upstream.forget();
-    assert_eq!(client.call(2, "up__t", json!({})).await["error"]["message"], "upstream up answered HTTP 500");
+    assert_eq!(
+        client.call(2, "up__t", json!({})).await["error"]["message"],
+        "upstream up ended its session (HTTP 500)"
+    );
     assert_eq!(upstream.count("tools/call"), 2);
     assert!(client.call(3, "up__t", json!({})).await.get("result").is_some());
     world.shutdown().await;
+}
+
+/// Starts an upstream that keeps its task `task_id` when it loses its sessions.
+async fn with_durable_task(task_id: &'static str, names_request: bool) -> Sessioned {
+    Sessioned::new(move |asked| {
+        let result = match asked.message["method"].as_str()? {
+            _ if !asked.is_known => {
+                let id = if names_request { &asked.message["id"] } else { &Value::Null };
+                return Some(with_status(404, "application/json", &error(id)));
+            }
+            "tools/call" => json!({"task": {"taskId": task_id, "status": "working"}}),
+            "tasks/result" if asked.session == "s0" => return Some(status(503)),
+            "tasks/result" => text_result("done"),
+            _ => return None,
+        };
+        Some(asked.answer(&result))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn task_with_a_unique_id_is_followed_into_the_new_session() {
+    for (is_awaited, names_request) in [(false, false), (false, true), (true, false), (true, true)] {
+        for (task_id, expected) in [("0123456789abcdef", json!("done")), ("0123456789abcde", Value::Null)] {
+            let upstream = with_durable_task(task_id, names_request).await;
+            let world = World::new(vec![http("up", upstream.addr)]).await;
+            if is_awaited {
+                set_rule(&world, InspectionAction::Mask, Place::Results, "SECRET");
+            }
+            let client = world.ann().await;
+            let created = client.ask(1, "tools/call", json!({"name": "up__t", "task": {}})).await;
+            upstream.forget();
+            let task = json!({"taskId": created["result"]["task"]["taskId"]});
+            let answer = client.ask(2, "tasks/result", task).await;
+            assert_eq!(
+                answer["result"]["content"][0]["text"], expected,
+                "{is_awaited} {names_request}: {answer}"
+            );
+            assert_eq!(upstream.count("tools/call"), 1);
+            world.shutdown().await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn list_is_announced_once_any_refusal_has_passed() {
+    for code in [400, 401, 403, 405] {
+        let refuses = Arc::new(AtomicBool::new(true));
+        let watched = refuses.clone();
+        let upstream = Sessioned::new(move |_| watched.load(Ordering::SeqCst).then(|| status(code))).await;
+        let world = World::new(vec![http("up", upstream.addr)]).await;
+        let client = world.ann().await;
+        let mut stream = client.get().await;
+        assert!(client.names("tools/list", "tools").await.is_empty());
+        refuses.store(false, Ordering::SeqCst);
+        assert_eq!(stream.message().await["method"], "notifications/tools/list_changed", "{code}");
+        assert_eq!(client.names("tools/list", "tools").await, ["up__t"]);
+        world.shutdown().await;
+    }
 }
 
 #[tokio::test]

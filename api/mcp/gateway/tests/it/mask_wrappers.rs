@@ -56,6 +56,25 @@ async fn a_field_leaves_every_wrapper_and_every_text() {
 }
 
 #[tokio::test]
+async fn pointer_for_the_wrapper_of_older_clients_applies_to_a_bare_list() {
+    let masking = Masking::new(&[], &[]).await;
+    let rows = json!(["SECRET", "b"]);
+    let capped = Mask { rows: vec!["/result".to_owned()], rows_max: 1, ..mask(&[], &[]) };
+    for (mask, left) in [
+        (mask(&["/result/0"], &[]), json!(["b"])),
+        (mask(&[], &["/result/*"]), json!(["[masked]", "[masked]"])),
+        (capped, json!(["SECRET"])),
+    ] {
+        masking.set(&[mask]);
+        let result = masking.result(answer(&[text(&rows)], rows.clone())).await;
+        assert_eq!(
+            (&result["structuredContent"], &result["content"][0]),
+            (&json!({"result": left}), &text(&left))
+        );
+    }
+}
+
+#[tokio::test]
 async fn text_of_another_format_is_withheld_if_it_has_the_field() {
     let masking = Masking::new(&[mask(&["/*/ssn"], &[])], &[]).await;
     let sent = json!({"export": "name,ssn\nAnn,SECRET\nBo,SECRET\n", "note": "status: done"});

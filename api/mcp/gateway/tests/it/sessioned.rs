@@ -21,6 +21,7 @@ pub struct Asked {
     pub path: String,
     /// Whether the request's session is known, or it needs none.
     pub is_known: bool,
+    pub session: String,
     pub secret: Option<String>,
     pub user_agent: Option<String>,
     /// `Null` for a request without a body.
@@ -78,6 +79,7 @@ impl Sessioned {
             http: parts.method.to_string(),
             path: parts.uri.to_string(),
             is_known: is_first || self.known.lock().contains(&session),
+            session,
             secret: header("x-secret"),
             user_agent: header("user-agent"),
             message,
