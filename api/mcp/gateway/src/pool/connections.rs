@@ -183,6 +183,7 @@ impl UpstreamPool {
         let owner = own.filter(|_| !slot.is_listing);
         let mut initialize = InitializeParams {
             known,
+            is_spare: owner.is_none() && slot.state.upstream.session_mode == SessionMode::PerSession,
             replica: slot.replica.clone(),
             home: self.home_for(slot, own),
             ..InitializeParams::plain(owner.and_then(|owner| self.token_holder(&owner.caller)))
@@ -219,7 +220,7 @@ impl UpstreamPool {
     fn home_for(&self, slot: &Slot, session: Option<&Arc<Session>>) -> Option<HomeRequest> {
         let upstream = &slot.state.upstream;
         match session {
-            Some(session) if slot.is_listing => HomeRequest::shared(upstream, &session.caller.tenant),
+            Some(_) if slot.is_listing => None,
             Some(session) => HomeRequest::of(upstream, &session.caller, &self.cluster.state()),
             None if upstream.session_mode == SessionMode::PerSession || slot.state.is_unsaved => None,
             None => HomeRequest::shared(upstream, &upstream.tenant),

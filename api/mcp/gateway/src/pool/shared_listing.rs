@@ -99,6 +99,8 @@ impl UpstreamPool {
         if upstream.session_mode != SessionMode::PerSession
             || upstream.is_personal()
             || upstream.handling.stateful
+            // Its process would write outdated data into the directory when it ends.
+            || upstream.home_mode() == Some(HomeMode::Shared)
             || (upstream.home_mode() == Some(HomeMode::Private) && self.has_data(upstream, session))
             || session.has_connected(&upstream_key(upstream), fits)
         {

@@ -13,6 +13,8 @@ use super::schema::may_have_type;
 use crate::json::{RawObject, raw, string_of};
 
 const OUTPUT: &str = "outputSchema";
+/// A longer pattern is not parsed, so its schema is removed.
+const PATTERN_BYTES_MAX: usize = 8 << 10;
 const STRUCTURED: &str = "structuredContent";
 pub(crate) const WRAPPER: &str = "result";
 
@@ -46,8 +48,47 @@ fn compiles(schema: &RawObject) -> bool {
     let tool = RawObject::default().with(OUTPUT, schema.to_raw()).to_raw();
     // The survey follows only JSON pointers.
     let has_names = ["\"$id\"", "\"$anchor\""].iter().any(|keyword| tool.get().contains(keyword));
-    SchemaGap::find([("", tool.get())]).iter().all(|gap| {
+    let is_known = SchemaGap::find([("", tool.get())]).iter().all(|gap| {
         gap.why != Undecided::UnsupportedKeyword && (has_names || gap.why != Undecided::OutsideReference)
+    });
+    is_known && serde_json::from_str(schema.to_raw().get()).is_ok_and(|schema| has_valid_keywords(&schema))
+}
+
+/// Checks what that SDK's validator, Ajv, checks. It refuses the keywords of OpenAPI 3.0 and of draft 4, and patterns in
+/// other dialects than JavaScript's Unicode mode.
+fn has_valid_keywords(schema: &Value) -> bool {
+    let is_pattern =
+        |text: &str| text.len() <= PATTERN_BYTES_MAX && regress::Regex::with_flags(text, "u").is_ok();
+    let all_valid =
+        |by_name: &Value| by_name.as_object().is_some_and(|all| all.values().all(has_valid_keywords));
+    if let Some(schemas) = schema.as_array() {
+        return schemas.iter().all(has_valid_keywords);
+    }
+    schema.as_object().into_iter().flatten().all(|(keyword, value)| match keyword.as_str() {
+        "id" => false,
+        "nullable" => value.is_boolean() && schema.get("type").is_some(),
+        "pattern" => value.as_str().is_some_and(is_pattern),
+        "patternProperties" => {
+            all_valid(value) && value.as_object().into_iter().flatten().all(|(name, _)| is_pattern(name))
+        }
+        "enum" => value.as_array().is_some_and(|values| !values.is_empty()),
+        "required" => value.is_array(),
+        "format" => value.is_string(),
+        "uniqueItems" => value.is_boolean(),
+        "minimum" | "maximum" | "exclusiveMinimum" | "exclusiveMaximum" | "multipleOf" | "minLength"
+        | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" => value.is_number(),
+        "properties" | "$defs" | "definitions" | "dependencies" => all_valid(value),
+        "allOf" | "anyOf" | "oneOf" => value.is_array() && has_valid_keywords(value),
+        "items"
+        | "additionalItems"
+        | "additionalProperties"
+        | "propertyNames"
+        | "contains"
+        | "not"
+        | "if"
+        | "then"
+        | "else" => has_valid_keywords(value),
+        _ => true,
     })
 }
 
@@ -187,5 +228,22 @@ mod tests {
         assert!(is_kept(json!({"$ref": "#/$defs/b"})) && is_kept(json!({"pattern": "^(?!a)"})));
         assert!(is_kept(json!({"$ref": "#c", "$defs": {"c": {"$anchor": "c"}}})));
         assert!(!is_kept(json!({"$ref": "#/$defs/c"})) && !is_kept(json!({"type": "int"})));
+        for pattern in
+            [r"^\d{3}\-\d{4}$", r"^[\w-.]+$", "(?i)a", "(?P<x>a)", &"a".repeat(PATTERN_BYTES_MAX + 1)]
+        {
+            assert!(!is_kept(json!({"items": {"pattern": pattern}})), "{pattern}");
+        }
+        for broken in [
+            json!({"nullable": true}),
+            json!({"exclusiveMinimum": true}),
+            json!({"required": true}),
+            json!({"id": "a"}),
+            json!({"enum": []}),
+        ] {
+            assert!(!is_kept(json!({"anyOf": [broken]})), "{broken}");
+        }
+        let valid =
+            json!({"type": "object", "nullable": true, "properties": {"id": {"pattern": r"^[\w.-]\p{L}$"}}});
+        assert!(is_kept(valid) && is_kept(json!({"pattern": "a".repeat(PATTERN_BYTES_MAX)})));
     }
 }

@@ -95,7 +95,9 @@ impl Bearer {
             let status = response.status();
             // Many servers reject a key with 403. From an HTTP API, that is also the result of one operation.
             let rejects_key = is_key && status == StatusCode::FORBIDDEN && handling.openapi.is_empty();
-            if !insists || !(lacks_scope || rejects_key || status == StatusCode::UNAUTHORIZED) {
+            let rejects_token = status == StatusCode::UNAUTHORIZED
+                || (status.is_client_error() && header.contains("invalid_token"));
+            if !insists || !(lacks_scope || rejects_key || rejects_token) {
                 if let Some(session) = self.session.get().filter(|_| insists) {
                     *session.rejection.lock() = None;
                 }

@@ -166,6 +166,9 @@ impl Connection {
         if initialize.resumed.is_none() && !matches!(link, Link::Api(_)) {
             replica.answered();
         }
+        if let Some(process) = process.as_ref().filter(|_| initialize.is_spare) {
+            process.running.keep_as_spare();
+        }
         // INVARIANT: P7 (what a process says about its user's data is kept for nobody else)
         let has_data = process.as_ref().is_some_and(StdioLink::has_data);
         let known = if has_data { Arc::default() } else { initialize.known.clone() };
@@ -212,6 +215,9 @@ impl Connection {
     /// Sends a request whose id is `id`.
     pub(super) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
         self.is_used.store(true, Ordering::Relaxed);
+        if let Some(process) = &self.process {
+            process.running.take_spare();
+        }
         self.link.exchange(id, line, headers).await
     }
 

@@ -21,6 +21,8 @@ pub(crate) struct InitializeParams {
     pub(crate) capabilities: Box<RawValue>,
     /// Whether an HTTP upstream is offered 2026-07-28 first.
     pub(crate) prefers_sessionless: bool,
+    /// Whether no client is about to call through the connection.
+    pub(crate) is_spare: bool,
     /// Where the answers to such a client are kept.
     pub(crate) known: Arc<MetadataCache>,
     /// Whose token the upstream gets.
@@ -43,6 +45,7 @@ impl InitializeParams {
             version: Version::LATEST,
             capabilities: RawObject::default().to_raw(),
             prefers_sessionless: false,
+            is_spare: false,
             known: Arc::default(),
             caller,
             resumed: None,

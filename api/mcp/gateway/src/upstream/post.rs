@@ -1,5 +1,6 @@
 //! Sends one request to an HTTP upstream and reads until its answer.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use http::{HeaderMap, StatusCode};
@@ -23,6 +24,8 @@ const RESUME_AFTER: Duration = Duration::from_millis(250);
 const RESUME_AFTER_MIN: Duration = Duration::from_millis(10);
 /// The longest wait that a server may ask for. Most calls end before.
 const RESUME_AFTER_MAX: Duration = Duration::from_secs(600);
+/// How long the answer to an empty stream is awaited on the listening stream, until one has come there.
+const FIRST_DEFERRED_WITHIN: Duration = Duration::from_secs(2);
 /// The longest media type that an error shows in full.
 const KIND_CHARS_MAX: usize = 64;
 /// A proxy explains a 503 in one line, which it sends with the headers.
@@ -155,7 +158,12 @@ async fn stream(
     if let Some(listening) = listening
         && events.is_empty().await
     {
-        return await_on(listening, to).await;
+        // A stream that broke looks the same, unless the upstream is known to answer there.
+        let defers = &wire.state.defers_answers;
+        let within = if defers.load(Relaxed) { Duration::MAX } else { FIRST_DEFERRED_WITHIN };
+        tokio::time::timeout(within, await_on(listening, to)).await.unwrap_or(Err(UpstreamError::Closed))?;
+        defers.store(true, Relaxed);
+        return Ok(());
     }
     let (mut last_event_id, mut retry, mut resumes) = (None, RESUME_AFTER, 0);
     loop {

@@ -52,9 +52,11 @@ impl RunningProcesses {
     fn in_directory(&self, upstream: &Upstream, home: Option<&HomeId>) -> Vec<Arc<Running>> {
         let mut all = self.0.lock();
         all.retain(|running| !running.ended.is_cancelled());
+        // All of them share the directories that the sandbox lets them change.
+        let is_common = upstream.handling.sandbox.as_ref().is_some_and(|sandbox| !sandbox.write.is_empty());
         let is_there = |running: &&Arc<Running>| {
-            (&running.upstream.id, &running.upstream.tenant, running.home.as_ref())
-                == (&upstream.id, &upstream.tenant, home)
+            (&running.upstream.id, &running.upstream.tenant) == (&upstream.id, &upstream.tenant)
+                && (is_common || running.home.as_ref() == home)
         };
         all.iter().filter(is_there).cloned().collect()
     }
@@ -79,6 +81,7 @@ impl RunningProcesses {
 }
 
 impl Running {
+    /// A spare is any process that serves no client's calls yet, such as one that only lists.
     pub(super) fn keep_as_spare(&self) {
         self.is_spare.store(true, Ordering::SeqCst);
     }

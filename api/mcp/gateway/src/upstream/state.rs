@@ -83,6 +83,8 @@ pub(crate) struct UpstreamState {
     state: Mutex<HealthRecord>,
     /// A new session was "lost" immediately, so this upstream uses that status for something else.
     pub(super) misreports_lost_sessions: AtomicBool,
+    /// It has answered on the listening stream after an empty response.
+    pub(super) defers_answers: AtomicBool,
 }
 
 impl UpstreamState {
@@ -118,6 +120,7 @@ impl UpstreamState {
             connector: OnceLock::new(),
             state,
             misreports_lost_sessions: AtomicBool::new(false),
+            defers_answers: AtomicBool::new(false),
         })
     }
 

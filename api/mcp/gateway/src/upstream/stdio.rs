@@ -12,6 +12,7 @@ use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::id_scanner::IdScanner;
 use crate::upstream::lines::OutputLine;
 use crate::upstream::link::LinkContext;
+use crate::upstream::running::Running;
 use crate::upstream::stderr::StderrLog;
 use crate::upstream::wire::parse_messages;
 use crate::upstream::{Exchange, Inbound, UpstreamError};
@@ -26,11 +27,12 @@ pub(crate) struct StdioLink {
     /// Cancelled on [`Output::Outdated`].
     outdated: CancellationToken,
     has_data: Arc<AtomicBool>,
+    pub(super) running: Arc<Running>,
 }
 
 impl StdioLink {
     pub(super) fn new(process: Process, context: &LinkContext, message_bytes_max: usize) -> Self {
-        let Process { input, output, stderr_log, stop, .. } = process;
+        let Process { input, output, stderr_log, stop, running } = process;
         let link = Self {
             outbound: input,
             pending: PendingExchanges::default(),
@@ -38,6 +40,7 @@ impl StdioLink {
             over: CancellationToken::new(),
             outdated: CancellationToken::new(),
             has_data: Arc::default(),
+            running,
         };
         context.tasks.spawn(link.clone().follow(output, stop, context.clone(), message_bytes_max));
         link

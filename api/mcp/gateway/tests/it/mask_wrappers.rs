@@ -58,12 +58,12 @@ async fn a_field_leaves_every_wrapper_and_every_text() {
 #[tokio::test]
 async fn pointer_for_the_wrapper_of_older_clients_applies_to_a_bare_list() {
     let masking = Masking::new(&[], &[]).await;
-    let rows = json!(["SECRET", "b"]);
+    let rows = json!([{"n": 1}, {"n": 2}]);
     let capped = Mask { rows: vec!["/result".to_owned()], rows_max: 1, ..mask(&[], &[]) };
     for (mask, left) in [
-        (mask(&["/result/0"], &[]), json!(["b"])),
+        (mask(&["/result/0"], &[]), json!([{"n": 2}])),
         (mask(&[], &["/result/*"]), json!(["[masked]", "[masked]"])),
-        (capped, json!(["SECRET"])),
+        (capped, json!([{"n": 1}])),
     ] {
         masking.set(&[mask]);
         let result = masking.result(answer(&[text(&rows)], rows.clone())).await;

@@ -157,6 +157,22 @@ async fn changed_upstream_starts_after_the_old_process_has_saved() {
 }
 
 #[tokio::test]
+async fn listing_process_does_not_write_back_outdated_data() {
+    let counter = Counter::new("listing");
+    let world = World::new(vec![counter.direct("[ $n = $(cat count) ] && sleep 0.2; save")]).await;
+    for expected in ["1", "2"] {
+        let client = world.ann().await;
+        client.names("tools/list", "tools").await;
+        assert_eq!(count(&client).await, expected);
+        client.send(http::Method::DELETE, "").await;
+        until("the saved count", || counter.read("count") == expected).await;
+        assert!(counter.running() <= 1, "the listing process ends first");
+    }
+    world.shutdown().await;
+    assert_eq!(counter.read("count"), "2");
+}
+
+#[tokio::test]
 async fn spare_neither_serves_nor_writes_back_outdated_data() {
     let counter = Counter::new("spare");
     let mut up = counter.direct("[ $n = $(cat count) ] && sleep 0.2; save");

@@ -74,6 +74,22 @@ async fn login_is_offered_where_a_list_is_forbidden() {
 }
 
 #[tokio::test]
+async fn invalid_token_leads_to_a_login_under_any_status() {
+    for code in [400, 403] {
+        let refusal = move |_| {
+            let mut response = status(code);
+            response
+                .headers_mut()
+                .insert("www-authenticate", r#"Bearer error="invalid_token""#.parse().unwrap());
+            Box::pin(async { response }) as _
+        };
+        let world = world(&Scripted::new(refusal).await).await;
+        let answer = world.ann().await.call(1, "up__t", json!({})).await;
+        assert_eq!(answer["error"]["data"]["code"], "upstream_login_required", "{code}: {answer}");
+    }
+}
+
+#[tokio::test]
 async fn login_tool_explains_a_login_that_is_not_enough() {
     let world = world(&Scripted::new(|_| Box::pin(async { status(401) })).await).await;
     *world.fake.tokens.lock() =

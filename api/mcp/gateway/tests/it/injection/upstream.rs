@@ -375,12 +375,9 @@ fn events(
     let messages = stream::poll_fn(move |context| outgoing.poll_recv(context))
         .filter(move |message| std::future::ready(!is_broken || message.get("method").is_some()))
         .chain(stream::iter((fault == Some(Fault::Cut)).then_some(Value::Null)));
-    let events =
-        messages.then(
-            async |message| if message.is_null() { cut().await } else { Ok(format!("data: {message}\n\n")) },
-        );
-    // The gateway takes a stream without a single byte to mean that the answer follows on the listening stream.
-    stream::iter([Ok(": open\n\n".to_owned())]).chain(events)
+    messages.then(
+        async |message| if message.is_null() { cut().await } else { Ok(format!("data: {message}\n\n")) },
+    )
 }
 
 /// The pause lets hyper send what came before.
