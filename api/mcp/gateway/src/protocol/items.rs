@@ -18,7 +18,7 @@ use crate::protocol::{expose_link, expose_name, older, schema, web_address};
 use crate::upstream::{Connection, UpstreamError};
 
 /// The most pages that are fetched for one list.
-pub(crate) const PAGES_MAX: usize = 200;
+pub(crate) const PAGES_MAX: usize = 1_000;
 /// The most left-out items of one list that are named. Of further ones only the number is reported.
 const NAMED_MAX: usize = 32;
 /// The same for an HTTP API, whose document an operator has chosen.
@@ -318,7 +318,7 @@ pub(crate) async fn fetch(
         match &cursor {
             None => break,
             Some(next) if !seen.insert(next.clone()) => break,
-            Some(_) if seen.len() > PAGES_MAX => return Err(endless),
+            Some(_) if seen.len() >= PAGES_MAX => return Err(endless),
             Some(_) => earlier.extend(list.items.iter().skip(items_before).map(|item| item.own_name.clone())),
         }
     }

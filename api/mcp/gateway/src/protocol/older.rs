@@ -66,6 +66,8 @@ fn has_valid_keywords(schema: &Value) -> bool {
     }
     schema.as_object().into_iter().flatten().all(|(keyword, value)| match keyword.as_str() {
         "id" => false,
+        // It would apply `items` to these elements too.
+        "prefixItems" => schema.get("items").is_none(),
         "nullable" => value.is_boolean() && schema.get("type").is_some(),
         "pattern" => value.as_str().is_some_and(is_pattern),
         "patternProperties" => {
@@ -239,6 +241,7 @@ mod tests {
             json!({"required": true}),
             json!({"id": "a"}),
             json!({"enum": []}),
+            json!({"prefixItems": [{}], "items": false}),
         ] {
             assert!(!is_kept(json!({"anyOf": [broken]})), "{broken}");
         }

@@ -48,7 +48,8 @@ pub(super) enum Output {
     Line(OutputLine),
     /// From now on, its output may depend on what its user has stored.
     HasData,
-    /// New requests need a new process: it can no longer open a file that its sandbox allows, or its node drains.
+    /// New requests need a new process: it can no longer open a file that its sandbox allows, its node drains, or it is
+    /// a spare that has been displaced.
     Outdated,
     /// It takes no further requests. `Ended` follows.
     Closing,
@@ -102,7 +103,7 @@ impl Process {
             let cause = tokio::select! {
                 cause = read(&mut lines, &sender, home.as_ref()) => cause,
                 // Output that it wrote before it closed its input is still read.
-                () = async { write(&mut stdin, waiting).await; sleep(REPORT_DELAY).await } => None,
+                () = async { write(&mut stdin, waiting, &running).await; sleep(REPORT_DELAY).await } => None,
                 // A child may close its standard error and continue.
                 () = async { stderr_log.collect(&mut stderr, &name).await; std::future::pending().await } => None,
                 () = watch_files(policy, &sender) => None,
@@ -111,6 +112,9 @@ impl Process {
             };
             let is_wanted = !running.ending.is_cancelled();
             running.ending.cancel();
+            if running.displaced.is_cancelled() {
+                let _ = sender.try_send(Output::Outdated);
+            }
             let (exited, status) = oneshot::channel();
             let (stdout_closed, stderr_closed) = (CancellationToken::new(), CancellationToken::new());
             let end = async {
@@ -197,8 +201,10 @@ async fn grace(exit: Duration, running: &Running) {
     let _ = timeout(exit, async { tokio::join!(running.displaced.cancelled(), sleep(SPARE_GRACE)) }).await;
 }
 
-async fn write(stdin: &mut ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
+async fn write(stdin: &mut ChildStdin, mut waiting: mpsc::Receiver<json::Line>, running: &Running) {
+    let mut has_served = false;
     while let Some(line) = waiting.recv().await {
+        has_served = has_served || running.record_input(&line);
         let wrote = async {
             for piece in line.pieces() {
                 stdin.write_all(&piece).await?;

@@ -215,9 +215,6 @@ impl Connection {
     /// Sends a request whose id is `id`.
     pub(super) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
         self.is_used.store(true, Ordering::Relaxed);
-        if let Some(process) = &self.process {
-            process.running.take_spare();
-        }
         self.link.exchange(id, line, headers).await
     }
 

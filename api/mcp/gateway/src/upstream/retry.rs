@@ -63,6 +63,15 @@ impl UpstreamError {
         }
     }
 
+    /// Returns it as the error of a poll. Only a JSON-RPC answer says that a task is gone: during a deployment, a proxy
+    /// or another version may answer with any status.
+    pub(super) fn of_poll(self) -> Self {
+        match self {
+            Self::Status { .. } | Self::SessionLost { .. } if self.is_final() => Self::Closed,
+            other => other,
+        }
+    }
+
     /// Returns the delay that the upstream has asked for, or zero.
     pub(crate) fn retry_after(&self) -> Duration {
         match self {
@@ -251,6 +260,16 @@ mod tests {
         for (error, expected) in counts {
             assert_eq!(exhaust(request(), &error).await.0, expected, "{error}");
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_answer_ends_a_poll() {
+        let work = || Retry::for_work(&Config::default());
+        for code in [400, 403, 404, 405, 410] {
+            assert_eq!(exhaust(work(), &status(code, None).of_poll()).await.1.as_secs(), 60, "{code}");
+        }
+        let unknown = UpstreamError::Refused { code: code::INVALID_PARAMS, message: String::new() };
+        assert_eq!(exhaust(work(), &unknown.of_poll()).await.0, 0);
     }
 
     #[tokio::test(start_paused = true)]

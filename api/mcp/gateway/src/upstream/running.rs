@@ -10,7 +10,13 @@ use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::config::ms;
+use crate::json::{Kind, Line, Message};
+use crate::protocol::ListKind;
 use crate::upstream::Connector;
+
+/// The requests that give a server nothing to save.
+const SETUP_METHODS: [&str; 5] =
+    ["initialize", "server/discover", "subscriptions/listen", "logging/setLevel", "ping"];
 
 /// The processes of this node, and those that other nodes run for its sessions.
 #[derive(Default)]
@@ -84,6 +90,19 @@ impl Running {
     /// A spare is any process that serves no client's calls yet, such as one that only lists.
     pub(super) fn keep_as_spare(&self) {
         self.is_spare.store(true, Ordering::SeqCst);
+    }
+
+    /// Keeps a client's process a spare for as long as it only lists. Returns whether `line` asks for more.
+    pub(super) fn record_input(&self, line: &Line) -> bool {
+        let Some(message) = Message::of_line(line.clone()) else { return false };
+        let Kind::Request { method, .. } = &message.kind else { return false };
+        if ListKind::of_method(method).is_some() {
+            self.is_spare.fetch_or(self.upstream.has_process_per_client(), Ordering::SeqCst);
+            return false;
+        }
+        let is_setup = SETUP_METHODS.contains(&method.as_str());
+        self.is_spare.fetch_and(is_setup, Ordering::SeqCst);
+        !is_setup
     }
 
     /// Turns a spare into an ordinary process. Returns false if it is ending.

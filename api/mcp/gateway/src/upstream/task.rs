@@ -70,8 +70,8 @@ impl Exchange {
                 }
                 let mut result = connection.request("tasks/result", &named, state.clone()).await;
                 match result.relay_until_answer(&to).await {
-                    Err(UpstreamError::SessionLost { .. }) if may_move => Err(UpstreamError::Closed),
-                    answer => answer,
+                    Err(lost @ UpstreamError::SessionLost { .. }) if !may_move => Err(lost),
+                    answer => answer.map_err(UpstreamError::of_poll),
                 }
             };
             let get_result = || Retry::for_work(&first.config).run(&first.closed, &attempt);

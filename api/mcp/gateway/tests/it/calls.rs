@@ -179,16 +179,21 @@ async fn long_lists_are_read_and_returned_in_pages() {
 }
 
 #[tokio::test]
-async fn endless_list_is_refused() {
-    let upstream = Scripted::new(|message| {
-        let result = json!({"tools": [], "nextCursor": message["id"].to_string()});
-        let text = json!({"jsonrpc": "2.0", "id": message["id"], "result": result}).to_string();
-        Box::pin(async move { json_body(text) })
-    })
-    .await;
-    let world = World::new(vec![http("up", upstream.addr)]).await;
-    let listed = world.ann().await.ask(1, "tools/list", json!({})).await;
-    let error = &listed["result"]["_meta"]["only1mcp/unavailable"][0]["error"];
-    assert_eq!(*error, "broke the protocol (its list does not end)");
-    world.shutdown().await;
+async fn list_may_have_a_thousand_pages() {
+    for (pages, expected) in
+        [(1_000, json!(null)), (1_001, json!("broke the protocol (its list does not end)"))]
+    {
+        let upstream = Scripted::new(move |message| {
+            let page = message["params"]["cursor"].as_str().map_or(1, |cursor| cursor.parse().unwrap());
+            let result = json!({"tools": [], "nextCursor": (page < pages).then(|| (page + 1).to_string())});
+            let text = json!({"jsonrpc": "2.0", "id": message["id"], "result": result}).to_string();
+            Box::pin(async move { json_body(text) })
+        })
+        .await;
+        let world =
+            World::with(1, vec![http("up", upstream.addr)], |config| config.list_ms_max = 30_000).await;
+        let listed = world.ann().await.ask(1, "tools/list", json!({})).await;
+        assert_eq!(listed["result"]["_meta"]["only1mcp/unavailable"][0]["error"], expected);
+        world.shutdown().await;
+    }
 }

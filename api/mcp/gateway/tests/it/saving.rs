@@ -173,6 +173,23 @@ async fn listing_process_does_not_write_back_outdated_data() {
 }
 
 #[tokio::test]
+async fn own_process_of_a_client_that_only_lists_does_not_write_back_outdated_data() {
+    let counter = Counter::new("idle-window");
+    let mut up = counter.direct("save");
+    // So that each client lists through a process of its own.
+    up.handling.stateful = true;
+    let world = World::new(vec![up]).await;
+    let (idle, busy) = (world.ann().await, world.ann().await);
+    idle.names("tools/list", "tools").await;
+    assert_eq!(count(&busy).await, "1");
+    busy.send(http::Method::DELETE, "").await;
+    until("the saved count", || counter.read("count") == "1").await;
+    assert_eq!(count(&idle).await, "2");
+    world.shutdown().await;
+    assert_eq!(counter.read("count"), "2");
+}
+
+#[tokio::test]
 async fn spare_neither_serves_nor_writes_back_outdated_data() {
     let counter = Counter::new("spare");
     let mut up = counter.direct("[ $n = $(cat count) ] && sleep 0.2; save");

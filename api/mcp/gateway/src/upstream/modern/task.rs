@@ -62,11 +62,10 @@ impl ModernLink {
     ) -> Result<RawObject, UpstreamError> {
         let attempt = || async {
             let asking = self.ask_within(to.send_state.clone(), method, params.clone());
-            match timeout(POLL_WITHIN, asking).await {
-                // A task outlives a deployment, during which another version may answer.
-                Ok(Err(UpstreamError::SessionLost { .. })) => Err(UpstreamError::Closed),
-                answer => answer.unwrap_or(Err(UpstreamError::TimedOut)),
-            }
+            timeout(POLL_WITHIN, asking)
+                .await
+                .unwrap_or(Err(UpstreamError::TimedOut))
+                .map_err(UpstreamError::of_poll)
         };
         Retry::for_work(&self.link_context.config).run(&self.link_context.closed, attempt).await
     }
