@@ -216,6 +216,7 @@ impl UpstreamTokens {
         let needed = challenge.map(|challenge| scopes_in(&challenge.header)).unwrap_or_default();
         let needed = if needed.is_empty() { &protected.oauth.scopes } else { &needed };
         // Clients open a link by themselves, and would do so for ever.
+        let had = had.filter(|_| challenge.is_some_and(|challenge| !challenge.header.is_empty()));
         if had.is_some_and(|had| !needed.is_empty() && needed.iter().all(|scope| had.contains(scope))) {
             return format!(
                 "your login there lacks a scope. Open {url} to grant all that is requested. If that does not help, an \

@@ -100,7 +100,8 @@ impl Catalog {
             (Some(UpstreamError::LoginRequired { .. }), _) => true,
             (_, Some(session)) if has_logins && (is_insufficient || failure.is_none_or(may_be_refusal)) => {
                 match timeout(CHECK_WITHIN, Box::pin(self.check_login(&session.caller, upstream))).await {
-                    Ok(Ok(())) => is_insufficient,
+                    // A refusal without a challenge may be that of a revoked token.
+                    Ok(Ok(())) => is_insufficient || failure.is_some_and(|error| !error.is_transient()),
                     checked => matches!(checked, Ok(Err(UpstreamError::LoginRequired { .. }))),
                 }
             }
@@ -159,8 +160,39 @@ impl Catalog {
             Err(error) if !may_be_refusal(&error) => Err(error),
             listed => self.check_login(&sender.caller, &upstream).await.and(listed),
         };
-        checked.map_err(|error| upstream_failure(&error, upstream.id.as_str(), sender.session.as_deref()))?;
-        Ok(tool_text(&format!("The user is logged in at {}. List the tools again.", upstream.id), false))
+        // A server that lists for anybody, or refuses without a challenge, does not show that it has ended a login.
+        let link = match &checked {
+            Err(error) if error.is_transient() || !may_be_refusal(error) => None,
+            _ => self.link_to_log_in_again(&sender.caller, &upstream).await,
+        };
+        let advice =
+            link.map(|url| format!(" If {} has ended the login, open {url} to log in again.", upstream.id));
+        let advice = advice.unwrap_or_default();
+        match checked {
+            Ok(_) => {
+                let text =
+                    format!("The user has logged in at {}. List the tools again.{advice}", upstream.id);
+                Ok(tool_text(&text, false))
+            }
+            Err(error) => {
+                let mut error = upstream_failure(&error, upstream.id.as_str(), sender.session.as_deref());
+                if !advice.is_empty() {
+                    error.message += &format!(".{advice}");
+                }
+                Err(error)
+            }
+        }
+    }
+
+    /// Asks as for a further scope, which leaves the stored login as it is.
+    async fn link_to_log_in_again(&self, caller: &CallerInfo, upstream: &Arc<Upstream>) -> Option<String> {
+        upstream.handling.oauth.as_ref().filter(|oauth| oauth.flow == Flow::Login)?;
+        let token = self.token(caller, upstream, None).await.ok()?;
+        let challenge = Challenge { header: String::new(), token, lacks_scope: true, is_repeated: false };
+        match self.token(caller, upstream, Some(challenge)).await {
+            Err(UpstreamError::LoginRequired { url }) => Some(url),
+            _ => None,
+        }
     }
 }
 

@@ -60,7 +60,7 @@ async fn login_tool_is_listed_until_the_login() {
     assert_eq!(link(&ann.call(2, "up__only1mcp_log_in", json!({})).await), "link:");
     *world.fake.tokens.lock() = None;
     assert_eq!(names(&ann.ask(3, "tools/list", json!({})).await), ["up__who"]);
-    assert!(ann.call(4, "up__only1mcp_log_in", json!({})).await.to_string().contains("is logged in"));
+    assert!(ann.call(4, "up__only1mcp_log_in", json!({})).await.to_string().contains("has logged in"));
 }
 
 #[tokio::test]
@@ -86,6 +86,22 @@ async fn invalid_token_leads_to_a_login_under_any_status() {
         let world = world(&Scripted::new(refusal).await).await;
         let answer = world.ann().await.call(1, "up__t", json!({})).await;
         assert_eq!(answer["error"]["data"]["code"], "upstream_login_required", "{code}: {answer}");
+    }
+}
+
+#[tokio::test]
+async fn login_tool_offers_a_new_login_where_a_revocation_does_not_show() {
+    let forbidden = Scripted::new(|_| Box::pin(async { status(403) })).await;
+    for (server, listed) in [(open_server().await, "up__who"), (forbidden, "up__only1mcp_log_in")] {
+        let world = world(&server).await;
+        *world.fake.tokens.lock() = Some(|request| match request.challenge {
+            Some(challenge) if challenge.lacks_scope => Err(NoToken::LogIn("link:again".to_owned())),
+            _ => Ok(Some("sample-token".to_owned())),
+        });
+        let ann = world.ann().await;
+        assert_eq!(names(&ann.ask(1, "tools/list", json!({})).await), [listed]);
+        let answer = ann.call(2, "up__only1mcp_log_in", json!({})).await.to_string();
+        assert!(answer.contains("open link:again") && !answer.contains("is logged in"), "{answer}");
     }
 }
 
