@@ -1,4 +1,4 @@
-//! Prompts a person to log in at an upstream: with a placeholder tool, and by URL elicitation. Some servers never
+//! Prompts a person to log in at an upstream: with a login tool, and by URL elicitation. Some servers never
 //! answer 401, and ask for a login in a result or not at all.
 
 use std::collections::HashMap;

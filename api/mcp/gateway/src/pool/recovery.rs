@@ -158,7 +158,7 @@ impl UpstreamPool {
         }
     }
 
-    /// Tells the client that subscriptions no longer work. They are tried again on the next connection.
+    /// Notifies the client that subscriptions no longer work. They are tried again on the next connection.
     fn give_up(&self, slot: &Slot, uris: &[String], error: &UpstreamError) {
         let upstream = &slot.state.upstream.id;
         tracing::debug!(%upstream, %error, "a connection to an upstream cannot be restored");

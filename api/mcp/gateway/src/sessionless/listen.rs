@@ -61,7 +61,7 @@ impl Listeners {
         }
     }
 
-    /// Ends the streams that follow resources. Their clients listen again, and are told which ones still work.
+    /// Ends the streams that follow resources. The acknowledgment of the next one names those that still work.
     pub(crate) fn end_subscribed(&self) {
         let all = self.lock();
         all.values().filter(|listener| !listener.uris.is_empty()).for_each(|listener| listener.log.finish());

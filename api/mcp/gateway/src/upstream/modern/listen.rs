@@ -76,7 +76,7 @@ impl ModernLink {
             };
             drop(sent);
             let error = end.unwrap_or(UpstreamError::Closed);
-            // The upstream has changed. The next connection subscribes again, or tells the client.
+            // The upstream has changed. The next connection subscribes again, or notifies the client.
             if let Channel::Http(http) = &self.carrier
                 && has_listened
                 && !error.is_transient()

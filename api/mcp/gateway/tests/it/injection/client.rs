@@ -25,7 +25,7 @@ pub enum Problem {
     #[error("error {0}")]
     Reported(String),
     /// The session is gone, or a `subscriptions/listen` stream has ended.
-    #[error("told to reconnect twice")]
+    #[error("asked to reconnect twice")]
     MustReconnect,
     #[error("asked to log in")]
     MustLogIn,

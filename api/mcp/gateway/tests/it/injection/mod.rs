@@ -1,5 +1,5 @@
 //! Fault injection. A client works through a whole session, and the upstream fails, restarts or changes its version at
-//! one of the messages that it receives. Afterwards everything must work again, or the client must have been told to
+//! one of the messages that it receives. Afterwards everything must work again, or the client must have been asked to
 //! reconnect.
 //!
 //! `cases.rs` builds the matrix, and `session.rs` has the steps and what is expected of them. To run only the cases whose

@@ -180,7 +180,7 @@ impl Session {
             || (fault.downtime().is_some() && (is_lost || may_be_in_transit))
     }
 
-    /// A client that is told to reconnect does so once, and sets up again what it had.
+    /// A client that is asked to reconnect does so once, and sets up again what it had.
     async fn perform(&mut self, step: Step) -> Result<(), Problem> {
         let mut result = self.attempt(step).await;
         if matches!(result, Err(Problem::MustReconnect)) {
