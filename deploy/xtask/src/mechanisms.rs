@@ -1,19 +1,23 @@
 //! Finds product code that reimplements a shared mechanism, such as atomic file writes. Clippy cannot ban these
 //! forms, because tests and tools use them freely.
 
-/// The files that may rename: the mechanism itself; log rotation, which replaces no content; and the sandbox directory,
+/// The files that may rename: the mechanism itself and the client's, which runs on Windows; log rotation, which replaces no content; and the sandbox directory,
 /// whose files need not survive a crash.
-const MAY_RENAME: [&str; 4] = [
+const MAY_RENAME: [&str; 5] = [
     "storage/src/atomic_file.rs",
+    "node/only1/src/files.rs",
     "api/protection/sandbox/src/layout.rs",
     "api/protection/sandbox/src/packages/mirror.rs",
     "api/delivery/sinks/src/receiver/file.rs",
 ];
 /// These do not depend on the domain.
 const MAY_WRITE_HEX: [&str; 3] = ["api/identity/ldap/", "node/outbound/", "storage/history/sql/"];
+/// The client on developers' machines has no async runtime.
+const MAY_CONNECT: [&str; 2] = ["node/outbound/", "node/only1/src/gateway.rs"];
 const TIME_UNITS: [&str; 3] = ["const DAY_MS: u64", "const HOUR_MS: u64", "const MINUTE_MS: u64"];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
-const CLIENTS: [&str; 4] = ["client::legacy", "hyper_rustls", "reqwest::", "load_native_certs"];
+const CLIENTS: [&str; 5] =
+    ["ureq::{Agent", "client::legacy", "hyper_rustls", "reqwest::", "load_native_certs"];
 const DELAYS: [&str; 5] = ["backoff", "delay", "interval", "pause", "wait"];
 const DOUBLINGS: [&str; 4] = [".saturating_mul(2)", " * 2)", " * 2;", " *= 2;"];
 
@@ -33,7 +37,9 @@ fn violation(name: &str, line: &str) -> Option<&'static str> {
     if RENAMES.iter().any(|call| line.contains(call)) && !MAY_RENAME.contains(&name) {
         return Some("renames a file; use only1mcp_storage::atomic_file, which also syncs it");
     }
-    if CLIENTS.iter().any(|client| line.contains(client)) && !name.starts_with("node/outbound/") {
+    if CLIENTS.iter().any(|client| line.contains(client))
+        && !MAY_CONNECT.iter().any(|place| name.starts_with(place))
+    {
         return Some("builds a client; use only1mcp_outbound, which applies the proxy and trust settings");
     }
     if line.contains(":02x}\"))") && !MAY_WRITE_HEX.iter().any(|directory| name.starts_with(directory)) {

@@ -4,6 +4,8 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use only1::login::{Audience, LoginArgs};
+use only1::token::TokenArgs;
 
 use crate::access::{deny, grant, restriction, role};
 use crate::approval::ask;
@@ -12,7 +14,7 @@ use crate::client::wrong_port;
 use crate::conventions::{Invocation, Lazy};
 use crate::identity::{key, login, principal, provider, subject, whoami};
 use crate::integrations::{alert, decoy, secret, sink, webhook};
-use crate::output::Output;
+use crate::output::{Output, Printer};
 use crate::reports::{dashboard, schedule};
 use crate::{
     approval, audit, backup, budget, cluster, connect, cost, decide, error, import, price, records,
@@ -165,14 +167,19 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Backup(Lazy<backup::Command>),
     /// Log in through your identity provider, without an API key.
-    Login(login::LoginArgs),
+    Login(LoginArgs),
     /// Print a short-lived token of your login, for tools and models.
     ///
     /// It cannot administer. `ctl connect --token` makes a coding agent run this command. Inside a run, it prints the
     /// run's credential.
-    Token(login::TokenArgs),
+    Token {
+        #[command(flatten)]
+        args: TokenArgs,
+        #[command(flatten)]
+        gateway: login::GatewayArgs,
+    },
     /// Log out.
-    Logout,
+    Logout(login::GatewayArgs),
     /// Show the principal that you are authenticated as.
     Whoami,
 }
@@ -206,6 +213,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
     if let Some(tenant) = &args.invocation.default_tenant {
         tenant.check()?;
     }
+    let printer = Printer::new(args.output);
     let command = match args.invocation.command {
         // Some backup commands need no server, and some connect to another node.
         Command::Backup(Lazy(command)) => {
@@ -214,12 +222,15 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Records(records::Command::Schema) => return records::print_schema(),
         Command::Statement(Lazy(statement::Command::Template)) => return statement::print_template(),
         Command::Import(file) => return import::run(args.output, &file),
-        Command::Login(args_of_login) => {
-            return Box::pin(login::login(&args.connection, &args_of_login)).await;
+        Command::Login(login) => {
+            let (options, endpoints) = (args.connection.client_options(None)?, args.connection.endpoints());
+            return only1::login::login(&options, &printer, &login, Audience::Administration, endpoints);
         }
-        Command::Logout => return Box::pin(login::logout(&args.connection)).await,
-        Command::Token(token) => {
-            return Box::pin(login::print_token(&args.connection, args.output, &token)).await;
+        Command::Logout(gateway) => {
+            return only1::login::logout(&args.connection.client_options(gateway.url)?, &printer);
+        }
+        Command::Token { args: token, gateway } => {
+            return only1::token::print(&args.connection.client_options(gateway.url)?, &printer, &token);
         }
         Command::Connect(client) => {
             return Box::pin(connect::run(&args.connection, args.output, client)).await;
@@ -236,9 +247,9 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         | Command::Import(_)
         | Command::Inspection(_)
         | Command::Login(_)
-        | Command::Logout
+        | Command::Logout(_)
         | Command::Run(_)
-        | Command::Token(_) => Ok(()),
+        | Command::Token { .. } => Ok(()),
         Command::Runs(Lazy(command)) => Box::pin(crate::run::list::run(&session, command)).await,
         Command::Records(command) => Box::pin(records::run(&session, command)).await,
         Command::Cluster(Lazy(command)) => cluster::run(&session, command).await,

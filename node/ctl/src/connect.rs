@@ -15,7 +15,6 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use crate::client::session::{Connection, Session};
-use crate::identity::saved_login::SavedLogin;
 use crate::output::{Output, Printer};
 use crate::{error, records};
 
@@ -121,8 +120,10 @@ pub(super) async fn run(
     args.login |= args.token;
     if args.token && args.address.is_none() && args.tenant.is_none() && !connection.has_key() {
         // A developer may not reach the admin API.
-        (args.address, args.tenant) =
-            SavedLogin::read()?.and_then(|saved| saved.address_and_tenant()).unzip();
+        (args.address, args.tenant) = only1::login::SavedLogin::find(None)
+            .ok()
+            .map(|saved| (saved.issuer.origin().to_owned(), saved.issuer.tenant().to_owned()))
+            .unzip();
     }
     let session_setting = args.agent_session.then(|| client.session_setting()).transpose()?;
     let mut models = Vec::new();

@@ -4,15 +4,12 @@ pub(super) use only1mcp_client::error_code as code;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
+use crate::output::{Output, print_error};
+
 pub(super) fn print(failure: &anyhow::Error) {
     match failure.downcast_ref::<Status>() {
         Some(status) => eprintln!("{}", describe(status)),
-        None => {
-            eprintln!("error: {failure}");
-            for cause in failure.chain().skip(1) {
-                eprintln!("  because: {cause}");
-            }
-        }
+        None => print_error(failure, Output::Table),
     }
 }
 

@@ -1,7 +1,7 @@
 //! `only1mcp ctl`: the command-line client of the admin API.
 //!
 //! `args.rs` defines the commands and dispatches them to one directory per command group. `client/` talks to the
-//! server, and `output.rs` prints results. `conventions/` keeps verbs and flags uniform.
+//! server, and `only1::output` prints results. `conventions/` keeps verbs and flags uniform.
 
 mod access;
 mod approval;
@@ -24,7 +24,6 @@ mod inspection;
 mod integrations;
 mod model;
 mod names;
-mod output;
 mod parse;
 mod partial_file;
 mod policy;
@@ -39,11 +38,11 @@ mod statement;
 mod tenant;
 mod traffic;
 mod upstream;
-mod variable;
 
 pub use args::{CtlArgs, run};
 pub use audit::verify as audit_verify;
 pub use client::session::{Connection, Session};
+use only1::output;
+pub use only1::variable;
 pub use only1mcp_client::Api;
 pub use only1mcp_privacy::json::event as event_json;
-pub use variable::variable;

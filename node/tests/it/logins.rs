@@ -1,13 +1,11 @@
 //! People log in at their company's provider: the official client finds the way by itself, each step on another node.
 
-use std::process::Stdio;
-
 use hyper::Method;
 use serde_json::{Value, json};
-use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use crate::cluster::{BINARY, Cluster, eventually};
 use crate::http;
+use crate::laptop::Laptop;
 use crate::mcp::{Client, Exchange};
 use crate::peers::{run, succeed};
 use crate::tokens::{LOGIN, Provider};
@@ -61,28 +59,6 @@ async fn register<'c>(cluster: &'c Cluster, provider: &'c Provider) -> Company<'
     Company { cluster, provider }
 }
 
-/// What a browser would do at the example company of `dev`: it agrees, chooses Ann, and ends at the program that sent it.
-async fn visit(start: &str) -> String {
-    let (site, path) = start.split_at(start.find("/t/").unwrap());
-    let page = http::get(start, None).await.unwrap();
-    let cookie = page.headers["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
-    let text = page.text();
-    assert!(text.contains("wants to administer acme"), "{text}");
-    let request = text.split("name=\"request\" value=\"").nth(1).unwrap().split('"').next().unwrap();
-    let tenant = path.split("/authorize").next().unwrap();
-    let headers = [("cookie", cookie.as_str()), ("content-type", "application/x-www-form-urlencoded")];
-    let to = |answer: http::Answer| {
-        assert_eq!(answer.status, 303, "{}", answer.text());
-        answer.headers["location"].to_str().unwrap().to_owned()
-    };
-    let form = format!("request={request}&provider=example");
-    let people =
-        to(http::send(Method::POST, &format!("{site}{tenant}/login"), &headers, form).await.unwrap());
-    let back = to(http::get(&format!("{people}&person=Ann"), None).await.unwrap());
-    let end = to(http::send(Method::GET, &back, &headers[..1], "").await.unwrap());
-    http::get(&end, None).await.unwrap().text()
-}
-
 impl Company<'_> {
     /// `ctl login` administers in the name of the person.
     async fn person_administers_after_a_login(&self) {
@@ -90,23 +66,10 @@ impl Company<'_> {
         let config = cluster.path("config").display().to_string();
         let environment = [("XDG_CONFIG_HOME", config.as_str()), ("ONLY1MCP_KEY", "")];
         let endpoint = |node| format!("https://127.0.0.1:{}", cluster.http_port(node) + 2);
-        let mut login = tokio::process::Command::new(BINARY)
-            .args(["ctl", "login", "--no-browser", &self.url(1)])
-            .envs(environment)
-            .env("ONLY1MCP_ENDPOINT", [1, 2, 3].map(endpoint).join(","))
-            .stdout(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(login.stdout.take().unwrap()).lines();
-        let address = loop {
-            let line = lines.next_line().await.unwrap().expect("`ctl login` ended");
-            if line.contains("/authorize?") {
-                break line.trim().to_owned();
-            }
-        };
-        assert!(visit(&address).await.contains("You are logged in"));
-        assert!(login.wait().await.unwrap().success());
+        let mut login = tokio::process::Command::new(BINARY);
+        login.args(["ctl", "login", "--no-browser", &self.url(1)]).envs(environment).kill_on_drop(true);
+        login.env("ONLY1MCP_ENDPOINT", [1, 2, 3].map(endpoint).join(","));
+        assert!(Laptop::complete_login(&mut login, "Ann").await.contains("wants to administer acme"));
 
         let whoami = async |node| cluster.try_ctl_in(node, "", &["whoami"], &environment).await;
         for node in 1..=3 {
@@ -117,7 +80,9 @@ impl Company<'_> {
         let refused = cluster.try_ctl_in(1, "", &args, &environment).await.unwrap_err();
         assert!(refused.contains("not for https://127.0.0.1:1"), "{refused}");
         // Such a token uses no tool, and one for tools does not administer.
-        let saved = std::fs::read_to_string(cluster.path("config/only1mcp/login.json")).unwrap();
+        let files =
+            std::fs::read_dir(cluster.path("config/only1mcp")).unwrap().map(|entry| entry.unwrap().path());
+        let saved: String = files.map(|path| std::fs::read_to_string(path).unwrap()).collect();
         let saved: Value = serde_json::from_str(&saved).unwrap();
         let token = saved["access_token"].as_str().unwrap();
         assert_eq!(Client::new(&self.url(1), token).initialize().await.status, 401);

@@ -74,6 +74,7 @@ mod joiner;
 mod joining;
 mod key_services;
 mod kubernetes;
+mod laptop;
 mod ledger;
 #[cfg(feature = "sql")]
 mod legal_hold;

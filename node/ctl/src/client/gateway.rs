@@ -4,7 +4,6 @@ use anyhow::{Context as _, bail, ensure};
 use http::header::CONTENT_TYPE;
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::Full;
-use only1mcp_outbound::oauth::{TokenClient, TokenError, Tokens};
 use only1mcp_outbound::{Connector, Outbound};
 use serde_json::Value;
 use tokio::time::Duration;
@@ -53,16 +52,6 @@ impl Gateway {
         let (client, url): (Outbound, _) = (Outbound::with(self.0.clone()), request.uri().clone());
         let answer = Box::pin(client.fetch(request.map(Full::from), ANSWER, ANSWER_BYTES_MAX)).await;
         Ok(answer.map_err(|error| format!("cannot reach {url}: {error}"))?.map(Vec::from))
-    }
-
-    pub(crate) async fn token(
-        &self,
-        issuer: &str,
-        client: &str,
-        grant: &[(&str, &str)],
-    ) -> Result<Tokens, TokenError> {
-        let url = format!("{issuer}/token");
-        Box::pin(TokenClient::new(&url, client, "").request(grant, |request| self.send(request))).await
     }
 }
 

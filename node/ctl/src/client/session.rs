@@ -27,7 +27,7 @@ use super::{long_operation, outbound};
 use crate::audit::WALK;
 use crate::output::{Output, Printer};
 use crate::parse;
-use crate::variable::variable;
+use crate::variable;
 
 const ENDPOINT: &str = "https://127.0.0.1:7402";
 pub(super) const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);

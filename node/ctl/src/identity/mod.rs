@@ -6,7 +6,6 @@ pub(crate) mod key;
 pub(crate) mod login;
 pub(crate) mod principal;
 pub(crate) mod provider;
-pub(crate) mod saved_login;
 pub(crate) mod subject;
 mod subject_export;
 mod subject_export_basic;

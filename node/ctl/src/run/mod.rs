@@ -4,5 +4,3 @@ mod child;
 mod environment;
 pub(crate) mod list;
 pub(crate) mod start;
-
-pub(crate) use environment::enclosing_credential;

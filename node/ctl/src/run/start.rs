@@ -16,7 +16,6 @@ use super::child::{self, Signals};
 use super::environment::{RunEnvironment, enclosing_credential};
 use crate::client::gateway::{Gateway, issuer_of, text_of};
 use crate::client::session::Connection;
-use crate::identity::saved_login::{Audience, SavedLogin};
 use crate::output::{Output, Printer, printable};
 use crate::{parse, variable};
 
@@ -131,15 +130,9 @@ async fn find_parent(
         };
         return Ok((Gateway::new(connection)?, address, key));
     }
-    let saved = SavedLogin::read()?
-        .context("a run needs a credential: use `only1mcp ctl login`, or set ONLY1MCP_KEY")?;
-    anyhow::ensure!(
-        url.is_none_or(|url| url == saved.issuer),
-        "you are logged in at {}/mcp, and not at --url",
-        saved.issuer
-    );
-    let token = saved.token(connection, Audience::Calls).await?;
-    Ok((saved.gateway(connection)?, saved.issuer, token))
+    let url = url.map(|url| url.parse()).transpose().map_err(anyhow::Error::msg)?;
+    let caller = only1::Caller::find(&connection.client_options(url)?)?;
+    Ok((Gateway::new(connection)?, caller.address().to_string(), caller.credential))
 }
 
 async fn exchange(gateway: &Gateway, address: &str, parent: &str, args: &RunArgs) -> anyhow::Result<Value> {

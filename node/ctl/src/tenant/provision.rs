@@ -24,7 +24,7 @@ use super::undo;
 use super::welcome::MailArgs;
 use crate::client::session::Session;
 use crate::parse;
-use crate::variable::variable;
+use crate::variable;
 
 const EXAMPLES: &str = "\
 Hooks run first, and are undone if anything fails before the tenant is created. Repeating the command finishes an interrupted run, and changes nothing after one that was finished.

@@ -8,7 +8,7 @@ use only1mcp_senders::{Letter, Mail};
 use url::Url;
 
 use crate::client::outbound::connector;
-use crate::variable::variable;
+use crate::variable;
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Welcome mail")]

@@ -5,7 +5,9 @@ use std::io::{IsTerminal as _, Write as _};
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::Failure;
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Output {
@@ -20,7 +22,7 @@ pub enum Output {
 static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Prints warnings on standard error, each once per command. [`Printer::done`] adds them to structured output.
-pub(crate) fn warn<'w>(warnings: impl IntoIterator<Item = &'w String>) {
+pub fn warn<'w>(warnings: impl IntoIterator<Item = &'w String>) {
     let mut printed = WARNINGS.lock();
     for warning in warnings {
         if !printed.contains(warning) {
@@ -30,32 +32,44 @@ pub(crate) fn warn<'w>(warnings: impl IntoIterator<Item = &'w String>) {
     }
 }
 
-pub(super) struct Printer {
+/// Prints an error and its causes on standard error.
+pub fn print_error(error: &anyhow::Error, output: Output) {
+    if output == Output::Json {
+        let code = error.downcast_ref::<Failure>().map_or("FAILED", |failure| &failure.code);
+        return eprintln!("{}", json!({"error": {"code": code, "message": format!("{error:#}")}}));
+    }
+    eprintln!("error: {}", printable(&error.to_string()));
+    for cause in error.chain().skip(1) {
+        eprintln!("  because: {}", printable(&cause.to_string()));
+    }
+}
+
+pub struct Printer {
     output: Output,
 }
 
 /// A column: its heading, and the field it shows.
-pub(super) type Column<'a> = (&'a str, &'a str);
+pub type Column<'a> = (&'a str, &'a str);
 
 impl Printer {
-    pub(super) fn new(output: Output) -> Self {
+    pub fn new(output: Output) -> Self {
         Self { output }
     }
 
-    pub(super) fn format(&self) -> Output {
+    pub fn format(&self) -> Output {
         self.output
     }
 
-    pub(super) fn is_table(&self) -> bool {
+    pub fn is_table(&self) -> bool {
         self.output == Output::Table
     }
 
-    pub(super) fn is_csv(&self) -> bool {
+    pub fn is_csv(&self) -> bool {
         self.output == Output::Csv
     }
 
     /// Prints records: one line for each, or an array.
-    pub(super) fn list(&self, columns: &[Column<'_>], records: Vec<Value>) -> anyhow::Result<()> {
+    pub fn list(&self, columns: &[Column<'_>], records: Vec<Value>) -> anyhow::Result<()> {
         if self.is_csv() {
             let rows = records.iter().map(|record| csv_row(columns, record));
             return line(&std::iter::once(csv_header(columns)).chain(rows).collect::<Vec<_>>().join("\n"));
@@ -75,7 +89,7 @@ impl Printer {
     }
 
     /// Prints one record: one line for each field, or an object.
-    pub(super) fn record(&self, record: &Value) -> anyhow::Result<()> {
+    pub fn record(&self, record: &Value) -> anyhow::Result<()> {
         if !matches!(self.output, Output::Table | Output::Csv) {
             return self.structured(record);
         }
@@ -95,7 +109,7 @@ impl Printer {
     }
 
     /// Prints one event of a stream: a line of text or of JSON, or a YAML document.
-    pub(super) fn event(&self, text: impl FnOnce() -> String, record: &Value) -> anyhow::Result<()> {
+    pub fn event(&self, text: impl FnOnce() -> String, record: &Value) -> anyhow::Result<()> {
         match self.output {
             Output::Table => line(&text()),
             Output::Json | Output::Csv => line(&record.to_string()),
@@ -104,7 +118,7 @@ impl Printer {
     }
 
     /// Prints the result of a write: a sentence in table format, or the record in structured formats.
-    pub(super) fn done(&self, sentence: &str, record: &Value) -> anyhow::Result<()> {
+    pub fn done(&self, sentence: &str, record: &Value) -> anyhow::Result<()> {
         if self.output == Output::Table {
             return line(sentence);
         }
@@ -113,6 +127,14 @@ impl Printer {
             fields.insert("warnings".to_owned(), warnings.into());
         }
         self.structured(&record)
+    }
+
+    /// Prints what the person must do now. It stays out of structured output.
+    pub fn prompt(&self, text: &str) -> anyhow::Result<()> {
+        if self.is_table() {
+            return line(&printable(text));
+        }
+        Ok(writeln!(std::io::stderr(), "{}", printable(text))?)
     }
 
     fn structured(&self, value: &Value) -> anyhow::Result<()> {
@@ -124,7 +146,7 @@ impl Printer {
     }
 }
 
-pub(super) fn new_table() -> Table {
+pub fn new_table() -> Table {
     let mut table = Table::new();
     if std::io::stdout().is_terminal() {
         table.load_style(presets::UTF8_FULL_CONDENSED).set_content_arrangement(ContentArrangement::Dynamic);
@@ -135,7 +157,7 @@ pub(super) fn new_table() -> Table {
 }
 
 /// Prints text and a line end. A reader that closed the pipe early is not an error.
-pub(super) fn line(text: &str) -> anyhow::Result<()> {
+pub fn line(text: &str) -> anyhow::Result<()> {
     let trimmed = text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
     match writeln!(std::io::stdout(), "{trimmed}") {
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
@@ -175,7 +197,7 @@ fn cell(value: &Value) -> String {
 }
 
 /// Replaces control characters, so that text from a server or an upstream cannot control the terminal.
-pub(super) fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     text.chars().map(|c| if c.is_control() && c != '\n' { '\u{fffd}' } else { c }).collect()
 }
 
@@ -198,8 +220,6 @@ fn flatten(prefix: &str, value: &Value, rows: &mut Vec<(String, String)>) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

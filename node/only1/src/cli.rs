@@ -1,0 +1,67 @@
+//! The commands of `only1`, and their dispatch.
+
+use std::process::ExitCode;
+
+use clap::{Parser, Subcommand};
+
+use crate::caller::Options;
+use crate::login::{self, Audience, LoginArgs};
+use crate::output::{Output, Printer, print_error};
+use crate::{status, token};
+
+const EXAMPLES: &str = "\
+Examples:
+  only1 login https://mcp.example.com/t/acme
+  only1 connect
+  only1 run --budget 5USD -- claude -p 'Fix the failing test'
+
+In a pipeline, set ONLY1MCP_URL and ONLY1MCP_KEY instead of logging in.";
+
+/// Use your company's tools and models from your agents, through its Only1MCP gateway.
+#[derive(Parser, Debug)]
+#[command(name = "only1", version, after_help = EXAMPLES)]
+pub struct Cli {
+    #[command(flatten)]
+    options: Options,
+    /// Output format.
+    #[arg(short, long, global = true, value_enum, default_value_t, help_heading = "Connection")]
+    output: Output,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Log in to a gateway through your company's identity provider.
+    Login(LoginArgs),
+    /// End your login, and delete it from this machine.
+    Logout,
+    /// Show who you are at the gateway, and your saved logins.
+    #[command(alias = "whoami")]
+    Status,
+    /// Print a short-lived token for tools and models.
+    ///
+    /// Agents run this command. The token cannot administer. Inside a run, it is the run's credential.
+    Token(token::TokenArgs),
+}
+
+pub fn main() -> ExitCode {
+    let cli = Cli::parse();
+    let output = cli.output;
+    dispatch(cli).map(ExitCode::from).unwrap_or_else(|error| {
+        print_error(&error, output);
+        ExitCode::FAILURE
+    })
+}
+
+/// Returns the exit status.
+fn dispatch(Cli { options, output, command }: Cli) -> anyhow::Result<u8> {
+    let printer = Printer::new(output);
+    match command {
+        Command::Login(args) => login::login(&options, &printer, &args, Audience::Calls, Vec::new())?,
+        Command::Logout => login::logout(&options, &printer)?,
+        Command::Status => status::print(&options, &printer)?,
+        Command::Token(args) => token::print(&options, &printer, &args)?,
+    }
+    Ok(0)
+}

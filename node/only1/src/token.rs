@@ -1,0 +1,52 @@
+//! `only1 token`: the command from which agents get their credential.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::login::SavedLogin;
+use crate::output::{Printer, line};
+use crate::{Address, Caller, Failure, Options, URL, enclosing_run, value_of};
+
+#[derive(Args, Debug)]
+pub struct TokenArgs {
+    /// Print it as HTTP headers in JSON, as the header helper of an MCP client does.
+    #[arg(long)]
+    headers: bool,
+    /// The variable with the URL to which the agent sends the token. If that is another gateway, no token is printed.
+    #[arg(long, value_name = "VARIABLE", default_value = "CLAUDE_CODE_MCP_SERVER_URL")]
+    sent_to: String,
+}
+
+pub fn print(options: &Options, printer: &Printer, args: &TokenArgs) -> anyhow::Result<()> {
+    let destination = value_of(&args.sent_to);
+    let url = options.url.clone().or_else(|| destination.as_deref()?.parse().ok());
+    let caller = find(&Options { url, ..options.clone() })?;
+    if destination.is_some_and(|url| !caller.address().covers(&url)) {
+        let why =
+            format!("{} names another server than {}, so it gets no token", args.sent_to, caller.address());
+        Err(Failure::new("OTHER_GATEWAY", why))?;
+    }
+    if args.headers {
+        return line(&json!({"Authorization": format!("Bearer {}", caller.credential)}).to_string());
+    }
+    printer.done(&caller.credential, &json!({"token": caller.credential}))
+}
+
+/// The output goes to whichever server the agent has in its settings, so nothing is guessed. A key in the shell may be an
+/// administrator's: it counts only without a login, and if the environment says that it is for this gateway.
+fn find(options: &Options) -> anyhow::Result<Caller> {
+    if let Some(credential) = enclosing_run()? {
+        return Caller::find(&Options { key: Some(credential), ..options.clone() });
+    }
+    if options.url.is_none() && SavedLogin::all()?.len() > 1 {
+        let why = "you have logins at several gateways: pass --url, or run `only1 connect` to update the agent's settings";
+        Err(Failure::new("NO_ADDRESS", why))?;
+    }
+    let is_of_key =
+        |address: &Address| options.key.is_some() && value_of(URL).is_some_and(|url| address.covers(&url));
+    match SavedLogin::find(options.url.as_ref()) {
+        Ok(saved) => Caller::of_login(&saved, options),
+        Err(_) if options.url.as_ref().is_some_and(is_of_key) => Caller::find(options),
+        Err(error) => Err(error),
+    }
+}

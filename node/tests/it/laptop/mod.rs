@@ -1,0 +1,6 @@
+//! A developer's machine: an empty home directory, the `only1` client, and the gateway's public address.
+
+mod logins;
+mod machine;
+
+pub use machine::Laptop;
