@@ -12,7 +12,7 @@ async fn accepts(address: &str, token: &str) -> bool {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_each_gateway_has_its_own_login() {
-    let clusters = [Cluster::start_at(18_000, &[], &[]).await, Cluster::start_at(18_100, &[], &[]).await];
+    let clusters = [Cluster::start_at(9_800, &[], &[]).await, Cluster::start_at(9_900, &[], &[]).await];
     let [trial, production] = clusters.each_ref().map(|cluster| format!("{}/t/acme", cluster.http_url(1)));
     let laptop = Laptop::new();
     laptop.log_in(&format!("{trial}/mcp"), "Ann").await;

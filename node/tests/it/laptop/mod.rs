@@ -2,5 +2,6 @@
 
 mod logins;
 mod machine;
+mod network;
 
 pub use machine::Laptop;
