@@ -49,6 +49,8 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "ANTHROPIC_",
         "CLAUDE_",
         "CODEX_",
+        "SSH_",
+        "WAYLAND_",
     ];
     let variables =
         ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "_ENV_PROXY", "_CA_BUNDLE", "_CA_CERTS"];

@@ -1,7 +1,7 @@
 //! `commands.md`: the usage and summary of each command, from the clap tree.
 
-use clap::Command;
 use clap::builder::StyledStr;
+use clap::{Command, CommandFactory as _};
 
 use super::check_or_write;
 
@@ -10,12 +10,12 @@ const MARKER: &str = "<!-- `cargo xtask docs` generates the rest of this page fr
 
 #[test]
 fn command_reference_is_current() {
-    let mut root = only1mcp_node::cli::command();
-    root.build();
+    let mut roots = [only1::cli::Cli::command(), only1mcp_node::cli::command()];
+    roots.iter_mut().for_each(Command::build);
     check_or_write("deploy/manual/reference/commands.md", |page| {
         let (introduction, _) = page.split_once(MARKER).expect("the page has lost its marker");
         let mut text = format!("{introduction}{MARKER}");
-        section(&root, "only1mcp", &mut text);
+        roots.iter().for_each(|root| section(root, root.get_name(), &mut text));
         text
     });
 }
