@@ -38,6 +38,34 @@ fn remedy(reason: Reason, findings: &[Finding]) -> &'static str {
     }
 }
 
+/// Whether the page for developers helps the person behind the caller: with credentials, access and limits.
+fn is_for_person(reason: Reason) -> bool {
+    matches!(
+        reason,
+        Reason::PrincipalDisabled
+            | Reason::KeyUnknown
+            | Reason::KeyRevoked
+            | Reason::KeyExpired
+            | Reason::KeyScope
+            | Reason::LoginRequired
+            | Reason::MfaRequired
+            | Reason::NoPermission
+            | Reason::ExplicitDeny
+            | Reason::ToolRestricted
+            | Reason::GrantExpired
+            | Reason::ProjectNotAllowed
+            | Reason::ServerNotAllowed
+            | Reason::UpstreamNotAllowed
+            | Reason::AgentNotAllowed
+            | Reason::ProviderToolNotAllowed
+            | Reason::ToolDisabled
+            | Reason::UpstreamDisabled
+            | Reason::UpstreamUnknown
+            | Reason::ModelUnknown
+            | Reason::BudgetExceeded
+    )
+}
+
 impl Enforcer {
     /// Records a refusal and returns it for the caller. Many refusals are folded into one record.
     pub fn refuse(
@@ -49,7 +77,7 @@ impl Enforcer {
         denial: Option<&Denial>,
     ) -> Refused {
         let (refused, refusal) = self.describe_refusal(facts, kind, item, reason, denial);
-        Refused { decision: self.write_refusal(refusal), ..refused }
+        self.with_help(facts, Refused { decision: self.write_refusal(refusal), ..refused })
     }
 
     /// Refuses as [`Enforcer::refuse`] does, and waits until the record is on this node's disk, but no longer than two
@@ -63,7 +91,8 @@ impl Enforcer {
         denial: Option<&Denial>,
     ) -> Refused {
         let (refused, refusal) = self.describe_refusal(facts, kind, item, reason, denial);
-        Refused { decision: self.write_durably(refusal).await, ..refused }
+        let decision = self.write_durably(refusal).await;
+        self.with_help(facts, Refused { decision, ..refused })
     }
 
     /// Refuses a call or session that is not admitted. See [`Enforcer::refuse_durably`].
@@ -104,7 +133,16 @@ impl Enforcer {
             refused.message = format!("{} ({detail_text})", refused.message);
         }
         refused.limit = limit.filter(|_| !never_fits);
-        refused
+        self.with_help(facts, refused)
+    }
+
+    /// The link is part of the message, because agents show people nothing else.
+    fn with_help(&self, facts: &CallFacts, refused: Refused) -> Refused {
+        if !is_for_person(refused.reason) {
+            return refused;
+        }
+        let page = self.view().state.start_page(&facts.caller_tenant);
+        Refused { message: format!("{}. Help: {page}#refused", refused.message), ..refused }
     }
 
     /// Says what is left of a limit, and when its next period begins.

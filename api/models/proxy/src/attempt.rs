@@ -209,7 +209,8 @@ impl Exchange {
         let gateway = &self.service.gateway;
         let (reason, refusal): (Reason, Refusal) = match why {
             NotAdmitted::Refused(mut refused) if refused.reason == Reason::NoPermission => {
-                refused.message = format!("{} ModelUse({})", refused.message, call.item);
+                let ask = refused.reason.ask();
+                refused.message = refused.message.replace(ask, &format!("{ask} ModelUse({})", call.item));
                 (refused.reason, refused.into())
             }
             NotAdmitted::Refused(refused) | NotAdmitted::Abandoned(_, refused) => {

@@ -117,8 +117,10 @@ impl GatewayHandle {
 
     /// Determines the caller and the tenant of a request.
     pub async fn authenticate(&self, head: &Parts, source: Option<IpAddr>) -> Result<CallerInfo, Rejection> {
-        let found = self.frontend.authenticator.find_caller(&mut incoming(head, source)).await;
-        found.map_err(|mut answer| {
+        let (authenticator, mut incoming) = (&self.frontend.authenticator, incoming(head, source));
+        let found = authenticator.find_caller(&mut incoming).await;
+        found.map_err(|answer| {
+            let mut answer = authenticator.add_help(&incoming, answer);
             let error = answer.extensions_mut().remove::<RpcError>();
             Rejection::new(answer.status(), error.unwrap_or_else(|| RpcError::reason(Reason::KeyUnknown)))
         })

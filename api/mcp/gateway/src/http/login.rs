@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
-use axum::response::IntoResponse as _;
+use axum::response::{IntoResponse as _, Redirect};
 use http::header::{
-    ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue,
-    WWW_AUTHENTICATE,
+    ACCEPT, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN,
+    HeaderValue, WWW_AUTHENTICATE,
 };
 use http::{Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
@@ -14,9 +14,10 @@ use only1mcp_domain::ids::TenantId;
 use crate::http::Frontend;
 use crate::http::access::Authenticator;
 use crate::http::answer::{Answer, json, no_such_method};
-use crate::http::headers::authority;
+use crate::http::headers::{authority, presented_key};
 use crate::http::incoming::Incoming;
 use crate::http::origin::host_of;
+use crate::json::{RpcError, code};
 use crate::ports::LoginMetadata;
 
 /// Where the metadata of an address is found: between its host and its path.
@@ -79,13 +80,41 @@ pub(crate) async fn no_registration(method: Method) -> Answer {
     answer
 }
 
+/// Redirects a person who opens a tenant's MCP address in a browser to its page for developers.
+pub(super) fn redirect_browser(incoming: &Incoming) -> Option<Answer> {
+    let is_browser = incoming.method == Method::GET
+        && incoming.headers.get(ACCEPT)?.as_bytes().starts_with(b"text/html")
+        && presented_key(&incoming.headers).is_none();
+    let tenant = TenantId::new(incoming.path_tenant.as_deref().filter(|_| is_browser)?).ok()?;
+    Some(Redirect::to(&format!("/t/{tenant}/start")).into_response())
+}
+
 impl Authenticator {
     fn login(&self, tenant: &TenantId, authority: &str, path: &str) -> Option<LoginMetadata> {
         self.authentication.login(tenant, &format!("{authority}{}", path.trim_end_matches('/')))
     }
 
+    /// Ends the message of refused credentials with the address of the page for developers.
+    pub(super) fn add_help(&self, incoming: &Incoming, mut refusal: Answer) -> Answer {
+        if matches!(refusal.status(), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
+            && let Some(error) = refusal.extensions_mut().get_mut::<RpcError>()
+            && error.code == code::REFUSED
+        {
+            let authority = authority(&incoming.headers, &incoming.uri);
+            let page = match self.named_tenant(incoming, authority.as_deref()) {
+                Ok(Some(tenant)) => self.cluster.state().start_page(&tenant),
+                Ok(None) | Err(_) => "/t/TENANT/start".to_owned(),
+            };
+            error.message = format!("{}. Help: {page}", error.message);
+            let body = error.to_response(None);
+            *refusal.body_mut() = body.into();
+        }
+        refusal
+    }
+
     /// Adds to a refusal of missing or invalid credentials where the people of the tenant log in, if they do.
-    pub(crate) fn add_login(&self, incoming: &Incoming, mut refusal: Answer) -> Answer {
+    pub(crate) fn add_login(&self, incoming: &Incoming, refusal: Answer) -> Answer {
+        let mut refusal = self.add_help(incoming, refusal);
         let challenge = || {
             let authority = authority(&incoming.headers, &incoming.uri)?;
             let tenant = self.named_tenant(incoming, Some(&authority)).ok()??;

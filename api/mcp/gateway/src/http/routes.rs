@@ -15,7 +15,7 @@ use crate::http::answer::{Answer, no_such_method};
 use crate::http::cors::{allow_origin, preflight};
 use crate::http::headers::accepts;
 use crate::http::incoming::{Incoming, IncomingBody};
-use crate::http::login::{METADATA, metadata, no_registration};
+use crate::http::login::{METADATA, metadata, no_registration, redirect_browser};
 use crate::http::stream::as_stream;
 
 pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
@@ -79,6 +79,9 @@ pub(super) fn read(request: Request, [path_tenant, path_server]: [Option<String>
 }
 
 pub(crate) async fn handle(frontend: Arc<Frontend>, incoming: Incoming) -> Answer {
+    if let Some(redirect) = redirect_browser(&incoming) {
+        return redirect;
+    }
     let page = frontend.authenticator.cors_origin(&incoming);
     let takes_json = accepts(&incoming.headers, &["application/json"]);
     let answered = match incoming.method {

@@ -46,7 +46,7 @@ await until(async () => (await trail()).match(/"agent": ?"travel/));
 await put({ denies: [{ id: 'seeded', tools: 'a__*', subject: 'everyone', when: { arguments: [{ pointer: '/seed', one_of: [1] }] } }] });
 assert.deepEqual([(await ok(chat({ ...both, seed: 2 }))).model, (await ok(chat({ ...both, seed: 1 }))).model], ['a__m', 'b__m']);
 
-assert.match((await refused(chat({ seed: 2 }, { key: eve }), 403, 'no_permission')).error.message, /a role with the required permission ModelUse\(a__m\)$/);
+assert.match((await refused(chat({ seed: 2 }, { key: eve }), 403, 'no_permission')).error.message, /a role with the required permission ModelUse\(a__m\)\. Help: \S*\/t\/[\w-]+\/start#refused$/);
 // `b` is the tenth provider of the bare name. Eight are tried at most.
 await put({ upstreams: Array.from({ length: 8 }, (_, n) => provider(`a${n}`)) });
 assert.equal((await ok(chat({ model: 'm' }, { key: bob }))).model, 'b__m');
