@@ -208,6 +208,9 @@ pub struct HttpConfig {
     /// Reloaded when the file changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub country_database: Option<PathBuf>,
+    /// The `only1` clients that the page for developers installs; defaults to `../share/only1mcp/clients` from the binary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -443,6 +446,7 @@ impl NodeConfig {
         self.outbound.iter_mut().flat_map(OutboundConfig::paths).for_each(absolute);
         self.http.domains_dir.as_mut().map(absolute);
         self.http.country_database.as_mut().map(absolute);
+        self.http.clients_dir.as_mut().map(absolute);
         self.keys.resolve(absolute);
         self.secrets.iter_mut().for_each(|secrets| secrets.resolve_paths(absolute));
         self.control_socket.as_mut().map(absolute);

@@ -1,5 +1,5 @@
 //! Builds the HTML pages, in the design of `api/render/design` with the tenant's color and logo. They are readable without
-//! styles, and load nothing from another host. `maud` escapes all text. Only passkeys need a script.
+//! styles, and load nothing from another host. `maud` escapes all text. Only passkeys and copy buttons need a script.
 
 use std::fmt::Write as _;
 
@@ -13,6 +13,7 @@ use http::header::{
 };
 use maud::{DOCTYPE, Markup, PreEscaped, Render as _, html};
 use only1mcp_design::{Standalone, Tone, callout, divider};
+use only1mcp_domain::ids::TenantId;
 use only1mcp_factors::PASSKEY_SCRIPT;
 use sha2::{Digest as _, Sha256};
 
@@ -26,7 +27,9 @@ const POLICY: &str =
     "default-src 'none'; style-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'";
 
 pub(crate) struct Page<'s> {
-    site: &'s Site,
+    tenant: &'s TenantId,
+    branding: Branding,
+    theme: Option<&'static str>,
     status: StatusCode,
     title: String,
     outcome: Option<Tone>,
@@ -36,8 +39,8 @@ pub(crate) struct Page<'s> {
 
 impl Site {
     pub(crate) fn page(&self, title: &str) -> Page<'_> {
-        let title = title.to_owned();
-        Page { site: self, status: StatusCode::OK, title, outcome: None, body: Vec::new(), script: "" }
+        let tenant = &self.tenant.id;
+        Page::new(tenant, Branding::of(&self.state, tenant).unwrap_or_default(), self.theme, title)
     }
 
     /// An error page that says why the login failed and what to do.
@@ -57,7 +60,17 @@ impl Site {
     }
 }
 
-impl Page<'_> {
+impl<'s> Page<'s> {
+    pub(crate) fn new(
+        tenant: &'s TenantId,
+        branding: Branding,
+        theme: Option<&'static str>,
+        title: &str,
+    ) -> Self {
+        let (status, title) = (StatusCode::OK, title.to_owned());
+        Self { tenant, branding, theme, status, title, outcome: None, body: Vec::new(), script: "" }
+    }
+
     pub(crate) fn markup(mut self, markup: Markup) -> Self {
         self.body.push(markup);
         self
@@ -127,24 +140,27 @@ impl Page<'_> {
 
     /// Submits the form automatically.
     pub(crate) fn at_once(self) -> Self {
-        Self { script: "document.forms[0].submit()", ..self }
+        self.script("document.forms[0].submit()")
+    }
+
+    pub(crate) fn script(self, script: &'static str) -> Self {
+        Self { script, ..self }
     }
 
     pub(crate) fn done(self) -> Answer {
-        let Self { site, status, title, outcome, body, script } = self;
+        let Self { tenant, branding, theme, status, title, outcome, body, script } = self;
         let has_times = body.iter().any(|part| part.0.contains("<time "));
         let script = [if has_times { include_str!("local_times.js") } else { "" }, script].concat();
         let mut policy = POLICY.to_owned();
         if !script.is_empty() {
             let _ = write!(policy, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(&script)));
         }
-        let branding = Branding::of(&site.state, &site.tenant.id).unwrap_or_default();
-        let asset = |name: &str, version: &str| site.path(&format!("assets/{name}?v={version}"));
+        let asset = |name: &str, version: &str| format!("/t/{tenant}/assets/{name}?v={version}");
         let logo_url = branding.logo_version.as_ref().map(|version| asset("logo", version));
         let content = html! { @for part in body { (part) } };
         let text = html! {
             (DOCTYPE)
-            html lang="en" data-theme=[site.theme] {
+            html lang="en" data-theme=[theme] {
                 head {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";

@@ -71,6 +71,10 @@ impl ConsoleLogins {
         LoginOptions { providers, custom_domain: tenant.custom_domain.clone(), has_dedicated_cluster }
     }
 
+    pub fn public_address(&self, tenant: &str) -> Option<String> {
+        self.issuer.port.state().0.public_address(&TenantId::new(tenant).ok()?)
+    }
+
     /// Returns the tenant whose custom domain is `host`, which has no port.
     pub fn tenant_by_domain(&self, host: &str) -> Option<String> {
         self.issuer.port.policy().policy.tenant_by_domain(host).map(|tenant| tenant.to_string())
