@@ -151,7 +151,8 @@ pub(super) fn print(cluster: &Cluster) {
         println!("        \"capabilities\":{{}},\"clientInfo\":{{\"name\":\"curl\",\"version\":\"1\"}}}}}}'");
         println!("\nor connect an MCP client and log in as a person at the example company:\n");
         println!("  claude mcp add --transport http only1mcp {}/t/{}/mcp", node.file.http_url, tenant.id);
-        println!("\nand as the operator:\n");
+        println!("\nThe page for developers is at {}/t/{}/start", node.file.http_url, tenant.id);
+        println!("\nAs the operator:\n");
         println!("  export ONLY1MCP_ENDPOINT={} ONLY1MCP_CA={}", node.file.admin_url, cluster.ca.display());
         println!("  export ONLY1MCP_KEY={}", cluster.saved_keys.root_key);
         if let Some(directory) = directory_missing_from_path() {

@@ -31,6 +31,7 @@ mod rejection;
 mod reply;
 mod route;
 mod session;
+mod start_page;
 mod task;
 mod text;
 mod time;

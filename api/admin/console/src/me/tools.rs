@@ -63,6 +63,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     Page::new("My tools")
         .description(DESCRIPTION)
         .action(ctx.link_button("me/access", "", "Request access"))
+        .add(crate::start_page::pointer(ctx))
         .add(ctx.filters(search.value(ctx.query.get("q"))))
         .add(deferred("tools", &ctx.here_with(&[(FRAGMENT_PARAM, "list")])))
         .reply()

@@ -61,7 +61,7 @@ const STEPS: [Step; 7] = [
     },
     Step {
         title: "Connect an agent",
-        text: "Copy the settings for Claude Code, Cursor or another client, and make the first call.",
+        text: "Follow the page for developers, make the first call, and send its address to your colleagues.",
         path: "me/connect",
         action: "Connect a client",
         kind: "",
@@ -135,9 +135,11 @@ pub(super) async fn card(ctx: &Context, title: &str, has_calls: bool) -> Result<
         ol.first-steps {
             @for (index, (step, is_done)) in steps.into_iter().enumerate() {
                 li {
-                    div { strong { (step.title) } @if is_done { " " (badge(Tone::Success, "Done")) } p.muted { (step.text) } }
-                    @if step.path == "me/connect" && ctx.caller.tenant != ctx.tenant {
-                        (copyable(&format!("{}/t/{}/mcp", ctx.gateway_origin.as_deref().unwrap_or("https://GATEWAY"), ctx.tenant)))
+                    div {
+                        strong { (step.title) }
+                        @if is_done { " " (badge(Tone::Success, "Done")) }
+                        p.muted { (step.text) }
+                        @if step.path == "me/connect" { (copyable(&crate::start_page::url(ctx))) }
                     }
                     (ctx.link_button(step.path, if next == Some(index) { "primary" } else { "" }, step.action))
                 }

@@ -37,6 +37,7 @@ fn frame(ctx: &Context) -> Page {
         .action(ctx.link_button(super::import::PATH, "", "Import"))
         .action(ctx.link_button("people/-/new", "", "Add service account"))
         .action(ctx.link_button("invite", "primary", html! { (icon(icons::LuPlus)) "Invite a person" }))
+        .add(crate::start_page::pointer(ctx))
 }
 
 async fn search(ctx: &Context) -> Result<pb::ListPrincipalsResponse, ConsoleError> {
