@@ -125,9 +125,8 @@ impl Content<'_> {
             }
             (code_block("Run", "only1 run --budget 1USD -- python app.py"))
             p.muted {
-                "Outside a run, set " code { "ONLY1MCP_KEY" } " to an API key"
-                @if self.can_log_in { ", or for a few minutes to the output of " code { "only1 token" } }
-                ". Inside one, the OpenAI and Anthropic SDKs also work without arguments."
+                "Inside a run, the OpenAI and Anthropic clients also work without arguments. Outside one, the samples use your API key"
+                @if self.can_log_in { ", or a token that lasts a few minutes: " code { "ONLY1MCP_KEY=$(only1 token) python app.py" } } @else { "." }
             }
             @for (name, sample) in SAMPLES {
                 details name="sdk" open[name == "OpenAI"] {
