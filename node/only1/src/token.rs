@@ -3,8 +3,8 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::login::SavedLogin;
-use crate::output::{Printer, line};
+use crate::login::{SavedLogin, now_ms};
+use crate::output::{Printer, line, warn};
 use crate::{Address, Caller, Failure, Options, URL, enclosing_run, value_of};
 
 #[derive(Args, Debug)]
@@ -20,7 +20,11 @@ pub struct TokenArgs {
 pub fn print(options: &Options, printer: &Printer, args: &TokenArgs) -> anyhow::Result<()> {
     let destination = value_of(&args.sent_to);
     let url = options.url.clone().or_else(|| destination.as_deref()?.parse().ok());
-    let caller = find(&Options { url, ..options.clone() })?;
+    let caller = match find(&Options { url, ..options.clone() }) {
+        Ok(caller) => caller,
+        Err(error) if args.headers => return print_placeholder(&error.downcast()?),
+        Err(error) => return Err(error),
+    };
     if destination.is_some_and(|url| !caller.address().covers(&url)) {
         let why =
             format!("{} names another server than {}, so it gets no token", args.sent_to, caller.address());
@@ -30,6 +34,19 @@ pub fn print(options: &Options, printer: &Printer, args: &TokenArgs) -> anyhow::
         return line(&json!({"Authorization": format!("Bearer {}", caller.credential)}).to_string());
     }
     printer.done(&caller.credential, &json!({"token": caller.credential}))
+}
+
+/// Agents hide why a header helper failed. The gateway returns this header's text as the error of their requests.
+fn print_placeholder(failure: &Failure) -> anyhow::Result<()> {
+    if !matches!(&*failure.code, "LOGIN_ENDED" | "NOT_LOGGED_IN") {
+        return Err(failure.clone().into());
+    }
+    warn([&failure.to_string()]);
+    let text = failure.message.replace(|c: char| !c.is_ascii_graphic(), " ");
+    line(
+        &json!({"Authorization": format!("Bearer no-login-{}", now_ms()), "X-Only1MCP-Login-Error": text})
+            .to_string(),
+    )
 }
 
 /// The output goes to whichever server the agent has in its settings, so nothing is guessed. A key in the shell may be an
