@@ -63,8 +63,12 @@ enum Task {
         #[arg(long)]
         all: bool,
     },
-    /// Builds a release: tarball, Debian package, container image, SBOM and checksums.
+    /// Builds a release: tarball, Debian package, container image, clients, SBOM and checksums.
     Dist(dist::DistArgs),
+    /// Builds only the client, `only1`: on Linux for every system, and on macOS for macOS.
+    Clients(dist::ClientsArgs),
+    /// Publishes a release: the image and the chart to a registry, and the files on GitHub.
+    Publish(dist::PublishArgs),
 }
 
 fn main() -> ExitCode {
@@ -77,6 +81,8 @@ fn main() -> ExitCode {
         Task::Soak(args) => soak::soak(&args),
         Task::Peers { all } => peers::show(all),
         Task::Dist(args) => dist::dist(&args),
+        Task::Clients(args) => dist::clients(&args),
+        Task::Publish(args) => dist::publish(&args),
     };
     match result {
         Ok(code) => code,

@@ -37,6 +37,11 @@ pub fn rustc() -> run::Cmd {
     run::Cmd::new(env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned()))
 }
 
+/// Returns the directory of that compiler.
+pub fn sysroot() -> Result<PathBuf> {
+    Ok(rustc().args(["--print", "sysroot"]).read()?.into())
+}
+
 /// Returns the path of the product's debug binary, which is in the same build directory as xtask.
 pub fn product_binary() -> Result<PathBuf> {
     let own_path = env::current_exe().context("cannot find the path of xtask itself")?;

@@ -1,4 +1,4 @@
-//! Builds the release binary so that neither the directories of this machine nor the time of day are in it.
+//! Builds release binaries so that neither the directories of this machine nor the time of day are in them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::crates::{Crates, PRODUCT};
-use super::release::Release;
 use crate::run::{Cmd, say};
 use crate::workspace;
 
@@ -45,58 +44,60 @@ impl Pgo<'_> {
 }
 
 /// Returns the path of the binary.
-pub fn product(release: &Release, crates: &Crates, pgo: Pgo<'_>) -> Result<PathBuf> {
+pub fn product(crates: &Crates, pgo: Pgo<'_>) -> Result<PathBuf> {
     // A directory of its own, because `target/dist`, which cargo would choose, holds the packages.
     let (directory, what) = match pgo {
         Pgo::Instrument(_) => ("dist-instrumented", "an instrumented binary"),
         Pgo::Off | Pgo::Use(_) => ("dist-build", "the binary"),
     };
     let target = crates.target.join(directory);
-    let maps = path_maps(release, crates, &target)?;
-    let flags =
-        |name: &str| maps.iter().map(|(from, to)| format!("{name}={}={to}", from.display())).collect();
-    let (mut rust, c): (Vec<String>, Vec<String>) =
-        (flags("--remap-path-prefix"), flags("-ffile-prefix-map"));
-    rust.extend(pgo.flag());
-    let c: Vec<String> = c.iter().map(|flag| format!("'{}'", flag.replace('\'', r"'\''"))).collect();
     say(&format!("building {what} with link-time optimization, which takes longer than a release build"));
-    Cmd::new(workspace::cargo())
-        .args([
-            "rustc",
-            "--profile",
-            PROFILE,
-            "--locked",
-            "--package",
-            PRODUCT,
-            "--bin",
-            PRODUCT,
-            "--target-dir",
-        ])
-        .args([&target])
+    let command = Cmd::new(workspace::cargo()).args(["rustc", "--locked", "--profile", PROFILE]);
+    reproducibly(command, crates, &target, &workspace::sysroot()?, pgo.flag())?
+        .args(["--package", PRODUCT, "--bin", PRODUCT])
         .args(LINKER_ARGS)
-        .env("CARGO_ENCODED_RUSTFLAGS", rust.join("\x1f"))
-        .env("CARGO_INCREMENTAL", "0")
-        .env("CFLAGS", format!("{WORKSPACE_CFLAGS} {}", c.join(" ")))
-        .env("CC_SHELL_ESCAPED_FLAGS", "1")
-        // mimalloc prints when it was compiled. Not the commit's time: cargo would keep the objects of an earlier commit.
-        .env("SOURCE_DATE_EPOCH", "0")
         .must()?;
     Ok(target.join(PROFILE).join(PRODUCT))
 }
 
+/// Makes a cargo command build into `target`, with the compiler in `sysroot` and one more flag for it.
+pub fn reproducibly(
+    cargo: Cmd,
+    crates: &Crates,
+    target: &Path,
+    sysroot: &Path,
+    flag: Option<String>,
+) -> Result<Cmd> {
+    let maps = path_maps(crates, target, sysroot)?;
+    let flags =
+        |name: &str| maps.iter().map(|(from, to)| format!("{name}={}={to}", from.display())).collect();
+    let (mut rust, c): (Vec<String>, Vec<String>) =
+        (flags("--remap-path-prefix"), flags("-ffile-prefix-map"));
+    rust.extend(flag);
+    let c: Vec<String> = c.iter().map(|flag| format!("'{}'", flag.replace('\'', r"'\''"))).collect();
+    Ok(cargo
+        .args([Path::new("--target-dir"), target])
+        .env("CARGO_ENCODED_RUSTFLAGS", rust.join("\x1f"))
+        .env("CARGO_INCREMENTAL", "0")
+        .env("RUSTC_WORKSPACE_WRAPPER", "")
+        .env("CFLAGS", format!("{WORKSPACE_CFLAGS} {}", c.join(" ")))
+        .env("CC_SHELL_ESCAPED_FLAGS", "1")
+        // mimalloc prints when it was compiled. Not the commit's time: cargo would keep the objects of an earlier commit.
+        .env("SOURCE_DATE_EPOCH", "0"))
+}
+
 /// Returns the directories whose paths compilers write into the binary, each with the name that it gets. The last match wins.
-fn path_maps(release: &Release, crates: &Crates, target: &Path) -> Result<Vec<(PathBuf, String)>> {
-    let rustc = |args: &[&str]| workspace::rustc().args(args).read();
-    let about = rustc(&["--version", "--verbose"])?;
+fn path_maps(crates: &Crates, target: &Path, sysroot: &Path) -> Result<Vec<(PathBuf, String)>> {
+    let about = Cmd::new(sysroot.join("bin/rustc")).args(["--version", "--verbose"]).read()?;
     let commit = about.lines().find_map(|line| line.strip_prefix("commit-hash: "));
     let registries: BTreeSet<&Path> =
         crates.of_others().filter_map(|(_, known)| known.directory.parent()).collect();
     let mut maps =
-        vec![(release.root.clone(), "/only1mcp".to_owned()), (target.to_owned(), "/target".to_owned())];
+        vec![(workspace::root()?, "/only1mcp".to_owned()), (target.to_owned(), "/target".to_owned())];
     maps.extend(registries.into_iter().map(|directory| (directory.to_owned(), "/crates".to_owned())));
     // Where the standard library's sources are installed, rustc names them in place of `/rustc/COMMIT`.
     maps.push((
-        Path::new(&rustc(&["--print", "sysroot"])?).join("lib/rustlib/src/rust"),
+        sysroot.join("lib/rustlib/src/rust"),
         format!("/rustc/{}", commit.context("rustc does not name its commit")?),
     ));
     Ok(maps)

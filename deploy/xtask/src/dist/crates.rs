@@ -1,4 +1,4 @@
-//! The crates that are compiled into the product: not those of tests, of build scripts, or of other systems.
+//! The crates that are compiled into the server and the clients: not those of tests or of build scripts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::Value;
 
+use super::clients::{self, CLIENT};
 use super::tree;
 use crate::run::Cmd;
 use crate::workspace;
@@ -35,11 +36,15 @@ impl Crates {
     pub fn of_product() -> Result<Self> {
         let cargo = || Cmd::new(workspace::cargo()).args(["--locked", "--color=never"]);
         // `metadata` joins the features of the whole workspace, so only `tree` knows what the product alone needs.
-        let tree =
-            ["tree", "--package", PRODUCT, "--edges=normal,no-proc-macro", "--prefix=depth", "--format= {p}"];
-        let mut all = graph(&cargo().args(tree).read()?)?;
-        let metadata =
-            cargo().args(["metadata", "--format-version=1", "--filter-platform=host-tuple"]).read()?;
+        let tree = |package| {
+            let form = ["--edges=normal,no-proc-macro", "--prefix=depth", "--format= {p}"];
+            cargo().args(["tree", "--package", package]).args(form)
+        };
+        let targets = |flag: &str| clients::FILES.map(|(_, target)| format!("{flag}={target}"));
+        let trees = [tree(PRODUCT).read()?, tree(CLIENT).args(targets("--target")).read()?];
+        let mut all = graph(&trees.join("\n"))?;
+        let metadata = cargo().args(["metadata", "--format-version=1", "--filter-platform=host-tuple"]);
+        let metadata = metadata.args(targets("--filter-platform")).read()?;
         let metadata: Value = serde_json::from_str(&metadata).context("cargo metadata printed no JSON")?;
         let sums = checksums(&tree::read(&workspace::root()?.join("Cargo.lock"))?);
         for package in workspace::list(&metadata, "packages") {
@@ -64,7 +69,7 @@ impl Crates {
 /// Reads lines of the form `DEPTH NAME vVERSION …`.
 fn graph(tree: &str) -> Result<BTreeMap<Id, Crate>> {
     let (mut all, mut path) = (BTreeMap::<Id, Crate>::new(), Vec::<Id>::new());
-    for line in tree.lines() {
+    for line in tree.lines().filter(|line| !line.is_empty()) {
         let mut words = line.split(' ');
         let mut read = || {
             let depth: usize = words.next()?.parse().ok()?;

@@ -1,4 +1,4 @@
-//! The container image, as an archive of an OCI layout: a layer of Debian's libraries and roots, and one of the binary.
+//! The container image, as an archive of an OCI layout: a layer of Debian's libraries and roots, and one of the binaries.
 //!
 //! Source: OCI Image Format Specification 1.1.
 
@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use super::payload::{BINARY, DOCUMENTS};
+use super::payload::{BINARY, CLIENTS, DOCUMENTS, NOTICES};
 use super::release::Release;
 use super::runtime::Package;
 use super::tree::{self, Tree};
@@ -154,8 +154,8 @@ fn unpack(release: &Release, package: &Package, root: &Tree) -> Result<()> {
 
 fn product_layer(release: &Release, payload: &Path, archive: &Path) -> Result<()> {
     let root = Tree::new(release.work.join("product"))?;
-    for path in [BINARY.to_owned(), format!("{DOCUMENTS}/LICENSE"), format!("{DOCUMENTS}/THIRD-PARTY")] {
-        root.copy(&payload.join(&path), &format!("usr/{path}"))?;
+    for path in [BINARY, CLIENTS, &format!("{DOCUMENTS}/LICENSE"), &format!("{DOCUMENTS}/{NOTICES}")] {
+        root.copy(&payload.join(path), &format!("usr/{path}"))?;
     }
     root.settle(release)?;
     root.tar(archive, 0).args(["--create", "usr"]).read().map(drop)

@@ -1,16 +1,20 @@
-//! What every package holds, laid out as below `/usr`: the stripped binary, man pages, completions and documents.
+//! What every package holds, laid out as below `/usr`: the stripped binary, the clients, man pages, completions and documents.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
+use super::clients;
 use super::release::Release;
 use super::tree::{self, Tree};
 use crate::run::Cmd;
 
 pub const BINARY: &str = "bin/only1mcp";
 pub const DOCUMENTS: &str = "share/doc/only1mcp";
+/// Where a node looks for the files that it offers to developers.
+pub const CLIENTS: &str = "share/only1mcp/clients";
+pub const NOTICES: &str = "THIRD-PARTY";
 const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "share/bash-completion/completions/only1mcp"),
     ("zsh", "share/zsh/site-functions/_only1mcp"),
@@ -40,7 +44,10 @@ pub fn assemble(release: &Release, binary: &Path, notices: &str) -> Result<PathB
     for (shell, file) in COMPLETIONS {
         payload.write(file, Cmd::new(&program).args(["completions", shell]).read()? + "\n")?;
     }
-    payload.write(&format!("{DOCUMENTS}/THIRD-PARTY"), notices)?;
+    payload.write(&format!("{DOCUMENTS}/{NOTICES}"), notices)?;
+    for file in clients::FILES.map(|(file, _)| file).into_iter().chain([NOTICES]) {
+        payload.copy(&release.made.join(file), &format!("{CLIENTS}/{file}"))?;
+    }
     let copies = [
         ("LICENSE", "LICENSE"),
         ("deploy/debian/node.yaml", "examples/node.yaml"),

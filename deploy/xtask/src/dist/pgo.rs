@@ -10,7 +10,6 @@ use anyhow::{Context, Result, ensure};
 
 use super::compile::{self, Pgo};
 use super::crates::Crates;
-use super::release::Release;
 use super::tree::{self, Tree};
 use crate::run::{Cmd, say};
 use crate::{peers, workspace};
@@ -32,11 +31,11 @@ const WORKLOADS: [(&str, &str); 5] = [
 const MAGIC: [u8; 8] = *b"\xfflprofi\x81";
 
 /// Builds and trains an instrumented binary, unless an earlier run has done so. Returns the path of its profile.
-pub fn train(release: &Release, crates: &Crates) -> Result<PathBuf> {
+pub fn train(crates: &Crates) -> Result<PathBuf> {
     let profdata = peers::ensure_profdata()?;
     peers::ensure_for_bench("gateway")?;
     let counts = crates.target.join("dist-counts");
-    let binary = compile::product(release, crates, Pgo::Instrument(&counts))?;
+    let binary = compile::product(crates, Pgo::Instrument(&counts))?;
     // Outside the release's working directory, so that a failure in a later step does not cost the training.
     let profile = crates.target.join("dist-trained.profdata");
     if is_newer(&profile, &binary) {

@@ -11,7 +11,7 @@ use super::compile::Pgo;
 use super::crates::Crates;
 use super::signature::SigningKey;
 use super::tree::{self, Tree};
-use super::{advisories, compile, deb, image, notices, payload, pgo, runtime, sbom};
+use super::{advisories, clients, compile, deb, image, notices, payload, pgo, runtime, sbom};
 use crate::run::{self, Cmd, say};
 use crate::workspace;
 
@@ -24,8 +24,10 @@ const TOOLS: [(&str, &str); 6] = [
     ("strip", "binutils"),
     ("readelf", "binutils"),
 ];
-const SUMS: &str = "SHA256SUMS";
-const SIGNATURE: &str = "SHA256SUMS.sig";
+pub const SUMS: &str = "SHA256SUMS";
+pub const SIGNATURE: &str = "SHA256SUMS.sig";
+/// The git tag of this version.
+pub const TAG: &str = concat!("v", env!("CARGO_PKG_VERSION"));
 
 #[derive(Args)]
 pub struct DistArgs {
@@ -44,6 +46,12 @@ pub struct DistArgs {
     /// Packs this build of the checkout instead of making one.
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
+    /// Packs the clients in this directory instead of building them, such as those of `cargo xtask clients` on a Mac.
+    #[arg(long, value_name = "DIR")]
+    clients: Option<PathBuf>,
+    /// Fails at once unless this is the git tag of the version in `Cargo.toml`.
+    #[arg(long)]
+    tag: Option<String>,
     /// Trains an instrumented build on tool and model calls and optimizes the binary by its profile, which becomes a
     /// file of the release. Takes twice as long.
     #[arg(long, conflicts_with_all = ["binary", "pgo_profile"])]
@@ -102,6 +110,10 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
     if let Some(binary) = &args.binary {
         ensure!(binary.is_file(), "--binary: {} is not a file", binary.display());
     }
+    if let Some(tag) = &args.tag {
+        ensure!(tag == TAG, "--tag: the version in Cargo.toml needs the tag {TAG}, not {tag}");
+    }
+    args.clients.as_deref().map(clients::check_given).transpose()?;
     args.pgo_profile.as_deref().map(pgo::check).transpose()?;
     let key = args.sign_key.as_deref().map(SigningKey::open).transpose()?;
     let crates = Crates::of_product()?;
@@ -118,7 +130,7 @@ pub fn dist(args: &DistArgs) -> Result<ExitCode> {
         epoch_s: epoch_s()?,
         is_fast: args.fast,
     };
-    let done = make(args, &release, &crates).and_then(|()| publish(&release, &out, key.as_ref()));
+    let done = make(args, &release, &crates).and_then(|()| finish(&release, &out, key.as_ref()));
     tree::remove(&release.work)?;
     done.map(|()| ExitCode::SUCCESS)
 }
@@ -131,6 +143,10 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
         advisories::check(release, crates, &args.advisories)?;
     }
     let runtime = runtime::gather(release, args.runtime.as_deref())?;
+    let made = Tree::new(release.made.clone())?;
+    clients::gather(crates, args.clients.as_deref(), &made)?;
+    let notices = notices + &clients::runtime_notices()?;
+    made.write(payload::NOTICES, &notices)?;
     let binary = match &args.binary {
         Some(given) => std::path::absolute(given)?,
         None => build(args, release, crates)?,
@@ -153,18 +169,18 @@ fn make(args: &DistArgs, release: &Release, crates: &Crates) -> Result<()> {
 fn build(args: &DistArgs, release: &Release, crates: &Crates) -> Result<PathBuf> {
     let profile = match &args.pgo_profile {
         Some(given) => std::path::absolute(given)?,
-        None if args.pgo => pgo::train(release, crates)?,
-        None => return compile::product(release, crates, Pgo::Off),
+        None if args.pgo => pgo::train(crates)?,
+        None => return compile::product(crates, Pgo::Off),
     };
     let profile = fs::read(&profile).with_context(|| format!("cannot read {}", profile.display()))?;
     let used = Tree::new(crates.target.clone())?.root.join("dist-used.profdata");
     pgo::install(&profile, &used)?;
     Tree::new(release.made.clone())?.write(&format!("{}.profdata", release.stem()), profile)?;
-    compile::product(release, crates, Pgo::Use(&used))
+    compile::product(crates, Pgo::Use(&used))
 }
 
 /// Writes and signs the checksums, moves everything to `out`, and prints each file with its size.
-fn publish(release: &Release, out: &Path, key: Option<&SigningKey>) -> Result<()> {
+fn finish(release: &Release, out: &Path, key: Option<&SigningKey>) -> Result<()> {
     let mut files = tree::files(&release.made)?;
     let sums = Cmd::new("sha256sum").dir(&release.made).args(&files).read()?;
     let made = Tree::new(release.made.clone())?;

@@ -1,4 +1,4 @@
-//! The bill of materials: the crates in the binary, and the Debian packages that the image adds.
+//! The bill of materials: the crates in the server and the clients, and the Debian packages that the image adds.
 //!
 //! Source: CycloneDX 1.6.
 

@@ -6,6 +6,7 @@
 mod api_clients;
 mod bench_peers;
 mod conda;
+mod cross;
 mod debian;
 mod envoy;
 mod focus;
@@ -25,6 +26,7 @@ mod packaging;
 mod planning;
 mod presidio;
 mod promtool;
+mod publishing;
 mod python;
 mod receivers;
 mod redis;
@@ -39,6 +41,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow};
 
+pub use self::cross::CrossCompiler;
 pub use self::linters::{JavaScriptLinters, PythonLinters};
 pub use self::notice::notice;
 pub use self::python::has_python;
@@ -117,6 +120,8 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
         bench_peers::ensure_litellm(&kit).context("LiteLLM")?,
     ];
     found.extend(api_clients::ensure(&kit).context("generated clients of the admin API")?);
+    found.extend(cross::ensure(&kit).context("the cross compiler and emulators")?);
+    found.extend(publishing::ensure(&kit).context("peers of publishing")?);
     found.extend(transparency::ensure(&kit, &kit, Versions::Pinned).context("real clients and servers")?);
     let (_, origin) = redis::ensure(&kit).context("Redis")?;
     found.push(Peer { name: redis::NAME, version: kit.version(redis::NAME, "--version")?, origin });

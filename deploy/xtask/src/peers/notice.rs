@@ -20,7 +20,8 @@ const EXTENDED: &str = "
                 spaCy model, the git and SQLite MCP servers, compliance-trestle, llvm-profdata, and linters
                 (also from npm), llama.cpp, the OpenAI and Anthropic SDKs, openapi-generator with Java, Connect, and more
                 MCP servers; from npm: Claude Code, Codex, Vercel's AI SDK, the Playwright server;
-                from Debian: Redis, Squid, Vault, SoftHSM; from Hugging Face: the model SmolLM2-135M-Instruct";
+                for releases: Zig, a Rust with its sources, actionlint; from Debian: Wine, qemu, skopeo, a container
+                registry, Redis, Squid, Vault, SoftHSM; from Hugging Face: the model SmolLM2-135M-Instruct";
 
 /// Returns what will be installed into `dir`; `None` if an earlier run has done that.
 pub fn notice(dir: &Path, with_extended: bool) -> Option<String> {
