@@ -1,5 +1,7 @@
 //! `cargo xtask dist` packs the binary of these tests, and other people's tools unpack and start what it made.
 
+mod publishing;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -13,6 +15,13 @@ use crate::peers::peer;
 
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+const CLIENTS: [&str; 5] = [
+    "only1-linux-aarch64",
+    "only1-linux-x86_64",
+    "only1-macos-aarch64",
+    "only1-macos-x86_64",
+    "only1-windows-x86_64.exe",
+];
 
 /// Runs a script in `dir`, and returns what it prints. Panics when it fails.
 fn sh(dir: &Path, script: &str) -> String {
@@ -63,7 +72,8 @@ fn packed(umask: &str) -> tempfile::TempDir {
     let directory = tempfile::tempdir().unwrap();
     advise(directory.path(), "RUSTSEC-2023-9001", "tokio", "1.0.0");
     sh(directory.path(), "ssh-keygen -q -t ed25519 -N '' -f release-key");
-    let (done, said) = dist(directory.path(), umask, &["--sign-key", "release-key"]);
+    sh(directory.path(), "mkdir native; echo 'built on a Mac' > native/only1-macos-x86_64");
+    let (done, said) = dist(directory.path(), umask, &["--sign-key", "release-key", "--clients", "native"]);
     assert!(done && said.contains("against 1 advisories"), "{said}");
     directory
 }
@@ -85,6 +95,11 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
         );
     }
     the_signature_covers_the_checksums(dir);
+    sh(dir, "cmp native/only1-macos-x86_64 dist/only1-macos-x86_64");
+    sh(
+        dir,
+        r#"for work in windows-sys security-framework musl mingw-w64; do grep -q "^$work" dist/THIRD-PARTY; done"#,
+    );
     let listed = sh(dir, "tar -tvzf dist/*.tar.gz & dpkg-deb --contents dist/*.deb > deb.txt; wait $!");
     let in_deb = fs::read_to_string(dir.join("deb.txt")).unwrap();
     let has = |list: &str, start: &str, file: &str| {
@@ -92,6 +107,12 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
     };
     for (list, owner) in [(&listed, "0/0"), (&in_deb, "root/root")] {
         assert!(has(list, &format!("-rwxr-xr-x {owner}"), "/bin/only1mcp"), "{list}");
+        for client in CLIENTS {
+            assert!(
+                has(list, &format!("-rwxr-xr-x {owner}"), &format!("/share/only1mcp/clients/{client}")),
+                "{list}"
+            );
+        }
         for file in [
             "/man1/only1mcp-serve.1.gz",
             "/completions/only1mcp",
@@ -114,6 +135,7 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
     );
     the_bill_names_what_is_in_the_image(dir);
     the_image_answers_a_call(dir).await;
+    publishing::the_release_is_published_once(dir).await;
 }
 
 /// Verifies as the manual says.
@@ -178,6 +200,10 @@ async fn the_image_answers_a_call(dir: &Path) {
     .await;
     let key = json_of(file)["tenants"][0]["keys"]["developer"].as_str().unwrap().to_owned();
     assert_eq!(http::get("http://127.0.0.1:12010/health", None).await.unwrap().json()["version"], VERSION);
+    let served = http::get("http://127.0.0.1:12010/t/acme/clients/SHA256SUMS", None).await.unwrap().text();
+    for client in CLIENTS {
+        assert!(served.contains(&sh(dir, &format!("grep {client} dist/SHA256SUMS"))), "{client}: {served}");
+    }
     let mut client = Client::new("http://127.0.0.1:12030/mcp", &key);
     assert_eq!(client.initialize().await.status, 200);
     assert_eq!(

@@ -3,5 +3,6 @@
 mod logins;
 mod machine;
 mod network;
+mod systems;
 
 pub use machine::Laptop;

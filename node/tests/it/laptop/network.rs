@@ -12,7 +12,7 @@ use super::Laptop;
 use crate::cluster::Cluster;
 
 /// It leads to this machine, but is not a loopback address, for which the client uses no proxy.
-const HOST: &str = "0.0.0.0";
+pub(super) const HOST: &str = "0.0.0.0";
 
 async fn listen() -> (TcpListener, u16) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -21,7 +21,7 @@ async fn listen() -> (TcpListener, u16) {
 }
 
 /// Starts a load balancer with TLS in front of a node. Returns its port and its certificate.
-async fn balancer(node: String) -> (u16, String) {
+pub(super) async fn balancer(node: String) -> (u16, String) {
     let certified = rcgen::generate_simple_self_signed([HOST.to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(certified.signing_key.serialize_der()).unwrap();
     let config = rustls::ServerConfig::builder().with_no_client_auth();
@@ -40,7 +40,7 @@ async fn balancer(node: String) -> (u16, String) {
 }
 
 /// Starts a proxy that tunnels to `target`. Returns its port, and the requests that it gets.
-async fn proxy(target: u16) -> (u16, Arc<Mutex<Vec<String>>>) {
+pub(super) async fn proxy(target: u16) -> (u16, Arc<Mutex<Vec<String>>>) {
     let ((listener, port), requests) = (listen().await, Arc::new(Mutex::new(Vec::new())));
     let seen = requests.clone();
     tokio::spawn(async move {
