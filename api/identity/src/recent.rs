@@ -1,6 +1,7 @@
 //! Caches results for a minute, so that unauthenticated callers cannot trigger the work repeatedly.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 
 use parking_lot::Mutex;
 use tokio::time::{Duration, Instant};
@@ -31,5 +32,13 @@ impl<T: Clone> RecentCache<T> {
         }
         known.insert(name.to_owned(), (Instant::now(), found.clone()));
         Ok(found)
+    }
+
+    pub async fn get_or_default(&self, name: &str) -> T
+    where
+        T: Default,
+    {
+        let Ok(found) = self.get(name, async { Ok::<_, Infallible>(T::default()) }).await;
+        found
     }
 }

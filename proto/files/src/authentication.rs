@@ -17,7 +17,7 @@ pub(crate) const SESSION: [(&str, &str); 6] = [
 pub(crate) const MFA: [(&str, &str); 3] =
     [("required_for_roles", "mfa_roles"), ("providers", "mfa_methods"), ("backup_codes", "backup_codes")];
 
-const FIELDS: [&str; 10] = [
+const FIELDS: [&str; 11] = [
     "address",
     "providers",
     "session",
@@ -28,12 +28,11 @@ const FIELDS: [&str; 10] = [
     "own_keys_max",
     "own_key_lifetime",
     "runs_disabled",
+    "device_login_disabled",
 ];
 
 pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
-    let Some([address, providers, session, mfa, colour, documents, logo, keys_max, key_lifetime, no_runs]) =
-        take(reader, node, FIELDS)
-    else {
+    let Some([address, providers, session, mfa, policy @ ..]) = take(reader, node, FIELDS) else {
         return;
     };
     match providers {
@@ -53,15 +52,8 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
         }
     }
     fields.extend(renamed(reader, mfa, MFA));
-    let same = [
-        ("colour", colour),
-        ("client_documents", documents),
-        ("logo", logo),
-        ("own_keys_max", keys_max),
-        ("own_key_lifetime", key_lifetime),
-        ("runs_disabled", no_runs),
-    ];
-    fields.extend(same.into_iter().filter_map(|(name, node)| Some((name, node?))));
+    let same = FIELDS.into_iter().skip(FIELDS.len() - policy.len()).zip(policy);
+    fields.extend(same.filter_map(|(name, node)| Some((name, node?))));
     if let Some(policy) = kind("login_policy").filter(|_| !fields.is_empty()) {
         reader.record(policy, &map(node.at, fields), tenant, false);
     }

@@ -69,6 +69,7 @@ fn authentication() -> Value {
             "own_keys_max": {"type": "integer"},
             "own_key_lifetime": {"type": "string"},
             "runs_disabled": {"type": "boolean"},
+            "device_login_disabled": {"type": "boolean"},
         },
         "additionalProperties": false,
     })

@@ -73,7 +73,7 @@ messages! {
     LoginPolicy <=> model::LoginPolicy {
         tenant: text, id: text, jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms,
         administrator_idle_ms, mfa_roles, mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max,
-        own_key_lifetime_ms, runs_disabled,
+        own_key_lifetime_ms, runs_disabled, device_login_disabled,
     }
     Sender <=> model::Sender {
         tenant: text, id: text, url, certificate_authority, user, password, from, token_url, client_id, scope,

@@ -44,6 +44,9 @@ pub(crate) struct AuthRequest {
     pub(crate) approval: Option<String>,
     /// Set for a login to the console.
     pub(crate) console: Option<ConsoleReturn>,
+    /// The user code as it was typed, for a device's login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) device: Option<String>,
     /// Set for an administrator's test, which logs nobody in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) test: Option<TestLogin>,
@@ -97,11 +100,14 @@ impl AuthRequest {
 
     /// Whether a client or the console gets the login. Any other login serves only this browser's next pages.
     pub(crate) fn is_for_client(&self) -> bool {
-        self.redirect.is_some() || self.console.is_some()
+        self.redirect.is_some() || self.console.is_some() || self.device.is_some()
     }
 
     /// `None` for the console and the gateway's own pages, where the person acts.
     pub(crate) fn agent(&self) -> Option<AgentId> {
+        if self.device.is_some() {
+            return Some(AgentId::self_registered("device"));
+        }
         self.redirect.as_ref()?;
         Some(self.document_agent.as_deref().map_or_else(|| registered_agent(&self.client_id), AgentId::named))
     }

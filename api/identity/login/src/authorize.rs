@@ -32,14 +32,7 @@ pub(crate) async fn ask(
     // No redirect before the client and its redirect URI are validated.
     let client_id = http_request.get("client_id");
     let document = Url::parse(client_id).ok();
-    let client: Client = if document.is_some() {
-        let found = flow.documents.client(&site, client_id).await;
-        found.map_err(|why| bad(&format!("Your application's metadata document is invalid: {why}.")))?
-    } else {
-        let what =
-            "Your application is no longer registered here. Remove the gateway from it and add it again.";
-        site.cipher.open(Purpose::Client, client_id).ok_or_else(|| bad(what))?
-    };
+    let client = flow.client(&site, client_id).await.map_err(|what| bad(&what))?;
     let redirect = client.redirect(http_request.get("redirect_uri"));
     let redirect =
         redirect.ok_or_else(|| bad("Your application uses a redirect URI that it did not register."))?;
@@ -75,14 +68,7 @@ pub(crate) async fn ask(
 /// Asks whether a client may act for the person. `publisher` is the host that describes the client, if one does.
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
     let client = if asked.client.is_empty() { "An application".to_owned() } else { visible(&asked.client) };
-    let (wants, access) = if asked.resource.ends_with(ADMINISTRATION) {
-        ("administer", "Everything that your roles allow, including tools and models")
-    } else {
-        (
-            "use the tools and models of",
-            "All tools and models that your roles let you use, charged to your budgets",
-        )
-    };
+    let (wants, access) = access(asked.resource.ends_with(ADMINISTRATION));
     let target = match &asked.redirect {
         Some(url) if is_private_scheme(url) => {
             format!("the application on your device that opens {}: links", url.scheme())
@@ -99,6 +85,18 @@ fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer 
         .facts(&[("Access", access.to_owned()), ("Redirects to", target)])
         .callout(Tone::Warning, &format!("{named} Continue only if you just connected it yourself."));
     with_providers(page, site, asked).form(asked.form(site, "login").plain_button("Cancel")).done()
+}
+
+/// Returns what a client wants to do with the tenant, and the access that this gives it.
+pub(crate) fn access(administers: bool) -> (&'static str, &'static str) {
+    if administers {
+        ("administer", "Everything that your roles allow, including tools and models")
+    } else {
+        (
+            "use the tools and models of",
+            "All tools and models that your roles let you use, charged to your budgets",
+        )
+    }
 }
 
 /// The provider's display name.
@@ -135,6 +133,17 @@ pub(crate) async fn submit_consent(
 }
 
 impl BrowserFlow {
+    /// Returns the client that a registration or a metadata document describes. Errors: a sentence for the person.
+    pub(crate) async fn client(&self, site: &Site, id: &str) -> Result<Client, String> {
+        if Url::parse(id).is_ok() {
+            let found = self.documents.client(site, id).await;
+            return found.map_err(|why| format!("Your application's metadata document is invalid: {why}."));
+        }
+        let what =
+            "Your application is no longer registered here. Remove the gateway from it and add it again.";
+        site.cipher.open(Purpose::Client, id).ok_or_else(|| what.to_owned())
+    }
+
     /// Asks for the password, or sends the person to the provider.
     pub(crate) async fn authenticate_at(
         &self,

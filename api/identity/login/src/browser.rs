@@ -11,6 +11,7 @@ use crate::console::ConsoleSite;
 use crate::port::LoginPort;
 use crate::routes::Shared;
 use crate::store::LoginStore;
+use crate::token::TokenIssuer;
 use crate::upstream::UpstreamTokens;
 
 /// Runs the interactive steps of a login.
@@ -21,18 +22,19 @@ pub(crate) struct BrowserFlow {
     pub(crate) fetch: Arc<dyn Fetch>,
     pub(crate) documents: ClientDocuments,
     pub(crate) passwords: Passwords,
-    /// Failed LDAP password attempts, by name and source address.
+    /// Failed LDAP password attempts, by name and source address, and wrong user codes, by source address.
     pub(crate) guesses: RecentCache<Arc<AtomicU32>>,
     pub(crate) port: Arc<dyn LoginPort>,
     pub(crate) providers: Arc<Providers>,
     pub(crate) store: Arc<LoginStore>,
+    pub(crate) token_issuer: Arc<TokenIssuer>,
     pub(crate) upstream_tokens: Arc<UpstreamTokens>,
 }
 
 impl BrowserFlow {
     pub(crate) fn new(
         shared: &Shared,
-        store: &Arc<LoginStore>,
+        token_issuer: &Arc<TokenIssuer>,
         upstream_tokens: &Arc<UpstreamTokens>,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -43,7 +45,8 @@ impl BrowserFlow {
             guesses: RecentCache::default(),
             port: shared.port.clone(),
             providers: shared.providers.clone(),
-            store: store.clone(),
+            store: token_issuer.store.clone(),
+            token_issuer: token_issuer.clone(),
             upstream_tokens: upstream_tokens.clone(),
         })
     }

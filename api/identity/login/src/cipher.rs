@@ -17,6 +17,7 @@ pub(crate) enum Purpose {
     Client,
     Request,
     Code,
+    DeviceCode,
     Refresh,
     ProviderToken,
     IdToken,

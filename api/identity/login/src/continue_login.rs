@@ -47,13 +47,19 @@ impl BrowserFlow {
         if let Some(report) = self.finish_test(site, asked, (provider, person)) {
             return Ok(report);
         }
-        let id = login_id(&site.state, &format!("request\n{}", asked.id));
+        let (id, client) = match &asked.device {
+            Some(typed) => {
+                let code = site.unused_user_code(typed)?;
+                (code.login_id(site), format!("Device login from {}", code.source()))
+            }
+            None => (login_id(&site.state, &format!("request\n{}", asked.id)), asked.client.clone()),
+        };
         let is_for_client = asked.is_for_client();
         let lasts_ms = if is_for_client { site.state.session_ms(provider) } else { limits::LOGIN_STEPS_MS };
         let attempt = LoginAttempt {
             provider,
             person,
-            client: &asked.client,
+            client: &client,
             lasts_ms,
             id: &id,
             has_browser: true,
@@ -71,7 +77,11 @@ impl BrowserFlow {
             ..asked.clone()
         };
         let pending = self.pending(site.tenant.id.as_str(), asked, request)?;
-        if is_for_client && !pending.login.waits && pending.notice().is_none() {
+        if is_for_client
+            && pending.asked.device.is_none()
+            && !pending.login.waits
+            && pending.notice().is_none()
+        {
             return Box::pin(pending.continue_login()).await;
         }
         let answer = pending.asked.keep(site, pending.again());
@@ -169,6 +179,12 @@ impl PendingLogin<'_> {
             ("remove", Some(method)) if in_account => self.remove(method).await,
             ("end", _) if in_account => self.end_one().await,
             ("logout", _) if in_account => self.log_out().await,
+            (decision @ ("approve" | "deny"), _)
+                if !self.login.waits
+                    && let Some(typed) = &self.asked.device =>
+            {
+                self.decide_device(typed, decision == "approve").await
+            }
             ("noted", _) => Ok(self.noted()),
             _ => Ok(self.again()),
         }
@@ -186,6 +202,7 @@ impl PendingLogin<'_> {
         let answer = match (self.notice(), &asked.redirect) {
             (Some(notice), _) => notice,
             (None, None) if let Some(back) = &asked.console => self.to_console(back)?,
+            (None, None) if let Some(typed) = &asked.device => self.device_page(typed)?,
             (None, None) if asked.upstream.is_some() => {
                 Box::pin(self.flow.upstream_tokens.send_to_upstream(site, asked, &self.key)).await?
             }

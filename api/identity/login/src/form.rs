@@ -10,6 +10,7 @@ pub(crate) enum Input {
     NewPassword,
     Digits,
     BackupCode,
+    UserCode,
     Phone,
     Key,
     UpstreamKey,
@@ -22,7 +23,7 @@ impl Input {
             Self::Phone => Some("With the country code, as in +1 202 555 0100."),
             Self::Key => Some("Use your own key, never one that someone sent you."),
             Self::UpstreamKey => Some("It is used only for your own requests, and is not shown again."),
-            Self::Name | Self::Password | Self::Digits | Self::BackupCode => None,
+            Self::Name | Self::Password | Self::Digits | Self::BackupCode | Self::UserCode => None,
         }
     }
 }
@@ -44,6 +45,9 @@ impl Render for Input {
             }
             Self::BackupCode => {
                 html! { input name="code" autocomplete="off" autocapitalize="none" required; }
+            }
+            Self::UserCode => {
+                html! { input name="user_code" autocomplete="off" autocapitalize="characters" autofocus required; }
             }
             Self::Key => html! { input name="key" type="password" autocomplete="off" required; },
             Self::UpstreamKey => {

@@ -8,9 +8,10 @@
 //! `foreign.rs`), end logins (`logout.rs`), and provision users (`scim/`). A login is stored as an API key without a
 //! secret, see `only1mcp_domain::model::Login`.
 //!
+//! `device/` logs in clients that have no browser of their own.
 //! `lease/` keeps asking providers about people. `upstream/` is the OAuth client that obtains tokens for upstreams.
 //! `approval/` serves the pages on which people decide approval requests. `console/` holds the sessions of the web
-//! console. `routes.rs` assembles the components, each of which owns its state.
+//! console. `start/` is the page for developers. `routes.rs` assembles the components, each of which owns its state.
 
 mod account;
 mod address;
@@ -27,6 +28,7 @@ mod complete_login;
 mod console;
 mod continue_login;
 mod cookies;
+mod device;
 mod foreign;
 mod form;
 #[cfg(test)]
@@ -46,6 +48,7 @@ mod run;
 mod run_scope;
 mod scim;
 mod site;
+mod start;
 mod store;
 mod tenant_gate;
 mod token;
@@ -62,3 +65,4 @@ pub use self::lease::{LeaseWarning, Leases, SendWarning};
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};
 pub use self::site::strip_virtual_server;
+pub use self::start::StartOptions;

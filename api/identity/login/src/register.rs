@@ -10,6 +10,7 @@ use url::{Host, Url};
 
 use crate::answer::{Answer, later, ok, refuse};
 use crate::cipher::Purpose;
+use crate::device::DEVICE_GRANT;
 use crate::http_request::HttpRequest;
 use crate::store::LoginStore;
 
@@ -31,7 +32,10 @@ pub(crate) struct Client {
 struct Registration {
     #[serde(default)]
     client_name: Option<String>,
+    #[serde(default)]
     redirect_uris: Vec<String>,
+    #[serde(default)]
+    grant_types: Option<Vec<String>>,
 }
 
 pub(crate) async fn register(
@@ -50,7 +54,7 @@ pub(crate) async fn register(
         "client_id_issued_at": site.now.0 / 1_000,
         "client_name": client.name,
         "redirect_uris": client.redirects,
-        "grant_types": ["authorization_code", "refresh_token"],
+        "grant_types": ["authorization_code", "refresh_token", DEVICE_GRANT],
         "response_types": ["code"],
         "token_endpoint_auth_method": "none",
     });
@@ -99,7 +103,7 @@ impl Client {
         let redirects: Vec<String> =
             wanted.redirect_uris.into_iter().filter(|redirect| is_safe(redirect)).collect();
         let wrong = |why: &str| Err(("invalid_redirect_uri", why.to_owned()));
-        if redirects.is_empty() {
+        if redirects.is_empty() && !wanted.grant_types.iter().flatten().any(|grant| grant == DEVICE_GRANT) {
             return wrong(
                 "none of the addresses is https, http on the person's own computer, or of the application's own scheme",
             );

@@ -17,8 +17,8 @@ use crate::store::LoginStore;
 use crate::token::TokenIssuer;
 use crate::upstream::UpstreamTokens;
 use crate::{
-    account, answer, approval, authorize, branding, callback, console, continue_login, logout, register,
-    scim, site, token, upstream,
+    account, answer, approval, authorize, branding, callback, console, continue_login, device, logout,
+    register, scim, site, token, upstream,
 };
 
 /// The largest form or registration.
@@ -47,7 +47,7 @@ pub(crate) struct Shared {
 
 /// The logins of all tenants on one node.
 pub struct Logins {
-    store: Arc<LoginStore>,
+    pub(crate) store: Arc<LoginStore>,
     flow: Arc<BrowserFlow>,
     token_issuer: Arc<TokenIssuer>,
     pub(crate) foreign: Arc<ForeignTokens>,
@@ -67,7 +67,7 @@ impl Logins {
         let upstream_tokens = UpstreamTokens::new(&shared, &store);
         let foreign = ForeignTokens::new(&shared, &store);
         let token_issuer = TokenIssuer::new(&shared, &store, &foreign);
-        let flow = BrowserFlow::new(&shared, &store, &upstream_tokens);
+        let flow = BrowserFlow::new(&shared, &token_issuer, &upstream_tokens);
         Self { store, flow, token_issuer, foreign, upstream_tokens }
     }
 
@@ -119,6 +119,8 @@ fn browser_routes() -> Router<Arc<BrowserFlow>> {
         get(callback::with_code).post(callback::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
     Router::new()
         .route("/t/{tenant}/authorize", get(authorize::ask))
+        .route("/t/{tenant}/device_authorization", post(device::authorize).options(answer::preflight))
+        .route("/t/{tenant}/device", get(device::enter_code).post(device::enter_code))
         .route("/t/{tenant}/account", get(account::begin))
         .route("/t/{tenant}/console", get(console::begin))
         .route("/t/{tenant}/test-login", get(console::begin_test))

@@ -19,6 +19,7 @@ use serde_json::json;
 use crate::answer::{Answer, later, ok};
 use crate::branding::display_name;
 use crate::cipher::Cipher;
+use crate::device::DEVICE_GRANT;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
 use crate::run::TOKEN_EXCHANGE_GRANT;
@@ -150,18 +151,20 @@ pub(crate) async fn metadata(
     Path(tenant): Path<String>,
     request: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let issuer = store.site(&tenant, &request)?.issuer;
+    let site = store.site(&tenant, &request)?;
+    let issuer = &site.issuer;
     let at = |path: &str| format!("{issuer}/{path}");
     let body = json!({
         "issuer": issuer,
         "authorization_endpoint": at("authorize"),
+        "device_authorization_endpoint": at("device_authorization"),
         "token_endpoint": at("token"),
         "registration_endpoint": at("register"),
         "revocation_endpoint": at("revoke"),
         "jwks_uri": at("jwks.json"),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
-        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", JWT_BEARER_GRANT, TOKEN_EXCHANGE_GRANT],
+        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", DEVICE_GRANT, JWT_BEARER_GRANT, TOKEN_EXCHANGE_GRANT],
         "authorization_grant_profiles_supported": ["urn:ietf:params:oauth:grant-profile:id-jag"],
         "scopes_supported": ["offline_access"],
         "code_challenge_methods_supported": ["S256"],

@@ -1,6 +1,7 @@
 //! The token and revocation endpoints.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use axum::extract::{Path, State};
 use base64::Engine as _;
@@ -11,7 +12,9 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_PEOPLE};
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Renewal};
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_identity::{ADMINISTRATION, Access, Actor, OwnTokens, ProviderError, Providers, Token, Tokens};
+use only1mcp_identity::{
+    ADMINISTRATION, Access, Actor, OwnTokens, ProviderError, Providers, RecentCache, Token, Tokens,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -21,6 +24,7 @@ use crate::answer::{Answer, json_text, later, ok, refuse};
 use crate::auth_request::{registered_agent, short};
 use crate::cipher::Purpose;
 use crate::complete_login::recorded_groups;
+use crate::device::{self, DEVICE_GRANT};
 use crate::foreign::ForeignTokens;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
@@ -52,14 +56,14 @@ pub(crate) struct Code {
 
 /// The content of a refresh token.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-struct Refresh {
-    key: String,
-    client_id: String,
-    resource: String,
+pub(crate) struct Refresh {
+    pub(crate) key: String,
+    pub(crate) client_id: String,
+    pub(crate) resource: String,
     /// The refresh tokens that were used up before this one.
-    renewals: u64,
+    pub(crate) renewals: u64,
     /// The log index of the login's last change.
-    index: u64,
+    pub(crate) index: u64,
 }
 
 /// The person's groups and the next [`Login::provider_token`], or an error if the provider denies access.
@@ -111,12 +115,13 @@ pub(crate) async fn token(
             let used: Option<Refresh> = site.cipher.open(Purpose::Refresh, request.get("refresh_token"));
             used.ok_or_else(|| invalid("the refresh token was not issued by this gateway: log in again"))?
         }
+        DEVICE_GRANT => token_issuer.poll_device(&site, &request).await?,
         "client_credentials" => return token_issuer.client_credentials_grant(&site, &request).await,
         JWT_BEARER_GRANT => return token_issuer.jwt_bearer_grant(&site, &request).await,
         _ => {
             return Err(refuse(
                 "unsupported_grant_type",
-                "use a code, a refresh token, client credentials or a token exchange",
+                "use a code, a device code, a refresh token, client credentials or a token exchange",
             ));
         }
     };
@@ -152,6 +157,8 @@ pub(crate) struct TokenIssuer {
     pub(crate) store: Arc<LoginStore>,
     pub(crate) foreign: Arc<ForeignTokens>,
     pub(crate) leases: Leases,
+    /// When each device last polled this node. Units: milliseconds of log time.
+    pub(crate) polled_at: RecentCache<Arc<AtomicU64>>,
 }
 
 impl TokenIssuer {
@@ -164,6 +171,7 @@ impl TokenIssuer {
             store: store.clone(),
             foreign: foreign.clone(),
             leases: Leases { port: shared.port.clone(), providers: shared.providers.clone() },
+            polled_at: RecentCache::default(),
         })
     }
 
@@ -176,6 +184,11 @@ impl TokenIssuer {
         // The login ended if the token was an old one, or the provider refused.
         let site = self.store.site(tenant, request)?;
         let (key, _) = site.login(&used.key).ok_or_else(|| RenewalError::Ended.answer())?;
+        // `apply` tolerates a refresh token that is repeated at once, and changes nothing. A device code works only once.
+        let is_repeated = site.state.api_keys.get(&key.id).is_none_or(|record| record.revision != index);
+        if is_repeated && request.get("grant_type") == DEVICE_GRANT {
+            return Err(invalid(device::USED));
+        }
         // A login for administration can ask for a token that only calls tools and models. Source: RFC 8707, 2.2.
         let is_narrowed = used.resource.ends_with(ADMINISTRATION) && !request.get("resource").is_empty();
         let narrowed = site.resource(request.get("resource")).filter(|_| is_narrowed);

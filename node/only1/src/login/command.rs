@@ -3,8 +3,8 @@
 use clap::Args;
 use serde_json::json;
 
-use super::browser;
 use super::saved::{Audience, SavedLogin};
+use super::{browser, device};
 use crate::output::{Printer, warn};
 use crate::{Address, Failure, Gateway, Options, enclosing_run, value_of};
 
@@ -37,8 +37,11 @@ pub fn login(
         Gateway::new(given.cloned().map_or_else(|| earlier.map(|saved| saved.issuer), Ok)?, ca.as_deref())?;
     let address = &gateway.address;
     let resource = audience.resource(address);
-    let _is_device = args.device || (audience == Audience::Calls && !has_browser());
-    let (client_id, tokens) = browser::log_in(&gateway, printer, &resource, !args.no_browser)?;
+    let is_device = args.device || (audience == Audience::Calls && !has_browser());
+    let (client_id, tokens) = match is_device.then(|| device::log_in(&gateway, printer, &resource)) {
+        Some(outcome) if args.device || !outcome.as_ref().is_err_and(device::is_unavailable) => outcome?,
+        _ => browser::log_in(&gateway, printer, &resource, !args.no_browser)?,
+    };
     SavedLogin::create(&gateway, client_id, endpoints, &tokens, audience)?;
     let next = match audience {
         Audience::Calls => "Next, run `only1 connect` to set up your agents.",

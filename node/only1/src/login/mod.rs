@@ -2,6 +2,7 @@
 
 mod browser;
 mod command;
+mod device;
 mod saved;
 
 pub use command::{LoginArgs, login, logout};

@@ -115,6 +115,7 @@ fn omission_keeps_and_an_explicit_value_removes() {
         ("upstreams", "disabled_tools: [wipe]", "disabled_tools: []"),
         ("webhooks", "disabled: true", "disabled: false"),
         ("login_policies", "runs_disabled: true", "runs_disabled: false"),
+        ("login_policies", "device_login_disabled: true", "device_login_disabled: false"),
         ("grants", "expires_at: 2030-01-01", "expires_at: unlimited"),
         ("grants", "projects: [alpha]", "projects: unlimited"),
         ("roles", "constraints: {ip_allowlist: [], mfa_required: true}", "constraints: unlimited"),

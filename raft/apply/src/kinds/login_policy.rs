@@ -19,6 +19,9 @@ impl Kind for LoginPolicy {
     type Options = ();
 
     fn since_level(&self) -> u32 {
+        if self.device_login_disabled {
+            return limits::FEATURE_LEVEL_DEFAULTS;
+        }
         if self.runs_disabled {
             return limits::FEATURE_LEVEL_TRANSPARENCY;
         }
@@ -45,6 +48,7 @@ impl Kind for LoginPolicy {
             .optional_number("own_keys_max", if_set(self.own_keys_max.into()))
             .optional_number("own_key_lifetime_ms", if_set(self.own_key_lifetime_ms))
             .set_flag("runs_disabled", self.runs_disabled)
+            .set_flag("device_login_disabled", self.device_login_disabled)
             .bounded()
     }
 

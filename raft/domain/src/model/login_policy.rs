@@ -40,6 +40,8 @@ pub struct LoginPolicy {
     pub own_key_lifetime_ms: u64,
     /// Nobody can start a run. Feature level 36.
     pub runs_disabled: bool,
+    /// Nobody can log in by the device authorization grant. Feature level 37.
+    pub device_login_disabled: bool,
 }
 
 impl fmt::Debug for LoginPolicy {
@@ -69,6 +71,7 @@ impl LoginPolicy {
             own_keys_max: 0,
             own_key_lifetime_ms: 0,
             runs_disabled: false,
+            device_login_disabled: false,
         }
     }
 }

@@ -1,7 +1,6 @@
 //! Login by password (built-in or LDAP) or by passkey. Responses reveal neither which accounts exist nor which are
 //! locked.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -97,7 +96,7 @@ impl BrowserFlow {
     ) -> Result<Result<Person, StepError>, Answer> {
         let name = request.get("name").trim();
         let by = format!("{} {:?}", login_name(site, name), request.source);
-        let Ok(guesses) = self.guesses.get(&by, async { Ok::<_, Infallible>(Arc::default()) }).await;
+        let guesses = self.guesses.get_or_default(&by).await;
         if guesses.fetch_add(1, Relaxed) >= FAILURES_MAX {
             self.port.failed(Some(provider), request.source, "too many attempts");
             return Err(page(site, asked, provider, "There were too many attempts. Wait a minute."));

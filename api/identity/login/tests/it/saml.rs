@@ -9,6 +9,7 @@ use only1mcp_saml_test_support::xmlsec::{
 };
 
 use crate::browser::Browser;
+use crate::device::Device;
 use crate::world::{ISSUER, SITE, World};
 
 pub fn provider(binding: &str) -> Provider {
@@ -86,6 +87,17 @@ async fn provider_with_only_the_post_binding_gets_a_form() {
     other.says("started in another browser");
     post(&world, &mut browser, &xml, &state).await;
     assert!(browser.is_in() && world.is_developer(), "{}", browser.page.text);
+}
+
+#[tokio::test]
+async fn device_is_approved_after_an_assertion() {
+    let world = world_with(provider("HTTP-POST"));
+    let device = Device::new(&world).await;
+    let mut browser = device.open().await;
+    let (request, state) = request_of(&browser.press("Continue with sso", &[]).await.page.text);
+    post(&world, &mut browser, &addressed(&response("", &signed(&request)), &request), &state).await;
+    browser.press("Approve", &[]).await;
+    assert_eq!(device.poll().await["token_type"], "Bearer");
 }
 
 #[tokio::test]

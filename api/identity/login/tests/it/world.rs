@@ -1,10 +1,11 @@
 //! A cluster of one node in memory, and a browser with its cookies.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
+use axum::extract::ConnectInfo;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
@@ -203,6 +204,7 @@ pub struct World {
     pub outside: Arc<Mutex<Outside>>,
     pub cluster: Arc<Cluster>,
     pub console: ConsoleLogins,
+    source: Mutex<Option<IpAddr>>,
     gateway: Router,
     company: Router,
     mixed_up: Arc<Mutex<Option<String>>>,
@@ -296,7 +298,13 @@ impl World {
             mixed_up: Arc::clone(&mixed_up),
         });
         let logins = logins(&cluster, fetch);
-        Self { outside, console: logins.console(), gateway: logins.router(), cluster, company, mixed_up }
+        let (console, gateway) = (logins.console(), logins.router());
+        Self { outside, console, source: Mutex::default(), gateway, cluster, company, mixed_up }
+    }
+
+    /// Sets the source address of the next requests.
+    pub fn come_from(&self, address: &str) {
+        *self.source.lock() = Some(address.parse().unwrap());
     }
 
     pub fn pass_ms(&self, ms: u64) {
@@ -312,7 +320,10 @@ impl World {
         *self.mixed_up.lock() = Some(bob.parameter("code"));
     }
 
-    pub async fn page(&self, request: Request<Body>) -> Page {
+    pub async fn page(&self, mut request: Request<Body>) -> Page {
+        if let Some(source) = *self.source.lock() {
+            request.extensions_mut().insert(ConnectInfo(SocketAddr::new(source, 0)));
+        }
         let is_company = request.uri().port_u16() == Some(COMPANY_PORT);
         let answer = ask(if is_company { self.company.clone() } else { self.gateway.clone() }, request).await;
         let header = |name: &str| {
