@@ -5,11 +5,32 @@ use std::net::IpAddr;
 use axum::body::Body;
 use bytes::Bytes;
 use http::{HeaderMap, Method, Uri};
+use http_body_util::{BodyExt as _, Limited};
+use tokio::time::{Duration, timeout};
+
+const REST_BYTES_MAX: usize = 64 << 10;
+const REST_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) enum IncomingBody {
     Streamed(Body),
     /// The body as read and bounded by the node that forwarded the request.
     Whole(Bytes),
+}
+
+impl IncomingBody {
+    /// Reads the body of a refused request; `None` if it is long or slow.
+    pub(crate) async fn read_rest(self) -> Option<Bytes> {
+        match self {
+            Self::Streamed(body) => Some(
+                timeout(REST_TIMEOUT, Limited::new(body, REST_BYTES_MAX).collect())
+                    .await
+                    .ok()?
+                    .ok()?
+                    .to_bytes(),
+            ),
+            Self::Whole(body) => Some(body),
+        }
+    }
 }
 
 pub(crate) struct Incoming {

@@ -13,6 +13,7 @@ mod home;
 mod incoming;
 mod initialize;
 mod login;
+mod no_login;
 mod offered_body;
 mod origin;
 mod post;

@@ -9,7 +9,7 @@ use http::StatusCode;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use only1mcp_domain::decide::Reason;
 use serde_json::value::RawValue;
-use tokio::time::{Duration, timeout};
+use tokio::time::timeout;
 
 use crate::config::ms;
 use crate::dispatch::Sender;
@@ -25,10 +25,6 @@ use crate::pool::answered_number;
 use crate::ports::CallerInfo;
 use crate::protocol::ClientCapabilities;
 use crate::waiting::{Client, own_question};
-
-/// What is read of the body of a refused request.
-const REST_BYTES_MAX: usize = 64 << 10;
-const REST_TIMEOUT: Duration = Duration::from_secs(1);
 
 fn bad(status: StatusCode, code: i64, why: &str) -> Answer {
     error(status, &RpcError::new(code, why), None)
@@ -61,9 +57,7 @@ impl Frontend {
             Err(refusal) => {
                 // An answer before the end of the body closes the connection, and a client that has begun its next
                 // request there gets no answer to that. Most bodies are here already, or will be in a moment.
-                if let IncomingBody::Streamed(body) = incoming.body {
-                    let _ = timeout(REST_TIMEOUT, Limited::new(body, REST_BYTES_MAX).collect()).await;
-                }
+                incoming.body.read_rest().await;
                 return Err(refusal);
             }
         };

@@ -10,13 +10,13 @@ use axum::routing::any;
 use futures_util::future::BoxFuture;
 use http::Method;
 
-use crate::http::Frontend;
 use crate::http::answer::{Answer, no_such_method};
 use crate::http::cors::{allow_origin, preflight};
 use crate::http::headers::accepts;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::login::{METADATA, metadata, no_registration, redirect_browser};
 use crate::http::stream::as_stream;
+use crate::http::{Frontend, no_login};
 
 pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
     let mut router = Router::new()
@@ -85,6 +85,9 @@ pub(crate) async fn handle(frontend: Arc<Frontend>, incoming: Incoming) -> Answe
     let page = frontend.authenticator.cors_origin(&incoming);
     let takes_json = accepts(&incoming.headers, &["application/json"]);
     let answered = match incoming.method {
+        _ if let Some(text) = no_login::helper_error(&incoming, &*frontend.cluster) => {
+            Ok(Box::pin(no_login::answer(incoming, text)).await)
+        }
         Method::OPTIONS if page.is_some() => Ok(preflight(&incoming)),
         Method::POST => frontend.post(incoming).await,
         _ if super::sessionless::is_named_in(&incoming) => Err(no_such_method()),

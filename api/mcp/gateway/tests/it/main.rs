@@ -44,6 +44,7 @@ mod long_calls;
 mod lost_sessions;
 mod mask_wrappers;
 mod masks;
+mod no_login;
 mod notifications;
 mod older_clients;
 mod outages;
