@@ -15,5 +15,6 @@ pub mod recordings;
 pub mod secrets;
 pub mod sinks;
 pub mod sql;
+pub mod start_page;
 pub mod totals;
 pub mod wall_clock;

@@ -19,7 +19,10 @@ use tokio::time::{Duration, sleep};
 
 use crate::answer::Answer;
 
-const NAMES: [&str; 5] = [
+/// The license notices of the clients.
+pub(super) const NOTICES: &str = "THIRD-PARTY";
+const NAMES: [&str; 6] = [
+    NOTICES,
     "only1-linux-aarch64",
     "only1-linux-x86_64",
     "only1-macos-aarch64",
@@ -70,8 +73,9 @@ impl Clients {
     }
 
     pub(super) fn send(self: &Arc<Self>, client: Arc<Client>) -> Answer {
+        let is_text = client.name == NOTICES;
         let headers = [
-            (CONTENT_TYPE, "application/octet-stream"),
+            (CONTENT_TYPE, if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" }),
             (CONTENT_LENGTH, &client.metadata.len().to_string()),
             (CACHE_CONTROL, "no-store"),
             (X_CONTENT_TYPE_OPTIONS, "nosniff"),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use only1mcp_design::{Tone, callout, code_block};
 
-use super::clients::Client;
+use super::clients::{Client, NOTICES};
 
 pub(super) const TITLE: &str = "Connect your agents";
 const FROM_SOURCE: &str = "cargo install --locked --path node/only1";
@@ -94,10 +94,11 @@ impl Content<'_> {
         html! {
             @if has("macos") || has("linux") { (labeled(&systems(&[macos, linux], true), &unix)) }
             @if has("windows") { (labeled("Windows PowerShell", &windows)) }
-            @if !self.clients.is_empty() {
+            @if has("only1") {
                 p.muted {
                     "It needs no administrator's rights, and verifies the " a href="clients/SHA256SUMS" { "checksum" }
-                    ". Repeat it to upgrade."
+                    ". Repeat it to upgrade. "
+                    @if has(NOTICES) { a href={ "clients/" (NOTICES) } { "Third-party licenses" } }
                 }
             }
             @if !missing.is_empty() {
