@@ -34,7 +34,9 @@ messages! {
         delivered, composite, budget_models, month as month_ms: number, tags, key: optional_text,
         runs: text_list,
     } + service: ServiceMode { tier as service_tier, speed, geography }
-    CostOwner <=> log::CostOwner { cost_center, team, key: optional_text, runs: text_list }
+    CostOwner <=> log::CostOwner {
+        cost_center, team, key: optional_text, runs: text_list, declared_agent: optional_text,
+    }
     ModelReport <=> log::ModelReport { prompt: optional_message, unknown_fields }
     PromptSize <=> log::PromptSize { id: raw, tokens, cached_until as cached_until_ms: number }
     PricedLine <=> log::PricedLine {

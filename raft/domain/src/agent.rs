@@ -13,6 +13,17 @@ use crate::state::State;
 pub const AGENT_DETAIL: &str = "agent";
 /// The prefix of clients that no issuer vouches for.
 const SELF_REGISTERED: &str = "self-registered:";
+/// The prefix of agents that only the `User-Agent` header names.
+const SELF_DECLARED: &str = "self-declared:";
+/// How the `User-Agent` of each known agent begins. A fixed list keeps free text out of cost records.
+const KNOWN_AGENTS: [(&str, &[&str]); 6] = [
+    ("claude-code", &["claude-cli/", "claude-code/"]),
+    ("codex", &["codex_", "codex-", "codex/", "codex "]),
+    ("opencode", &["opencode/"]),
+    ("gemini", &["geminicli", "gemini-cli"]),
+    ("cursor", &["cursor/"]),
+    ("vscode", &["visual studio code", "vscode/", "githubcopilotchat/"]),
+];
 const DIGEST_DIGITS: usize = 32;
 
 /// The name of an agent. It has no `*`, so as a pattern it matches only itself.
@@ -53,6 +64,14 @@ impl AgentId {
     /// A public OAuth client, whose id anybody can use.
     pub fn self_registered(client: &str) -> Self {
         Self::named(&format!("{SELF_REGISTERED}{client}"))
+    }
+
+    /// The known agent that a `User-Agent` header names. Anybody can send one, so it only labels costs.
+    pub fn self_declared(user_agent: &str) -> Option<Self> {
+        let begins =
+            |start: &&str| user_agent.get(..start.len()).is_some_and(|sent| sent.eq_ignore_ascii_case(start));
+        let (name, _) = KNOWN_AGENTS.iter().find(|(_, starts)| starts.iter().any(begins))?;
+        Some(Self(format!("{SELF_DECLARED}{name}").into()))
     }
 
     pub fn is_self_registered(text: &str) -> bool {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
+use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::decide::{Evidence, Reason, RolePath};
 use only1mcp_domain::free_text::is_free_item;
@@ -112,7 +113,7 @@ impl Terms<'_> {
         };
         if let Some(demand) = call.model {
             let (priced, touched) = self.plan_request(call, demand, priced_call, found)?;
-            return self.finish(priced, touched, None, path, owner);
+            return self.finish(facts, priced, touched, None, path, owner);
         }
         let priced = Priced::of(priced_call, metering.clone(), found)?;
         let mut counting = call.estimated.map(|estimated| Counting::new(estimated, metering.as_deref()));
@@ -148,11 +149,12 @@ impl Terms<'_> {
                 hard: limit.hard,
             });
         }
-        self.finish(priced, touched, counting, path, owner)
+        self.finish(facts, priced, touched, counting, path, owner)
     }
 
     fn finish(
         &self,
+        facts: &CallFacts,
         priced: Priced,
         touched: Vec<Touched>,
         counting: Option<Counting>,
@@ -168,12 +170,16 @@ impl Terms<'_> {
         }
         let is_recorded =
             priced.quote.is_some() && self.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+        // A header never hides an agent that an issuer vouches for.
+        let may_declare = self.state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
+            && facts.agent.as_ref().is_none_or(|agent| AgentId::is_self_registered(agent.as_str()));
+        let declared_agent = || AgentId::self_declared(&facts.user_agent).filter(|_| may_declare);
         Ok(Plan {
             priced,
             touched,
             path: path.clone(),
             counting,
-            owner: is_recorded.then(|| Arc::new(owner)),
+            owner: is_recorded.then(|| Arc::new(CostOwner { declared_agent: declared_agent(), ..owner })),
         })
     }
 

@@ -131,7 +131,10 @@ impl Cost {
             runs: owner.map(|owner| owner.runs.clone()).unwrap_or_default(),
             cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
             team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
-            agent: admission.caller.agent.clone(),
+            agent: owner
+                .and_then(|owner| owner.declared_agent.as_ref())
+                .or(admission.caller.agent.as_ref())
+                .cloned(),
             agent_session: admission.caller.agent_session.clone(),
             kind: admission.kind,
             item: admission.item.clone(),

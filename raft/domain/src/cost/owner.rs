@@ -1,5 +1,6 @@
 //! Finds the cost center and team that pay for a call.
 
+use crate::agent::AgentId;
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
 use crate::limits::{FEATURE_LEVEL_TRANSPARENCY, LABEL_BYTES_MAX};
 use crate::model::{Attribution, AttributionTarget, Tags};
@@ -14,6 +15,8 @@ pub struct CostOwner {
     pub key: Option<ApiKeyId>,
     /// See [`State::runs_of_call`]. Feature level 36.
     pub runs: Vec<ApiKeyId>,
+    /// Replaces the caller's agent in the cost record. No decision reads it. Feature level 37.
+    pub declared_agent: Option<AgentId>,
 }
 
 /// A caller, as far as attribution depends on it.

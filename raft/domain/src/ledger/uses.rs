@@ -105,6 +105,7 @@ pub fn budgets_of_cost<'s>(
         team: cost.team.clone(),
         key: cost.key.clone(),
         runs: cost.runs.clone(),
+        declared_agent: None,
     };
     let call = CallUse {
         tenant,

@@ -49,7 +49,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + a.owner.as_ref().map_or(0, |owner| {
                         owner.cost_center.len()
                             + owner.team.len()
-                            + (1 + owner.runs.len()) * limits::NAME_BYTES_MAX
+                            + (2 + owner.runs.len()) * limits::NAME_BYTES_MAX
                             + 24
                     })
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
