@@ -49,6 +49,7 @@ impl Apply for State {
         let needed = grant_usage::needed_by(self, entry);
         let (grants_before, principals_before) = (self.grants.clone(), self.principals.clone());
         let (roles_before, keys_before) = (self.roles.clone(), self.api_keys.clone());
+        let (logins_before, level_before) = (self.plain.login_policies.clone(), self.feature_level());
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
@@ -70,6 +71,11 @@ impl Apply for State {
         reviews::follow_grants(&mut change, &mut reviewed);
         temporary_keys::follow_issuers(&mut change, &grants_before, &principals_before, &roles_before);
         withheld::follow_grants(&mut change, &grants_before);
+        if !logins_before.ptr_eq(&change.state.plain.login_policies)
+            || level_before != change.state.feature_level()
+        {
+            crate::people::run::end_disabled(&mut change);
+        }
         crate::people::run::delete_due(&mut change);
         crate::people::run::follow_parents(&mut change, &keys_before);
         past::keep(&mut change, before, outcome.is_ok());

@@ -6,7 +6,8 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use only1mcp_domain::activity::{Admission, Completion, ItemKind, Refusal};
 use only1mcp_domain::audit::{EventKind, Severity};
-use only1mcp_domain::ids::ApiKeyId;
+use only1mcp_domain::ids::{ApiKeyId, TenantId};
+use only1mcp_domain::ledger::Period;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
     ApiKey, KeyTerms, RUN_CHAIN_DETAIL, Run, RunScope, RunUsage, SelfService, run_chain,
@@ -29,7 +30,7 @@ pub(crate) fn accept(change: &mut Change<'_>, key: &ApiKey, asked: &Run) -> Resu
     let parent = parent.filter(|parent| (&parent.tenant, &parent.principal) == (&key.tenant, &key.principal));
     let parent = parent.ok_or_else(|| invalid("principal", "is not the owner of the caller's key"))?;
     run_as::refuse(change)?;
-    let is_disabled = change.state.login_policy(&key.tenant).is_some_and(|policy| policy.runs_disabled);
+    let is_disabled = are_disabled(change.state, &key.tenant);
     ensure(!is_disabled, "run", "is not allowed: the tenant's login policy has runs_disabled")?;
     ensure(parent.login.as_ref().is_none_or(|login| !login.waits), "key", "waits for a second factor")?;
     ensure(key.has_secret() && key.run_as.is_none(), "run", "is only for a plain key with a secret")?;
@@ -56,6 +57,25 @@ pub(crate) fn accept(change: &mut Change<'_>, key: &ApiKey, asked: &Run) -> Resu
         within(&parent, ApiKey { self_service: Some(Box::new(origin)), rotated_from: None, ..key.clone() });
     fits_row(&key)?;
     make_room(change, &key).map(|()| key)
+}
+
+fn are_disabled(state: &State, tenant: &TenantId) -> bool {
+    state.login_policy(tenant).is_some_and(|policy| policy.runs_disabled)
+}
+
+/// Runs after an entry that changed a login policy or the feature level. INVARIANT: P4
+pub(crate) fn end_disabled(change: &mut Change<'_>) {
+    if change.state.feature_level() < limits::FEATURE_LEVEL_DEFAULTS {
+        return;
+    }
+    for (tenant, principal) in change.state.principals.clone().keys() {
+        if are_disabled(change.state, tenant) {
+            let runs = change.state.runs_of(tenant, principal);
+            for (_, id) in runs.iter().filter(|(end, _)| *end == Period::TOTAL.end) {
+                expiry::end(change, id, Some("runs_disabled"));
+            }
+        }
+    }
 }
 
 fn check_request(change: &Change<'_>, key: &ApiKey, asked: &Run) -> Check {

@@ -12,7 +12,7 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
 use crate::login_policy::{pass_ms, policy};
-use crate::logins::{at_level, put};
+use crate::logins::{at_level, put, set_level};
 use crate::own_keys::is_allowed;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -75,7 +75,18 @@ fn anybody_starts_a_run_unless_the_tenant_forbids_it() {
     assert!(submit(&mut world, ROOT, of_another).is_err());
     world.must(put(LoginPolicy { runs_disabled: true, ..policy() }));
     assert!(start(&mut world, ROOT, "b", Run::default()).is_err());
+    assert!(!may_call(&world, "a", "files__read"));
+    assert_eq!(world.state.api_keys[&key_id("a")].value.revoked_at, Some(world.state.log_time));
+}
+
+#[test]
+fn forbidden_runs_end_only_from_level_37() {
+    let mut world = at_level(FEATURE_LEVEL_DEFAULTS - 1);
+    start(&mut world, ROOT, "a", Run::default()).unwrap();
+    world.must(put(LoginPolicy { runs_disabled: true, ..policy() }));
     assert!(may_call(&world, "a", "files__read"));
+    set_level(&mut world, FEATURE_LEVEL_DEFAULTS);
+    assert!(!may_call(&world, "a", "files__read"));
 }
 
 #[test]
