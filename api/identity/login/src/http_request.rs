@@ -81,6 +81,10 @@ impl HttpRequest {
         self.parameters.get(name).and_then(Option::as_deref).unwrap_or_default()
     }
 
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.parameters.keys().map(String::as_str)
+    }
+
     /// Returns the name of a parameter that has conflicting values.
     pub(crate) fn conflict(&self) -> Option<&str> {
         self.parameters.iter().find(|(_, value)| value.is_none()).map(|(name, _)| name.as_str())

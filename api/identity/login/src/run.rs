@@ -4,7 +4,7 @@ use http::StatusCode;
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
-use only1mcp_domain::model::{ApiKey, Protocol, Run, SelfService};
+use only1mcp_domain::model::{ApiKey, NodeRole, Protocol, Run, SelfService};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -23,6 +23,26 @@ use crate::token::TokenIssuer;
 
 pub(crate) const TOKEN_EXCHANGE_GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN_TYPE: &str = "urn:ietf:params:oauth:token-type:access_token";
+/// What limits a run. A misspelled or empty one must not give a run without that limit.
+const LIMITS: [&str; 3] = ["budget_usd", "scope", "expires_in"];
+/// `name`, and the parameters of RFC 8693 and of client authentication, which OAuth libraries send.
+const OTHER_PARAMETERS: [&str; 13] = [
+    "name",
+    "grant_type",
+    "subject_token",
+    "subject_token_type",
+    "requested_token_type",
+    "actor_token",
+    "actor_token_type",
+    "resource",
+    "audience",
+    "client_id",
+    "client_secret",
+    "client_assertion",
+    "client_assertion_type",
+];
+/// A longer name may be a credential that lacks its `subject_token=`, so errors do not repeat it.
+const QUOTED_NAME_BYTES_MAX: usize = 32;
 /// The end of a run waits this often, and this long each time, for the cost of its last calls.
 const SETTLEMENT_POLLS: (u32, Duration) = (150, Duration::from_millis(20));
 
@@ -63,12 +83,18 @@ impl TokenIssuer {
         let (state, now) = self.port.state();
         let ends_at = state.api_keys.get(&id).and_then(|key| key.value.expires_at);
         let ends_at = ends_at.ok_or_else(|| later("this node is behind"))?;
+        // A client that has only one node's address can still end the run when that node fails.
+        let nodes =
+            state.nodes.values().map(|node| &node.value).filter(|node| node.role != NodeRole::Removed);
+        let is_named = |address: &&String| !address.starts_with("0.0.0.0:") && !address.starts_with("[::]:");
+        let nodes: Vec<_> = nodes.map(|node| &node.http_address).filter(is_named).collect();
         let response = json!({
             "access_token": token,
             "issued_token_type": ACCESS_TOKEN_TYPE,
             "token_type": "Bearer",
             "expires_in": ends_at.since_ms(now) / 1_000,
             "run": id.as_str(),
+            "nodes": nodes,
         });
         Ok(ok(StatusCode::OK, &response))
     }
@@ -125,7 +151,10 @@ impl TokenIssuer {
     /// Answers with what the run has used. Any other key is left alone, and gets an empty answer (RFC 7009, 2.2).
     pub(crate) async fn end_run(&self, tenant: &str, request: &HttpRequest) -> Result<Answer, Answer> {
         let presented = request.get("token");
-        self.store.wait_for_key(presented).await;
+        // A node that is cut off may not know the run yet, and must not report it as ended.
+        if !self.store.wait_for_key(presented).await {
+            return Err(later("this node is behind"));
+        }
         let (state, now) = self.port.state();
         let Some(key) = find_run(&state, presented).filter(|key| key.tenant.as_str() == tenant) else {
             return Ok(ok(StatusCode::OK, &json!({})));
@@ -167,8 +196,19 @@ impl TokenIssuer {
 }
 
 fn check_parameters(request: &HttpRequest) -> Result<(), String> {
+    if let Some(name) =
+        request.names().find(|name| !LIMITS.contains(name) && !OTHER_PARAMETERS.contains(name))
+    {
+        let name = if name.len() > QUOTED_NAME_BYTES_MAX { "…" } else { name };
+        return Err(format!("the parameter {name:?} is unknown: a run takes name, {}", LIMITS.join(", ")));
+    }
     if let Some(name) = request.conflict() {
         return Err(format!("the parameter {name:?} has several values"));
+    }
+    if let Some(name) =
+        request.names().find(|name| LIMITS.contains(name) && request.get(name).trim().is_empty())
+    {
+        return Err(format!("{name} is empty: give it a value, or omit it for a run without that limit"));
     }
     if !request.get("actor_token").is_empty() {
         return Err("actor_token is not supported: the run has the agent of the subject_token".to_owned());

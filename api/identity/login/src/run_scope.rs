@@ -14,6 +14,10 @@ pub(crate) fn parse(view: &PolicyView, tenant: &TenantId, text: &str) -> Result<
     let (mut tools, mut models) = (BTreeSet::new(), BTreeSet::new());
     for part in text.split_ascii_whitespace() {
         match part.split_once(':') {
+            // Read as one pattern, `tools:a__*,models:none` would leave the models unlimited.
+            Some((_, rest)) if [",", "tools:", "models:"].iter().any(|mark| rest.contains(mark)) => {
+                return Err(format!("{part:?} has several patterns: separate them with spaces"));
+            }
             Some(("tools", pattern))
                 if pattern == NONE || pattern.contains("__") || pattern.contains('*') =>
             {

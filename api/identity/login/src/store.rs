@@ -25,11 +25,13 @@ impl LoginStore {
     }
 
     /// Catches up if the key is well-formed and unknown here.
-    pub(crate) async fn wait_for_key(&self, presented: &str) {
+    /// Returns false if the key is unknown here, but other nodes may know it.
+    pub(crate) async fn wait_for_key(&self, presented: &str) -> bool {
         let is_unknown = secret::parse_key(presented)
             .is_some_and(|(id, _)| !self.port.state().0.api_keys.contains_key(&id));
         if is_unknown && let Ok(_permit) = self.fresh_lookups.try_acquire() {
-            let _ = timeout(FRESH_LOOKUP_TIMEOUT, self.port.catch_up()).await;
+            return timeout(FRESH_LOOKUP_TIMEOUT, self.port.catch_up()).await == Ok(true);
         }
+        !is_unknown
     }
 }

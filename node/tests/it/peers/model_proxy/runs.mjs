@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { OLD, ask, at, binary, bodyOf, coded, ctlText, folder, port, run as execute, until } from '../mcp/kit.mjs';
 import { serve, text } from '../mcp/server.mjs';
-import { ann, bob, chat, costs, keyOf, ok, open, own, provider, put, refused, send, tenant } from './kit.mjs';
+import { ann, bob, chat, costOf, costs, keyOf, ok, open, own, provider, put, refused, send, tenant } from './kit.mjs';
 
 const { url: http } = await serve(OLD, { tools: { read: () => text('read'), write: () => text('written') } });
 await own('price set wiki --tools wiki__* --line call=0.25');
@@ -33,6 +33,11 @@ await assert.rejects(ctlText(`key list --tenant ${tenant} --principal bob --key 
 await assert.rejects(start(ann, { scope: 'models:typo/*' }), /invalid_scope.*matches no model/);
 await assert.rejects(start(ann, { scope: 'tools:wkii__*' }), /invalid_scope.*no upstream wkii/);
 await assert.rejects(start(ann, { budget_usd: '0' }), /budget/);
+await assert.rejects(start(ann, { budget: '1' }), /invalid_request.*"budget" is unknown/);
+await assert.rejects(start(ann, { [ann]: '' }), (error) => /is unknown/.test(error.message) && !error.message.includes(ann));
+for (const name of ['budget_usd', 'scope', 'expires_in']) await assert.rejects(start(ann, { [name]: '' }), new RegExp(`${name} is empty`));
+for (const scope of ['tools:wiki__*,models:none', 'tools:wiki__*+models:none']) await assert.rejects(start(ann, { scope }), /invalid_scope.*several/);
+await end(await start(bob, { client_id: 'library', client_secret: '', audience: 'gateway', resource: at(1), subject_token_type: 'urn:ietf:params:oauth:token-type:access_token' }));
 await refused(chat({}, { key: (await start(bob)).key }), 403, 'no_permission');
 
 // All three spend the top's budget, to the last call that fits.
@@ -81,7 +86,7 @@ const agent = `fetch(process.env.OPENAI_BASE_URL + '/chat/completions', {
 }).then((answer) => { console.log(JSON.stringify({ ...process.env, status: answer.status })); process.exit(7); })`;
 const nested = ['ctl', 'run', '--budget', '5USD', '--', binary, 'ctl', 'run', '--', process.execPath, '-e', agent];
 const { code, stdout, stderr } = await execute(binary, nested, { env }).catch((error) => error), inner = JSON.parse(stdout);
-assert.deepEqual([code, inner.status, inner.ANTHROPIC_API_KEY, stdout.includes(ann)], [7, 200, undefined, false]);
+assert.deepEqual([code, inner.status, inner.ANTHROPIC_API_KEY, stdout.includes(ann)], [7, 200, inner.ONLY1MCP_KEY, false]);
 assert.match(stderr, /ended: 0.0003 USD, 1 model call, 0 tool calls\nrun \w+ ended: 0.0003 of 5.00 USD, 1 model call/);
 await refused(chat({}, { key: inner.ONLY1MCP_KEY, node: 1 }), 401, 'key_unknown');
 const admin = { ...env, ONLY1MCP_URL: '', ONLY1MCP_ENDPOINT: `https://127.0.0.1:${port(1) + 2}`, ONLY1MCP_CA: `${folder}/pki/ca.pem` };
@@ -113,8 +118,20 @@ for (const verb of ['show', 'clear']) await assert.rejects(own(`flow ${verb} ${a
 const spare = await keyOf('ann'), [ofSpare, last] = [await start(spare), await start(ann)];
 await own(`key revoke ${spare.split('_')[1]} --wait`);
 await refused(chat({}, { key: ofSpare.key }), 401, 'key_unknown');
-await put({ login_policies: [{ runs_disabled: true }] });
-await assert.rejects(start(ann), /runs_disabled/);
 await own('principal disable ann --wait');
 await until(async () => !(await chat({}, { key: last.key, node: 3 })).ok);
+const live = await start(bob);
+await ok(chat({ model: 'b/m' }, { key: live.key }));
+await put({ login_policies: [{ runs_disabled: true }] });
+await assert.rejects(start(bob), /runs_disabled/);
+await refused(chat({ model: 'b/m' }, { key: live.key }), 401, 'key_unknown');
+
+// A header labels costs, and neither meets nor avoids a condition on agents.
+const declared = (name, model) => chat({ model }, { key: bob, headers: { 'user-agent': name } });
+await put({ denies: [{ id: 'agents', tools: 'b__*', subject: 'everyone', when: { agents: ['*'] } }] });
+for (const [name, agent] of [['claude-cli/2.1 (external, cli)', 'self-declared:claude-code'], ['codex_exec/0.177', 'self-declared:codex'], ['curl/8', '']]) {
+  assert.equal((await costOf(await ok(declared(name, 'b/m')))).agent, agent);
+}
+await put({ denies: [{ id: 'others', tools: 'b__*', subject: 'everyone', when: { except_agents: ['*', 'self-declared:*'] } }] });
+assert.equal((await declared('claude-cli/2.1', 'b/m')).status, 403);
 process.exit();
