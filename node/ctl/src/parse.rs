@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use jiff::tz::TimeZone;
+pub(super) use only1::run::duration_text;
+use only1::run::lifetime;
 pub(super) use only1mcp_files::values::{
     DURATIONS, TIMES, duration, duration_or_seconds, time_in_zone, time_ms, time_text, usd, usd_text,
 };
@@ -18,15 +19,6 @@ pub(super) fn duration_or_ms(text: &str) -> Result<u64, String> {
 /// Units: milliseconds from now.
 pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
     lifetime(text, HostClock.now_ms())
-}
-
-fn lifetime(text: &str, now_ms: u64) -> Result<u64, String> {
-    duration_or_seconds(text).or_else(|wrong| match time_in_zone(text, &TimeZone::UTC) {
-        Ok(end) if end > now_ms => Ok(end - now_ms),
-        Ok(_) => Err(format!("{text:?} is in the past")),
-        Err(_) if wrong.ends_with("too long") => Err(wrong),
-        Err(_) => Err(format!("{text:?} is neither a duration nor a time; {DURATIONS}, or {TIMES}")),
-    })
 }
 
 /// Parses a time, or a duration from now until then.
@@ -52,26 +44,6 @@ fn time_or_duration(text: &str, from_now: impl Fn(u64) -> Option<u64>) -> Result
         Err(_) if text.contains('-') => Err(wrong),
         Err(_) => Err(format!("{text:?} is neither a time nor a duration; {TIMES}, or {DURATIONS}")),
     })
-}
-
-/// Prints a duration in its two largest units, such as `2h30m`.
-pub(super) fn duration_text(ms: u64) -> String {
-    let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000)];
-    for (position, (name, size)) in units.iter().enumerate() {
-        if ms >= *size {
-            let rest =
-                units.get(position + 1).map(|(name, size)| (name, (ms % unit_size(&units, position)) / size));
-            return match rest {
-                Some((smaller, count)) if count > 0 => format!("{}{name}{count}{smaller}", ms / size),
-                _ => format!("{}{name}", ms / size),
-            };
-        }
-    }
-    format!("{ms}ms")
-}
-
-fn unit_size(units: &[(&str, u64)], position: usize) -> u64 {
-    units.get(position).map_or(1, |(_, size)| *size)
 }
 
 /// Parses `NAME=VALUE`.

@@ -6,12 +6,14 @@ use clap::Args;
 use serde_json::Value;
 
 use crate::login::{Audience, SavedLogin};
+use crate::run::{enclosing_run, run_variable};
 use crate::{Address, Failure, Gateway, value_of, variable};
 
 /// The variable with the id of the run that a process is in.
 pub const RUN: &str = "ONLY1MCP_RUN";
 pub const KEY: &str = "ONLY1MCP_KEY";
 pub const URL: &str = "ONLY1MCP_URL";
+pub(crate) const CA: &str = "ONLY1MCP_CA";
 
 #[derive(Args, Debug, Clone, Default)]
 #[command(next_help_heading = "Connection")]
@@ -20,7 +22,7 @@ pub struct Options {
     #[arg(long, global = true, env = variable(URL))]
     pub url: Option<Address>,
     /// Certificates of an authority to trust besides the system's. A login remembers the file.
-    #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CA"))]
+    #[arg(long, global = true, value_name = "FILE", env = variable(CA))]
     pub ca: Option<PathBuf>,
     /// An API key, instead of a login.
     #[arg(skip = value_of(KEY))]
@@ -42,14 +44,6 @@ pub struct Caller {
     pub source: Source,
 }
 
-/// Returns the credential of the run that this process is in, if any.
-/// Errors: the run's credential was withheld. Nothing may then fall back to the person's login.
-pub fn enclosing_run() -> Result<Option<String>, Failure> {
-    let Some(run) = value_of(RUN) else { return Ok(None) };
-    let missing = format!("this process is in the run {run}, but {KEY} was not passed on to it");
-    value_of(KEY).map(Some).ok_or_else(|| Failure::new("RUN_CREDENTIAL_MISSING", missing))
-}
-
 impl Caller {
     /// Uses the enclosing run, or else a key, or else the saved login.
     pub fn find(options: &Options) -> anyhow::Result<Self> {
@@ -60,14 +54,16 @@ impl Caller {
         let source = if run.as_ref() == Some(&credential) { Source::Run } else { Source::Key };
         let missing =
             format!("{KEY} is set, but not {URL}: set it to https://HOST/t/TENANT, or unset the key");
-        let address = options.url.clone().ok_or_else(|| Failure::new("NO_ADDRESS", missing))?;
-        if let Some(own) = value_of(URL).filter(|own| source == Source::Run && !address.covers(own)) {
+        let address = options.url.clone().or_else(|| run_variable(URL)?.parse().ok());
+        let address = address.ok_or_else(|| Failure::new("NO_ADDRESS", missing))?;
+        if let Some(own) = run_variable(URL).filter(|own| source == Source::Run && !address.covers(own)) {
             Err(Failure::new(
                 "OTHER_GATEWAY",
                 format!("this process is in a run at {own}, and not at {address}"),
             ))?;
         }
-        Ok(Self { gateway: Gateway::new(address, options.ca.as_deref())?, credential, source })
+        let ca = options.ca.clone().or_else(|| run_variable(CA).map(PathBuf::from));
+        Ok(Self { gateway: Gateway::new(address, ca.as_deref())?, credential, source })
     }
 
     pub(crate) fn of_login(saved: &SavedLogin, options: &Options) -> anyhow::Result<Self> {

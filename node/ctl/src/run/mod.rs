@@ -1,6 +1,4 @@
 //! `ctl run` starts a command inside a run, and `ctl runs` lists and stops runs. Start at `start.rs`.
 
-mod child;
-mod environment;
 pub(crate) mod list;
 pub(crate) mod start;

@@ -1,0 +1,13 @@
+//! `only1 run` starts a command inside a run, and ends the run when the command exits. Start at `start.rs`.
+
+mod child;
+mod duration;
+mod end;
+mod environment;
+mod start;
+mod surroundings;
+
+pub use duration::{duration_text, lifetime};
+pub use start::{TaskArgs, run};
+pub use surroundings::enclosing_run;
+pub(crate) use surroundings::run_variable;
