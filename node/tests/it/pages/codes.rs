@@ -49,11 +49,22 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "ANTHROPIC_",
         "CLAUDE_",
         "CODEX_",
+        "OPENAI_",
+        "OPENCODE_",
+        "_",
         "SSH_",
         "WAYLAND_",
     ];
-    let variables =
-        ["ALL_PROXY", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "_ENV_PROXY", "_CA_BUNDLE", "_CA_CERTS"];
+    let variables = [
+        "ALL_PROXY",
+        "HTTP_PROXY",
+        "HTTPS_PROXY",
+        "NO_PROXY",
+        "_ENV_PROXY",
+        "_CA_BUNDLE",
+        "_CA_CERTS",
+        "_API_KEY",
+    ];
     owners.iter().any(|owner| literal.text.starts_with(owner))
         || variables.iter().any(|end| literal.text.ends_with(end))
         || read_by.iter().any(|by| literal.before.ends_with(by))
