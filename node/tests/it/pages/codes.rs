@@ -51,7 +51,6 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "CODEX_",
         "OPENAI_",
         "OPENCODE_",
-        "_",
         "SSH_",
         "WAYLAND_",
     ];
