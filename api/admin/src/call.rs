@@ -41,6 +41,8 @@ pub struct AdminCall {
     pub user_agent: String,
     pub request_id: String,
     pub deadline: Instant,
+    /// The request arrived at the public port, where no permission counts.
+    pub(crate) is_public: bool,
     /// The deadline of a tool call, which may be as late as an upstream's call timeout allows.
     pub(crate) tool_deadline: Instant,
     /// Further pages of a list are read from the newest state, not from that of the first page.
@@ -67,6 +69,7 @@ impl AdminCall {
             user_agent,
             request_id,
             deadline: deadline(metadata, DEADLINE_MAX),
+            is_public: false,
             tool_deadline: deadline(metadata, Duration::from_millis(limits::CALL_TIMEOUT_MS_MAX)),
             newest_pages: text(metadata, "x-pages").is_some_and(|value| value == "newest"),
             request_digest: None,

@@ -4,7 +4,7 @@
 use only1mcp_apply::{Required, required};
 use only1mcp_chargeback::PreviewCache;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::decide::{Action, Context, Decision, Reason, Request as Question};
+use only1mcp_domain::decide::{Action, Context, Decision, Denial, Reason, Request as Question};
 use only1mcp_domain::ids::{CommandId, DecisionId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
@@ -26,6 +26,7 @@ use crate::people::MailIndex;
 use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 use crate::progress::Progress;
 use crate::progress::requests::WatchedRequests;
+use crate::public::PublicPort;
 use crate::write::Write;
 
 /// The caller, and the encoded request if email addresses in it were resolved.
@@ -45,7 +46,7 @@ pub struct Core {
     pub(crate) pins: Pins,
     pub(crate) large_requests: LargeRequests,
     pub(crate) long_reads: LongReads,
-    /// Everybody may export their own data, so that must not take the places of backups and other exports.
+    /// Everybody may export their own data and report their own costs, so that must not take the places of backups and other exports.
     pub(crate) own_exports: LongReads,
     pub(crate) watched: WatchedRequests,
     pub(crate) cost_reports: ReportCache,
@@ -124,13 +125,17 @@ impl Core {
     ) -> Result<AdminCall, AdminError> {
         let given = request.extensions().get::<SourceAddress>().map(|source| source.0);
         let ip = given.or_else(|| request.remote_addr().map(|address| address.ip()));
-        match self.credentials.check(&self.ports, &self.mail_index, request).await {
+        match self.credentials.check(&self.ports, &self.mail_index, request, ip).await {
             Ok(identity) => {
                 if let Some(key) = &identity.key {
                     self.ports.host.key_used(key);
                 }
-                Ok(AdminCall::new(method, identity, ip, request.metadata(), self.random_id().to_string()))
+                let call =
+                    AdminCall::new(method, identity, ip, request.metadata(), self.random_id().to_string());
+                Ok(AdminCall { is_public: request.extensions().get::<PublicPort>().is_some(), ..call })
             }
+            // The gateway has counted these.
+            Err(error @ (AdminError::TokenRefused { .. } | AdminError::Unavailable)) => Err(error),
             Err(error) => {
                 self.ports.host.unauthenticated(ip);
                 if let Ok(Some(presented)) = bearer(request.metadata()) {
@@ -248,6 +253,7 @@ impl Core {
         tenant: &TenantId,
         need: &RequiredAuthority,
     ) -> bool {
+        let need = need_at_port(call, tenant, need);
         match need.resolve(tenant) {
             Some((permission, tenant)) => {
                 !matches!(self.decide(call, view, &tenant, permission), Decision::Deny(_))
@@ -271,6 +277,7 @@ impl Core {
         tenant: &TenantId,
         need: &RequiredAuthority,
     ) -> Result<(), AdminError> {
+        let need = need_at_port(call, tenant, need);
         let Some((permission, tenant)) = need.resolve(tenant) else {
             return self.authorize_caller(call, view, need);
         };
@@ -279,6 +286,9 @@ impl Core {
             return Ok(());
         }
         let decision = self.record_refusal(call, view, &tenant, permission, denial.reason);
+        if call.is_public && denial.reason == Reason::NoPermission {
+            return Err(AdminError::AdminPortOnly);
+        }
         Err(AdminError::Denied {
             reason: denial.reason,
             ask: match denial.reason {
@@ -322,7 +332,14 @@ impl Core {
         tenant: &TenantId,
         permission: &Permission,
     ) -> Decision {
-        view.policy.decide(&self.question(call, view, tenant, permission))
+        match view.policy.decide(&self.question(call, view, tenant, permission)) {
+            // Every permission is asked for here, so no handler can administer through the public port.
+            Decision::Allow(_) if call.is_public => {
+                let (reason, revision) = (Reason::NoPermission, view.policy.revision());
+                Decision::Deny(Denial { reason, revision, rule: None, path: None, clause: None })
+            }
+            decision => decision,
+        }
     }
 
     /// Describes the call to the evaluator.
@@ -368,6 +385,17 @@ impl Core {
         self.ports.host.random(&mut bytes);
         bytes
     }
+}
+
+/// On the public port, one's own costs need no permission, like the rest of one's own data.
+fn need_at_port<'n>(
+    call: &AdminCall,
+    tenant: &TenantId,
+    need: &'n RequiredAuthority,
+) -> &'n RequiredAuthority {
+    let is_own =
+        *need == RequiredAuthority::InTenant(Permission::CostViewOwn) && *tenant == call.identity.tenant;
+    if call.is_public && is_own { &RequiredAuthority::Member } else { need }
 }
 
 /// Translates the authority that the domain asks for to that of an RPC, with the tenant in which it must be held.

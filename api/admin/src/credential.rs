@@ -1,6 +1,7 @@
 //! Authenticates a request by its API key, whose secret is compared in constant time, by a login, or by the client
 //! certificate that the listener has checked.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use only1mcp_domain::decide::Reason;
@@ -16,6 +17,7 @@ use crate::call::Identity;
 use crate::error::AdminError;
 use crate::people::MailIndex;
 use crate::ports::{ClientIdentity, ClusterPort, Consistency, Ports, View};
+use crate::public::PublicPort;
 
 /// Concurrent lookups of unknown keys in the newest state. The bound keeps requests with invented keys from causing a
 /// quorum read each.
@@ -40,8 +42,20 @@ impl Credentials {
         ports: &Ports,
         index: &MailIndex,
         request: &Request<()>,
+        source: Option<IpAddr>,
     ) -> Result<Identity, AdminError> {
         let presented = bearer(request.metadata())?;
+        if let Some(PublicPort(tenant)) = request.extensions().get() {
+            let refused = |reason| AdminError::Unauthenticated { reason };
+            let identity = match presented.ok_or(refused(Reason::KeyUnknown))? {
+                token if Token::parse(token).is_some() => {
+                    ports.gateway.authenticate_token(tenant, token, source).await?
+                }
+                key => self.authenticate_key(ports, key).await?,
+            };
+            // INVARIANT: P7
+            return if identity.tenant == *tenant { Ok(identity) } else { Err(refused(Reason::CrossTenant)) };
+        }
         let certificate = request.extensions().get::<ClientIdentity>();
         let issued_at = request.extensions().get::<crate::ports::CertificateIssuedAt>();
         let issued_at = TimestampMs(issued_at.map_or(0, |at| at.ms));
@@ -135,5 +149,6 @@ pub(crate) fn check_key(view: &View, presented: &str) -> Result<Identity, Reason
     if !view.state.principals.contains_key(&(tenant.clone(), principal.clone())) {
         return Err(Reason::PrincipalUnknown);
     }
-    Ok(Identity { tenant, principal, key: Some(id), mfa: false, agent: None })
+    let agent = key.run().and_then(|run| run.agent.clone());
+    Ok(Identity { tenant, principal, key: Some(id), mfa: false, agent })
 }

@@ -30,6 +30,12 @@ pub enum AdminError {
     Unauthenticated { reason: Reason },
     #[error("no valid credentials: send `authorization: Bearer <API key>` or use a client certificate")]
     NoCredentials,
+    #[error("the token is not valid: {why}")]
+    TokenRefused { why: String },
+    #[error(
+        "this needs the admin port: the public port serves only your own tools, models, limits, runs, approvals and costs"
+    )]
+    AdminPortOnly,
     #[error("{method} needs {} in tenant {tenant}: {ask}; decision {decision}", permission.text())]
     Denied {
         reason: Reason,
@@ -182,6 +188,8 @@ impl AdminError {
             Self::RetentionShortened { .. } => "RETENTION_SHORTENED",
             Self::TooOld | Self::FeatureLevelLow { .. } => "FEATURE_LEVEL_LOW",
             Self::NoCredentials => "NO_CREDENTIALS",
+            Self::TokenRefused { .. } => "KEY_UNKNOWN",
+            Self::AdminPortOnly => "ADMIN_PORT_ONLY",
             Self::NotFound { .. } => "NOT_FOUND",
             Self::Invalid { .. } => "INVALID",
             Self::Unavailable => "UNAVAILABLE",
@@ -218,10 +226,13 @@ impl AdminError {
 
     fn grpc_code(&self) -> Code {
         match self {
-            Self::Unauthenticated { .. } | Self::NoCredentials => Code::Unauthenticated,
-            Self::Denied { .. } | Self::CallerRefused { .. } | Self::NotEntitled { .. } => {
-                Code::PermissionDenied
+            Self::Unauthenticated { .. } | Self::NoCredentials | Self::TokenRefused { .. } => {
+                Code::Unauthenticated
             }
+            Self::Denied { .. }
+            | Self::CallerRefused { .. }
+            | Self::NotEntitled { .. }
+            | Self::AdminPortOnly => Code::PermissionDenied,
             Self::Rejected(rejection) => rejection_code(rejection),
             Self::InRecord { error, .. } => error.grpc_code(),
             Self::Sql(error) => error.grpc_code(),
@@ -280,6 +291,8 @@ impl AdminError {
             | Self::TenantKey { .. }
             | Self::Unauthenticated { .. }
             | Self::NoCredentials
+            | Self::TokenRefused { .. }
+            | Self::AdminPortOnly
             | Self::Denied { .. }
             | Self::CallerRefused { .. }
             | Self::NotEntitled { .. }

@@ -39,6 +39,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::backup::BackupPort;
+pub use crate::call::Identity;
 pub use crate::sql::{EngineExit, EngineProcess, SqlPort, SqlSlots};
 pub use crate::trail_columns::{AuditSegment, ColumnsState};
 
@@ -446,6 +447,15 @@ pub struct NodeHealth {
 
 /// The gateways of the cluster. They treat a caller as an MCP client with the same key, and return JSON-RPC responses.
 pub trait GatewayPort: Send + Sync + 'static {
+    /// Checks a token as for a call in `tenant`, and counts a failure.
+    /// Errors: `TokenRefused`, or `Unavailable`.
+    fn authenticate_token<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+        token: &'a str,
+        source: Option<IpAddr>,
+    ) -> BoxFuture<'a, Result<Identity, crate::error::AdminError>>;
+
     /// The result has `tools`, each with `name`, `definition`, `callable` and `hidden`, and `unavailable`. The gateway does
     /// not authorize `include_hidden`.
     fn list_tools(

@@ -150,7 +150,7 @@ impl Core {
         let command = match build(&draft, &view) {
             Ok(command) => command,
             // It has been recorded already. INVARIANT: P3
-            Err(error @ AdminError::Denied { .. }) => return Err(error),
+            Err(error @ (AdminError::Denied { .. } | AdminError::AdminPortOnly)) => return Err(error),
             // Only callers who are allowed such a command learn why it cannot be built.
             Err(error) => return self.authorize(call, &view, &tenant).and(Err(error)),
         };

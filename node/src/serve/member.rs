@@ -351,6 +351,7 @@ impl Joined {
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()))
             .with_console(super::ports::console::site(config));
         let (login, console_logins, leases) = (logins.router(), logins.console(), logins.leases());
+        let login = login.merge(logins.start_router(super::ports::start_page::options(config)));
         let processes = super::ports::processes::start(config)?;
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
@@ -378,7 +379,7 @@ impl Joined {
             (gateway.clone(), processes.clone()),
             |(gateway, processes)| super::watch::sandbox_homes::run(gateway, processes),
         );
-        let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port);
+        let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port.clone());
         let _ = self.forwarded.models.set(models.clone());
         let _ = self.forwarded.gateway.set(gateway.clone());
 
@@ -461,7 +462,7 @@ impl Joined {
             sql: super::ports::sql::engine(processes, &mut self.tasks),
             trail_columns: Arc::default(),
             sql_slots: Arc::default(),
-            gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
+            gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone(), gateway_port)),
             traffic: Arc::default(),
             derived: self.handle.derived().clone(),
         };
@@ -488,6 +489,7 @@ impl Joined {
         let console =
             super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);
         let router = gateway.router().merge(login).merge(scraped).merge(console.http);
+        let router = router.merge(only1mcp_admin::public_routes(routes.clone()));
         tracing::debug!(?router, "serving the HTTP routes");
         let _ = later.set((gateway.clone(), models, router));
         if let Some(config) = config.apply.clone() {

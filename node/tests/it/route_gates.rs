@@ -73,7 +73,10 @@ fn listed_paths(cluster: &Cluster) -> BTreeSet<String> {
 fn url(path: &str) -> String {
     let known = [("{tenant}", "acme"), ("{upstream}", "tracker"), ("{provider}", "example")];
     let filled = known.iter().fold(path.to_owned(), |url, (name, value)| url.replace(name, value));
-    filled.replace("{server}", "all").replace(['{', '}'], "")
+    filled
+        .replace("{server}", "all")
+        .replace("{service}/{method}", "Principals/WhoAmI")
+        .replace(['{', '}'], "")
 }
 
 /// Sends the key in each way in which a route may take it.

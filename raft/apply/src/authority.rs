@@ -210,11 +210,16 @@ fn has_scoped_key(state: &State, actor: &Actor) -> bool {
     })
 }
 
-/// Whether `id` is the predecessor of the actor's key, or a self-service key that was created with that.
+/// Whether `id` is the predecessor of the actor's key, a self-service key that was created with that, or a run below it.
 fn retires(state: &State, actor: &Actor, id: &ApiKeyId) -> bool {
     let parent = state.api_keys.get(id).and_then(|key| key.value.self_service.as_ref()?.parent.as_ref());
     let used = key_of(state, actor).filter(|_| follows_holders(state));
-    used.is_some_and(|used| used.rotated_from.as_ref() == Some(id) || parent == Some(&used.id))
+    let run = state.run(id).filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS);
+    used.is_some_and(|used| {
+        used.rotated_from.as_ref() == Some(id)
+            || parent == Some(&used.id)
+            || run.is_some_and(|run| run.ancestors.contains(&used.id))
+    })
 }
 
 /// A principal may rotate and revoke its own keys without further permission. A scoped key may do so only to itself,

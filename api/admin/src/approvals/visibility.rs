@@ -43,7 +43,8 @@ impl<'a> Visibility<'a> {
         Ok(visibility)
     }
 
-    /// Like [`Visibility::of`], for one approval whose id the caller has. A run may then wait for that of its call.
+    /// Like [`Visibility::of`], for one approval whose id the caller has. A run or limited key may then wait for that of
+    /// its call.
     pub(super) fn of_named(
         core: &'a Core,
         call: &'a AdminCall,
@@ -51,7 +52,7 @@ impl<'a> Visibility<'a> {
         tenant: &'a TenantId,
     ) -> Result<Self, AdminError> {
         let visibility = Self::unchecked(core, call, view, tenant);
-        if visibility.is_run() { Ok(visibility) } else { Self::of(core, call, view, tenant) }
+        if visibility.only_calls() { Ok(visibility) } else { Self::of(core, call, view, tenant) }
     }
 
     fn unchecked(core: &'a Core, call: &'a AdminCall, view: &'a View, tenant: &'a TenantId) -> Self {
@@ -61,8 +62,8 @@ impl<'a> Visibility<'a> {
         Self { is_member: view.policy.may_ask(&visibility.request(), &[]).is_ok(), ..visibility }
     }
 
-    fn is_run(&self) -> bool {
-        self.key.is_some_and(|key| key.run().is_some() && key.tenant == *self.tenant)
+    fn only_calls(&self) -> bool {
+        self.key.is_some_and(|key| (key.run().is_some() || self.call.is_public) && key.tenant == *self.tenant)
     }
 
     fn request(&self) -> Request<'_> {
@@ -108,9 +109,10 @@ impl<'a> Visibility<'a> {
 
     pub(super) fn knows(&self, approval: &Approval) -> bool {
         approval.ends_at > self.view.now
+            && (!self.call.is_public || approval.principal == self.call.identity.principal)
             && (self.reads_all
                 || self.has_asked(approval)
-                || (self.is_run() && approval.principal == self.call.identity.principal)
+                || (self.only_calls() && approval.principal == self.call.identity.principal)
                 || self.is_relay(approval)
                 || self.may_approve(approval).is_ok())
     }

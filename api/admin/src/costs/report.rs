@@ -51,7 +51,7 @@ pub(crate) async fn report(
             ));
         }
     }
-    let _walk = core.long_reads.begin()?;
+    let _walk = if call.is_public { &core.own_exports } else { &core.long_reads }.begin()?;
     let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
     let history = CostHistory::new(&source, &view.state, &scope.tenant).with_cache(&core.cost_reports);
     let history = history.since(scope.since(call, &view));

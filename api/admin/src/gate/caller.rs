@@ -10,6 +10,7 @@ use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
+use crate::public::PUBLIC_METHODS;
 
 impl Core {
     /// Returns the caller of a request, if it may reach `method`.
@@ -20,6 +21,9 @@ impl Core {
         head: &Request<()>,
     ) -> Result<AdminCall, AdminError> {
         let call = self.authenticate(method, head).await?;
+        if call.is_public && !PUBLIC_METHODS.contains(&method) {
+            return Err(AdminError::AdminPortOnly);
+        }
         let need = self.need(&call)?;
         if self.check_conditions(&call, &self.ports.cluster.view(), need).is_ok() {
             return Ok(call);

@@ -30,6 +30,10 @@ pub(crate) async fn revoke(
     let (mut produced_keys, mut invited_people, mut spared_keys) = (Vec::new(), Vec::new(), Vec::new());
     let mut ended_successors = Vec::new();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
+        // Whoever holds a token for calls must not end its owner's keys and logins.
+        if call.is_public && (message.leaked || view.state.run(&key).is_none()) {
+            return Err(AdminError::AdminPortOnly);
+        }
         let since = TimestampMs(message.since_ms.unwrap_or_default());
         let spared = call.identity.key.as_ref().filter(|used| message.leaked && **used != key);
         let products = view.state.products(&key, since, spared);

@@ -7,6 +7,7 @@ use only1mcp_proto::admin as pb;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::public::PUBLIC_METHODS;
 use crate::reviews::access::Access;
 use crate::rpc::AUTHORITY;
 use crate::subjects::open_principal;
@@ -32,7 +33,8 @@ pub(crate) async fn who_am_i(
     };
     let tenant = call.tenant(&request.tenant)?;
     let (permissions, in_system) = (allowed_in(&tenant), allowed_in(&TenantId::system()));
-    let methods = AUTHORITY.iter().filter(|(_, need)| match need.resolve(&tenant) {
+    let methods = AUTHORITY.iter().filter(|(name, need)| match need.resolve(&tenant) {
+        _ if call.is_public => PUBLIC_METHODS.contains(name),
         Some((permission, place)) if place == tenant => permissions.contains(&permission),
         Some((permission, _)) => in_system.contains(&permission),
         None => core.may(call, &view, &tenant, need),
@@ -41,7 +43,9 @@ pub(crate) async fn who_am_i(
     let methods = methods.filter(|(name, _)| sees_reviews || !name.starts_with("AccessReviews/"));
     let has_access = tenant == identity.tenant || !permissions.is_empty();
     let record = view.state.tenants.get(&tenant).filter(|_| has_access).map(|record| &record.value);
+    let key = identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
     Ok(pb::WhoAmIResponse {
+        ends_at_ms: key.and_then(|key| key.value.ends_at().or(key.value.invalid_from())).map(|at| at.0),
         reporting_zone: record.and_then(|record| record.reporting_zone.clone()).unwrap_or_default(),
         fiscal_year_start: record.and_then(|record| record.fiscal_year_start).unwrap_or_default(),
         tenant: identity.tenant.to_string(),

@@ -34,6 +34,7 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
         user_agent: String::new(),
         request_id: format!("{}{}", crate::call::SCHEDULE_REQUEST_PREFIX, schedule.id),
         deadline: Instant::now() + DEADLINE,
+        is_public: false,
         tool_deadline: tokio::time::Instant::now(),
         newest_pages: false,
         request_digest: None,

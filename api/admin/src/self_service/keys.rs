@@ -28,6 +28,9 @@ pub(crate) async fn list(
     call: &AdminCall,
     message: pb::ListOwnKeysRequest,
 ) -> Result<pb::ListOwnKeysResponse, AdminError> {
+    if call.is_public && !message.runs {
+        return Err(AdminError::AdminPortOnly);
+    }
     let Identity { tenant, principal, .. } = &call.identity;
     let view = core.read(call, message.consistency, tenant).await?;
     let only = scoped_key(call, &view);

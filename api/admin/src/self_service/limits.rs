@@ -12,6 +12,7 @@ use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
 
+use super::scope::scoped_key;
 use crate::budgets::amount;
 use crate::call::{AdminCall, Identity};
 use crate::core::Core;
@@ -35,7 +36,11 @@ pub(crate) async fn list(
     let payer = CostOwner::of(state, tenant, spender, || {
         core.ports.personal.attributes(state, tenant, principal).or_else(|| Some(record?.attributes.clone()))
     });
-    let keys = state.lookup.keys_of(tenant, principal).filter_map(|id| state.api_keys.get(id));
+    let keys: Vec<&ApiKeyId> = match scoped_key(call, &view) {
+        Some(only) => vec![only],
+        None => state.lookup.keys_of(tenant, principal).collect(),
+    };
+    let keys = keys.into_iter().filter_map(|id| state.api_keys.get(id));
     let keys = keys.filter(|key| key.value.invalid_from().is_none_or(|at| view.now < at));
     let keys = keys.filter_map(|key| key.value.first_id()).collect();
     let projects = record.map_or(&[][..], |record| &record.projects);
@@ -43,7 +48,8 @@ pub(crate) async fn list(
         Owner { view: &view, zones: &*core.ports.zones, tenant, principal, groups, payer, keys, projects };
     let own =
         of_tenant(&state.budgets, tenant).flat_map(|budget| owner.of_budget(budget, message.include_shared));
-    let mut limits: Vec<_> = own.chain(owner.of_roles()).collect();
+    let mut limits: Vec<_> =
+        owner.of_runs(call.identity.key.as_ref()).chain(own).chain(owner.of_roles()).collect();
     if message.include_shared {
         limits.extend(of_tenant(&state.budgets, tenant).flat_map(|budget| owner.shared(budget)));
         let of_tenant =
@@ -159,6 +165,15 @@ impl Owner<'_> {
             }
         })
         .collect()
+    }
+
+    /// Returns the budgets of the calling run and of those around it, which it shares with other runs.
+    fn of_runs(&self, key: Option<&ApiKeyId>) -> impl Iterator<Item = pb::OwnLimit> {
+        self.view.state.runs_of_call(key).into_iter().rev().filter_map(move |run| {
+            let is_own = key == Some(&run);
+            let (limit, _) = self.read(self.account(LimitId::Run(run), ""), "")?;
+            Some(if is_own { limit } else { remainder_only(limit) })
+        })
     }
 
     fn of_roles(&self) -> Vec<pb::OwnLimit> {

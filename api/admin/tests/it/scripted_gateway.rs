@@ -1,9 +1,12 @@
 //! A gateway with three tools, which answers a call with what it was given.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
-use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
+use only1mcp_admin::error::AdminError;
+use only1mcp_admin::ports::{GatewayPort, Identity, NodeHealth, UpstreamHealth, UpstreamStatus};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
 use only1mcp_domain::model::Checker;
@@ -22,6 +25,15 @@ fn respond(result: &Value) -> BoxFuture<'static, Bytes> {
 }
 
 impl GatewayPort for ScriptedGateway {
+    fn authenticate_token<'a>(
+        &'a self,
+        _: &'a TenantId,
+        _: &'a str,
+        _: Option<IpAddr>,
+    ) -> BoxFuture<'a, Result<Identity, AdminError>> {
+        ready(Err(AdminError::TokenRefused { why: "it is not trusted".to_owned() })).boxed()
+    }
+
     fn list_tools(&self, _: Caller, _: TenantId, _: Option<UpstreamId>, _: bool) -> BoxFuture<'_, Bytes> {
         let tools = ["write", "read", "list"].map(|name| {
             let definition = json!({"description": format!("Can {name} a FILE")});

@@ -13,7 +13,7 @@ pub struct SessionAccepted;
 /// The credentials of a request to a route that checks them before it does anything else.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Credentials {
-    /// An API key or token, for MCP, SCIM or metrics.
+    /// An API key or token, for MCP, the API, SCIM or metrics.
     Bearer,
     /// A cookie or key, for a page of the console.
     Console,
@@ -31,7 +31,7 @@ impl Credentials {
         let below_tenant = path.strip_prefix("/t/").and_then(|rest| rest.split_once('/'));
         let checks_keys = (is_mcp(path)
             && matches!(*request.method(), Method::POST | Method::GET | Method::DELETE))
-            || below_tenant.is_some_and(|(_, rest)| rest.starts_with("scim/"))
+            || below_tenant.is_some_and(|(_, rest)| rest.starts_with("scim/") || is_api(rest))
             || path == "/metrics";
         let has_key = headers.contains_key(AUTHORIZATION) || headers.contains_key("x-api-key");
         (checks_keys && has_key).then_some(Self::Bearer)
@@ -43,6 +43,12 @@ impl Credentials {
             Self::Console => response.extensions().get::<SessionAccepted>().is_some(),
         }
     }
+}
+
+/// Whether a path below a tenant is `api/Service/Method`.
+fn is_api(path: &str) -> bool {
+    let parts: Vec<&str> = path.splitn(4, '/').collect();
+    matches!(parts[..], ["api", service, method] if !service.is_empty() && !method.is_empty())
 }
 
 #[cfg(test)]
@@ -57,6 +63,8 @@ mod tests {
             ("POST", "/mcp", "authorization", Some(Credentials::Bearer)),
             ("GET", "/mcp", "x-api-key", Some(Credentials::Bearer)),
             ("PATCH", "/t/acme/scim/okta/Users/1", "authorization", Some(Credentials::Bearer)),
+            ("POST", "/t/acme/api/Principals/WhoAmI", "authorization", Some(Credentials::Bearer)),
+            ("POST", "/t/acme/api/other", "authorization", None),
             ("GET", "/metrics", "authorization", Some(Credentials::Bearer)),
             ("GET", "/console/acme/overview", "cookie", Some(Credentials::Console)),
             ("POST", "/mcp", "cookie", None),

@@ -1,18 +1,25 @@
 //! Implements the port through which administration uses the gateway.
 
+use std::net::IpAddr;
+use std::sync::Arc;
+
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{GatewayPort, NodeHealth, ReplicaHealth, UpstreamHealth, UpstreamStatus};
+use only1mcp_admin::error::AdminError;
+use only1mcp_admin::ports::{
+    GatewayPort, Identity, NodeHealth, ReplicaHealth, UpstreamHealth, UpstreamStatus,
+};
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Checker;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_gateway::ports::{Authentication, TokenRefused};
 use only1mcp_gateway::{Gateway, Health, ModelHealth, ModelStatus};
 use only1mcp_proto::admin as pb;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
-pub struct AdminGateway(pub Gateway);
+pub struct AdminGateway(pub Gateway, pub Arc<dyn Authentication>);
 
 fn status_and_detail(health: Health) -> (UpstreamStatus, String) {
     match health {
@@ -66,6 +73,26 @@ pub(super) fn admin_health(health: only1mcp_gateway::UpstreamHealth) -> Upstream
 }
 
 impl GatewayPort for AdminGateway {
+    fn authenticate_token<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+        token: &'a str,
+        source: Option<IpAddr>,
+    ) -> BoxFuture<'a, Result<Identity, AdminError>> {
+        Box::pin(async move {
+            let found =
+                self.1.authenticate_token(tenant, token, source).await.map_err(|refused| match refused {
+                    TokenRefused::Invalid(why) => AdminError::TokenRefused { why },
+                    TokenRefused::LacksScope(scopes) => {
+                        AdminError::TokenRefused { why: format!("it has none of the scopes {scopes}") }
+                    }
+                    TokenRefused::Unavailable => AdminError::Unavailable,
+                })?;
+            let only1mcp_gateway::ports::Identity { tenant, principal, key, agent } = found;
+            Ok(Identity { tenant, principal, key: Some(key), mfa: false, agent })
+        })
+    }
+
     fn list_tools(
         &self,
         caller: Caller,
