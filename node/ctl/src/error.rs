@@ -39,6 +39,9 @@ fn describe(status: &Status) -> String {
 fn hint(code: &str) -> Option<&'static str> {
     Some(match code {
         "NO_CREDENTIALS" => "set ONLY1MCP_KEY, or use --key-file, or --cert with --cert-key",
+        "ADMIN_PORT_ONLY" => {
+            "set --endpoint and --ca, or ONLY1MCP_ENDPOINT and ONLY1MCP_CA, to a running node's admin port"
+        }
         "OUTCOME_UNKNOWN" => {
             "the change may have been made: repeat the command with --command-id and the id above, which makes it at most \
              once, or look for it with `ctl audit query`"

@@ -26,6 +26,9 @@ pub struct Cli {
     /// Output format.
     #[arg(short, long, global = true, value_enum, default_value_t, help_heading = "Connection")]
     output: Output,
+    /// The directory of saved logins, for agents that hide the variable that moves it.
+    #[arg(long, global = true, hide = true)]
+    directory: Option<std::path::PathBuf>,
     #[command(subcommand)]
     command: Command,
 }
@@ -39,10 +42,14 @@ enum Command {
     /// Show who you are at the gateway, and your saved logins.
     #[command(alias = "whoami")]
     Status,
+    /// Run a command with its own budget, and only some of your tools and models.
+    Run(crate::run::TaskArgs),
     /// Print a short-lived token for tools and models.
     ///
     /// Agents run this command. The token cannot administer. Inside a run, it is the run's credential.
     Token(token::TokenArgs),
+    #[command(flatten)]
+    Own(crate::own::Command),
 }
 
 pub fn main() -> ExitCode {
@@ -55,12 +62,17 @@ pub fn main() -> ExitCode {
 }
 
 /// Returns the exit status.
-fn dispatch(Cli { options, output, command }: Cli) -> anyhow::Result<u8> {
+fn dispatch(Cli { options, output, directory, command }: Cli) -> anyhow::Result<u8> {
+    if let Some(directory) = directory {
+        crate::files::GIVEN_DIRECTORY.get_or_init(|| directory);
+    }
     let printer = Printer::new(output);
     match command {
         Command::Login(args) => login::login(&options, &printer, &args, Audience::Calls, Vec::new())?,
         Command::Logout => login::logout(&options, &printer)?,
+        Command::Own(command) => crate::own::run(&options, &printer, command)?,
         Command::Status => status::print(&options, &printer)?,
+        Command::Run(args) => return crate::run::run(&options, &printer, &args, &["run"]),
         Command::Token(args) => token::print(&options, &printer, &args)?,
     }
     Ok(0)

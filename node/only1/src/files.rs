@@ -3,18 +3,26 @@
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use crate::Failure;
+
+/// The directory that the command line names.
+pub(crate) static GIVEN_DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
 
 /// Returns the directory of saved logins. On Windows it is in the local profile, which other users cannot read, and which
 /// does not roam to other machines.
 pub fn directory() -> Result<PathBuf, Failure> {
-    let named = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let (variable, usual) =
-        if cfg!(windows) { ("LOCALAPPDATA", "AppData/Local") } else { ("XDG_CONFIG_HOME", ".config") };
-    let base = named(variable).or_else(|| Some(std::env::home_dir()?.join(usual)));
+    let variable = if cfg!(windows) { "LOCALAPPDATA" } else { "XDG_CONFIG_HOME" };
+    let base = std::env::var_os(variable).map(PathBuf::from).filter(|path| path.is_absolute());
+    let named = GIVEN_DIRECTORY.get().cloned().or(base.map(|base| base.join("only1mcp")));
     let missing = || Failure::new("NO_HOME", format!("there is no home directory: set {variable}"));
-    Ok(base.ok_or_else(missing)?.join("only1mcp"))
+    named.or_else(usual_directory).ok_or_else(missing)
+}
+
+/// Returns the directory of saved logins if no variable moves it.
+pub(crate) fn usual_directory() -> Option<PathBuf> {
+    Some(std::env::home_dir()?.join(if cfg!(windows) { "AppData/Local" } else { ".config" }).join("only1mcp"))
 }
 
 /// Creates a directory and its parents for this user alone.

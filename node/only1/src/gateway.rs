@@ -6,10 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
+use ureq::config::Config;
 use ureq::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use ureq::http::{Request, Response, Uri};
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
-use ureq::{Agent, Proxy};
+use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
+use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
+use ureq::{Agent, Body, Proxy};
 
 use crate::{Address, Failure, value_of};
 
@@ -27,6 +30,29 @@ pub struct Gateway {
     proxies: Vec<Option<Proxy>>,
     tls: TlsConfig,
     timeout: Duration,
+    rotation: Rotation,
+}
+
+/// Resolves a name, and starts with the address at this position.
+#[derive(Clone, Copy, Debug)]
+struct Rotation(usize);
+
+impl Resolver for Rotation {
+    fn resolve(
+        &self,
+        uri: &Uri,
+        config: &Config,
+        timeout: NextTimeout,
+    ) -> Result<ResolvedSocketAddrs, ureq::Error> {
+        let mut addresses = DefaultResolver::default().resolve(uri, config, timeout)?;
+        if self.0 > 0 {
+            // A name server may rotate them too.
+            addresses.sort_unstable();
+            let first = self.0.checked_rem(addresses.len()).unwrap_or_default();
+            addresses.rotate_left(first);
+        }
+        Ok(addresses)
+    }
 }
 
 impl Gateway {
@@ -38,12 +64,24 @@ impl Gateway {
             .root_certs(RootCerts::from(roots))
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
         let (ca, proxy) = (ca.and_then(|ca| std::path::absolute(ca).ok()), proxy_for(&address)?);
-        Ok(Self { address, ca, proxies: vec![proxy], tls: tls.build(), timeout: ANSWER_TIMEOUT })
+        Ok(Self {
+            address,
+            ca,
+            proxies: vec![proxy],
+            tls: tls.build(),
+            timeout: ANSWER_TIMEOUT,
+            rotation: Rotation(0),
+        })
     }
 
     /// Sets how long a request may take.
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         Self { timeout, ..self.clone() }
+    }
+
+    /// Prefers another of the host's addresses for each attempt, because a node can accept connections and still fail.
+    pub(crate) fn rotated(self, attempt: usize) -> Self {
+        Self { rotation: Rotation(attempt), ..self }
     }
 
     /// Returns the URL of the proxy that the environment names for this gateway.
@@ -82,9 +120,17 @@ impl Gateway {
             Request::post(format!("{}/{path}", self.address)).header(CONTENT_TYPE, content_type);
         if let Some(bearer) = bearer {
             request = request.header(AUTHORIZATION, format!("Bearer {bearer}"));
+            // The API would give up after 10 seconds, also on a tool.
+            request = request.header("Connect-Timeout-Ms", self.timeout.as_millis().to_string());
         }
         let invalid = |_| Failure::new("INVALID", "the key contains invalid characters");
-        let request = request.body(body).map_err(invalid)?;
+        let (head, body) = self.open(&request.body(body).map_err(invalid)?)?.into_parts();
+        let body = body.into_with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
+        Ok(Response::from_parts(head, body.map_err(|error| self.explain(&error))?))
+    }
+
+    /// Returns the answer as soon as it begins.
+    pub(crate) fn open(&self, request: &Request<Vec<u8>>) -> Result<Response<Body>, Failure> {
         let mut outcome = Err(ureq::Error::ConnectionFailed);
         for proxy in &self.proxies {
             outcome = self.send(proxy.clone(), request.clone());
@@ -97,11 +143,7 @@ impl Gateway {
     }
 
     /// Each request has its own connection: the gateway may close an idle one just as a code is redeemed.
-    fn send(
-        &self,
-        proxy: Option<Proxy>,
-        request: Request<Vec<u8>>,
-    ) -> Result<Response<Vec<u8>>, ureq::Error> {
+    fn send(&self, proxy: Option<Proxy>, request: Request<Vec<u8>>) -> Result<Response<Body>, ureq::Error> {
         let config = Agent::config_builder()
             .user_agent(concat!("only1/", env!("CARGO_PKG_VERSION")))
             .tls_config(self.tls.clone())
@@ -110,8 +152,7 @@ impl Gateway {
             .http_status_as_error(false)
             .timeout_connect(Some(CONNECT_TIMEOUT))
             .timeout_global(Some(self.timeout));
-        let (head, body) = config.build().new_agent().run(request)?.into_parts();
-        Ok(Response::from_parts(head, body.into_with_config().limit(ANSWER_BYTES_MAX).read_to_vec()?))
+        Agent::with_parts(config.build(), DefaultConnector::default(), self.rotation).run(request)
     }
 
     fn explain(&self, error: &ureq::Error) -> Failure {

@@ -12,12 +12,15 @@ pub mod files;
 mod gateway;
 pub mod login;
 pub mod output;
+pub mod own;
+pub mod run;
 mod status;
 pub mod token;
 mod variable;
 
 pub use address::Address;
-pub use caller::{Caller, KEY, Options, RUN, Source, URL, enclosing_run};
+pub use caller::{Caller, KEY, Options, RUN, Source, URL};
 pub use failure::Failure;
 pub use gateway::{Gateway, text_of};
+pub use run::enclosing_run;
 pub use variable::{value_of, variable};

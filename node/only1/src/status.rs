@@ -1,10 +1,11 @@
 //! `only1 status`: who the caller is at the gateway.
 
+use only1mcp_text::time::time_text;
 use serde_json::json;
 
 use crate::login::{SavedLogin, WHO_AM_I};
 use crate::output::Printer;
-use crate::{Caller, Options, Source};
+use crate::{Caller, Options, Source, text_of};
 
 pub(crate) fn print(options: &Options, printer: &Printer) -> anyhow::Result<()> {
     let caller = Caller::find(options)?;
@@ -20,6 +21,7 @@ pub(crate) fn print(options: &Options, printer: &Printer) -> anyhow::Result<()> 
         "name": who.get("displayName"),
         "roles": who.get("roles"),
         "credential": credential,
+        "ends_at": text_of(&who, "endsAtMs").and_then(|ms| ms.parse().ok()).map(time_text),
         "saved_logins": logins.iter().map(|login| &login.issuer).collect::<Vec<_>>(),
     }))
 }

@@ -23,7 +23,6 @@ pub mod provisioning;
 mod query;
 mod review;
 pub mod roster;
-pub mod runs;
 pub mod schema;
 pub mod token_command;
 pub mod tool_changes;

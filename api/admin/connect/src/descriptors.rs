@@ -18,6 +18,10 @@ pub(crate) fn services() -> impl Iterator<Item = ServiceDescriptor> {
     POOL.services().filter(|service| service.package_name() == PACKAGE)
 }
 
+pub(crate) fn message(name: &str) -> Option<MessageDescriptor> {
+    POOL.get_message_by_name(&format!("{PACKAGE}.{name}"))
+}
+
 pub(crate) fn methods() -> Vec<MethodDescriptor> {
     let mut all = Vec::new();
     services().for_each(|service| all.extend(service.methods()));

@@ -1,6 +1,7 @@
 //! Errors as HTTP responses: those of the handlers, and those of this transport.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use axum::Json;
 use axum::response::{IntoResponse, Response};
@@ -40,6 +41,18 @@ pub(crate) const CODES: [(Code, &str, u16); 16] = [
 pub fn http_status(code: Code) -> StatusCode {
     let number = CODES.iter().find(|(known, ..)| *known == code).map(|(.., number)| *number);
     number.and_then(|number| StatusCode::from_u16(number).ok()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+}
+
+/// Reads the error object of a response; `None` if it is none.
+pub fn status_from_json(error: &Value) -> Option<Status> {
+    let text = |name: &str| error.get(name)?.as_str();
+    let (code, ..) = CODES.iter().find(|(_, name, _)| text("code") == Some(name))?;
+    let metadata: HashMap<String, String> = serde_json::from_value(error.get("metadata")?.clone()).ok()?;
+    let mut details = ErrorDetails::with_error_info(text("reason")?, ERROR_DOMAIN, metadata);
+    if let Some(ms) = error.get("retryAfterMs").and_then(Value::as_u64) {
+        details.set_retry_info(Some(Duration::from_millis(ms)));
+    }
+    Some(Status::with_error_details(*code, text("message")?, details))
 }
 
 /// Why a request failed. No message repeats a value of the request, which may be a secret.
@@ -147,8 +160,6 @@ impl IntoResponse for RequestError {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]
@@ -164,6 +175,7 @@ mod tests {
         );
         assert_eq!((&body["metadata"], &body["retryAfterMs"]), (&json!({"command_id": "ab"}), &json!(250)));
         assert!(body["details"].as_array().unwrap().iter().any(|one| one["type"] == "google.rpc.ErrorInfo"));
+        assert_eq!(RequestError::from(status_from_json(&body).unwrap()).to_json(), body);
         let response = error.into_response();
         assert_eq!(response.status(), StatusCode::GATEWAY_TIMEOUT);
         assert_eq!(response.headers()[RETRY_AFTER], "1");

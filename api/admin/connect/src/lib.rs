@@ -19,6 +19,7 @@ mod request;
 mod server;
 
 pub use entries::{EncodedRequest, TooManyEntries, check_entries, is_large};
-pub use error::http_status;
+pub use error::{http_status, status_from_json};
+pub use json::to_json;
 pub use openapi::document as openapi_document;
 pub use server::{AdminHost, add_json_transport};

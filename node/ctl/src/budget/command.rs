@@ -1,6 +1,7 @@
 //! `ctl budget`: limits on calls, tokens and money, and what is used of them.
 
 use clap::{Args, Subcommand, ValueEnum};
+pub(crate) use only1::own::amount_text;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -297,15 +298,6 @@ fn scope(scope: Option<&m::BudgetScope>) -> Value {
 }
 
 /// Prints an amount with its unit, as [`amount`] reads it.
-pub(crate) fn amount_text(measure: &str, amount: &str) -> String {
-    match measure {
-        "cost" => format!("{amount} USD"),
-        // The limit was deleted, and with it the unit in which it counted.
-        "" => amount.to_owned(),
-        counted => format!("{amount} {counted}"),
-    }
-}
-
 pub(super) fn amount(text: &str) -> Result<Amount, String> {
     let wrong = || format!("{text:?} is not a valid amount; write 100USD, 50000tokens or 1000calls");
     let split = text.find(|c: char| c.is_ascii_alphabetic()).ok_or_else(wrong)?;

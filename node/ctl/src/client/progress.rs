@@ -75,12 +75,7 @@ fn take_default_timeout(headers: &mut HeaderMap) -> Option<Duration> {
     if headers.contains_key(WAIT_HEADER) {
         return None;
     }
-    // tonic writes up to 100 seconds in microseconds, and up to a day in milliseconds.
-    let text = headers.get(TIMEOUT_HEADER)?.to_str().ok()?;
-    let timeout = match text.strip_suffix('u') {
-        Some(micros) => Duration::from_micros(micros.parse().ok()?),
-        None => Duration::from_millis(text.strip_suffix('m')?.parse().ok()?),
-    };
+    let timeout = timeout_of(headers)?;
     // The node then applies its default or its maximum to everything but catching up.
     if timeout > TIMEOUT_DEFAULT {
         headers.insert(TIMEOUT_HEADER, HeaderValue::from_static("24H"));
@@ -88,6 +83,15 @@ fn take_default_timeout(headers: &mut HeaderMap) -> Option<Duration> {
         headers.remove(TIMEOUT_HEADER);
     }
     Some(timeout)
+}
+
+/// tonic writes up to 100 seconds in microseconds, and up to a day in milliseconds.
+pub(super) fn timeout_of(headers: &HeaderMap) -> Option<Duration> {
+    let text = headers.get(TIMEOUT_HEADER)?.to_str().ok()?;
+    Some(match text.strip_suffix('u') {
+        Some(micros) => Duration::from_micros(micros.parse().ok()?),
+        None => Duration::from_millis(text.strip_suffix('m')?.parse().ok()?),
+    })
 }
 
 /// Asks for the progress of one request until it is dropped.

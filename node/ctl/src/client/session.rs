@@ -23,7 +23,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Request, Status};
 
 use super::failover::Nodes;
-use super::{long_operation, outbound};
+use super::{long_operation, outbound, public};
 use crate::audit::WALK;
 use crate::output::{Output, Printer};
 use crate::parse;
@@ -38,13 +38,10 @@ const CONNECT: Duration = Duration::from_secs(5);
 pub struct Connection {
     /// The admin address of any node, as https://HOST:PORT (http:// on loopback). May be repeated or separated by
     /// commas: if a node does not answer, the next one is tried.
-    #[arg(
-        long,
-        global = true,
-        value_delimiter = ',',
-        env = variable("ONLY1MCP_ENDPOINT"),
-        default_value = ENDPOINT
-    )]
+    ///
+    /// The default is https://127.0.0.1:7402. If that is not usable, commands about your own data go to the public
+    /// address of your login, or to ONLY1MCP_URL with a key.
+    #[arg(long, global = true, value_delimiter = ',', env = variable("ONLY1MCP_ENDPOINT"))]
     pub endpoint: Vec<String>,
     /// Certificates of the authority that signed the nodes' certificates.
     #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CA"))]
@@ -130,6 +127,8 @@ pub struct Session {
     client: AdminClient,
     pub(crate) printer: Printer,
     pub(crate) given_timeout_ms: Option<u64>,
+    /// Set if requests go to the public port.
+    public_address: Option<only1::Address>,
 }
 
 impl Deref for Session {
@@ -146,12 +145,27 @@ impl Session {
         self.given_timeout_ms.map_or(WALK, Duration::from_millis)
     }
 
+    /// Whether requests go to the public address of `tenant`, which is empty for one's own.
+    pub(crate) fn is_public_for(&self, tenant: &str) -> bool {
+        self.public_address.as_ref().is_some_and(|address| tenant.is_empty() || address.tenant() == tenant)
+    }
+
     pub(crate) async fn open(connection: &Connection, output: Output) -> anyhow::Result<Self> {
+        let caller = connection.public_caller().await?;
+        let public_address = caller.as_ref().map(|caller| caller.address().clone());
+        let api = match caller {
+            Some(caller) => {
+                Credentials { bearer: None, timeout: connection.timeout.map(Duration::from_millis) }
+                    .added_to(tower::service_fn(move |request| public::send(caller.clone(), request)))
+            }
+            None => connection.api().await?,
+        };
         Ok(Self {
-            client: AdminClient::new(connection.api().await?, connection.request_timeout())
+            client: AdminClient::new(api, connection.request_timeout())
                 .with_consistency(connection.read_consistency()?),
             printer: Printer::new(output),
             given_timeout_ms: connection.timeout,
+            public_address,
         })
     }
 }
@@ -191,6 +205,10 @@ impl Connection {
             self.endpoint.iter().map(|endpoint| endpoint.trim()).filter(|endpoint| !endpoint.is_empty());
         let named: Vec<String> = named.map(str::to_owned).collect();
         if named.is_empty() { vec![ENDPOINT.to_owned()] } else { named }
+    }
+
+    pub(super) fn has_endpoint(&self) -> bool {
+        self.endpoint.iter().any(|endpoint| !endpoint.trim().is_empty())
     }
 
     pub(crate) fn has_key(&self) -> bool {
@@ -274,7 +292,9 @@ impl Connection {
     }
 
     fn tls(&self, host: &str, protocols: &[&str]) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
-        let ca: &Path = self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to verify the node")?;
+        let ca: &Path = self.ca.as_deref().context(
+            "--ca (or ONLY1MCP_CA) is needed to verify the node's admin port. For your own data alone, log in, or set ONLY1MCP_URL and a key",
+        )?;
         let identity = self.cert.as_deref().zip(self.cert_key.as_deref());
         let config = only1mcp_tls::tls::client_config(ca, identity, protocols)?;
         let name = ServerName::try_from(host.to_owned())

@@ -156,10 +156,12 @@ impl ScopeArgs {
 
     /// Points somebody who may not see all costs to their own.
     pub(super) fn explain(&self, status: Status) -> Status {
-        if self.mine || crate::error::code(&status) != "NO_PERMISSION" {
-            return status;
-        }
-        let message = format!("{}; with CostViewOwn, --mine shows your own costs", status.message());
+        let needs = match crate::error::code(&status).as_str() {
+            "NO_PERMISSION" if !self.mine => "with CostViewOwn, ",
+            "ADMIN_PORT_ONLY" if !self.mine => "`cost report` with ",
+            _ => return status,
+        };
+        let message = format!("{}; {needs}--mine shows your own costs", status.message());
         Status::with_error_details(status.code(), message, status.get_error_details())
     }
 }

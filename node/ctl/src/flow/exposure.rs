@@ -115,8 +115,9 @@ async fn reject_run(session: &Session, key: &KeyArgs) -> anyhow::Result<()> {
     let id = without_secret(&key.id);
     let request =
         pb::ListKeysRequest { tenant: key.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
-    let found = only1mcp_client::runs::tree(session.list_all(request).await.unwrap_or_default());
-    match found.first().and_then(|row| row.run.ancestors.first()) {
+    let found = session.list_all(request).await.unwrap_or_default();
+    let run = found.first().and_then(|record| record.key.as_ref()?.self_service.as_ref()?.run.as_ref());
+    match run.and_then(|run| run.ancestors.first()) {
         Some(root) => {
             anyhow::bail!("{id} is a run, which shares the exposure of its login or key: give {root} instead")
         }

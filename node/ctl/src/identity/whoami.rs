@@ -14,6 +14,7 @@ pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
         "display_name": answer.display_name,
         "via": answer.via,
         "key": answer.key_id,
+        "ends_at": answer.ends_at_ms.map(crate::parse::time_text),
         "roles": answer.roles,
         "administrative_permissions": answer.permissions,
     }))

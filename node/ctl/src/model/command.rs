@@ -2,6 +2,8 @@
 
 use clap::Subcommand;
 use only1mcp_client::models::Provider;
+use only1mcp_connect::to_json;
+use only1mcp_proto::admin as pb;
 
 use super::{alias, provider, report};
 use crate::client::session::Session;
@@ -19,6 +21,8 @@ pub(crate) enum Command {
     #[command(subcommand)]
     Provider(Box<provider::Command>),
     /// Lists the models of the tenant's own and shared providers, with their prices, limits and health.
+    ///
+    /// Without the admin port, it lists the models that you may use.
     List(TenantArgs),
     /// Aliases: names for models that share traffic, and for their fallbacks.
     #[command(subcommand)]
@@ -29,6 +33,10 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::Provider(command) => Box::pin(provider::run(session, *command)).await,
         Command::Alias(command) => Box::pin(alias::run(session, command)).await,
+        Command::List(TenantArgs { tenant }) if session.is_public_for(&tenant) => {
+            let own = session.call(pb::ListOwnModelsRequest { consistency: session.consistency() }).await?;
+            only1::own::print_models(&session.printer, &to_json("ListOwnModelsResponse", &own)?)
+        }
         Command::List(TenantArgs { tenant }) => {
             let providers = session.model_providers(&tenant).await?;
             report::models(session, &providers.iter().flat_map(Provider::rows).collect::<Vec<_>>())

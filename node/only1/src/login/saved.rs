@@ -189,7 +189,8 @@ impl SavedLogin {
         match gateway.with_timeout(CHECK_TIMEOUT).post_json(
             &format!("api/{WHO_AM_I}"),
             Some(token),
-            &json!({}),
+            // Calls are decided on the node's own state too, and it needs no round trip to the leader.
+            &json!({"consistency": {"level": "LEVEL_LOCAL"}}),
         ) {
             Err(failure) if failure.status == Some(401) => self.renew(gateway, audience, token),
             _ => Ok(token.to_owned()),

@@ -12,4 +12,5 @@ mod write;
 #[cfg(test)]
 pub(crate) use read::read;
 pub(crate) use read::read_request;
+pub use write::to_json;
 pub(crate) use write::write;

@@ -11,6 +11,7 @@ use prost_reflect::{
 use serde_json::{Map, Value};
 
 use super::extensions::{is_amount, member_name};
+use crate::descriptors;
 use crate::error::RequestError;
 
 /// Returns the JSON of an encoded message. Fields that cannot be absent are written even if they have their default
@@ -18,6 +19,12 @@ use crate::error::RequestError;
 pub(crate) fn write(descriptor: &MessageDescriptor, encoded: &[u8]) -> Result<Value, RequestError> {
     let decoded = DynamicMessage::decode(descriptor.clone(), encoded).ok();
     decoded.as_ref().and_then(message).ok_or(RequestError::Internal)
+}
+
+/// Returns the admin API's message `name` as HTTP/JSON clients get it.
+pub fn to_json(name: &str, message: &impl prost::Message) -> Result<Value, tonic::Status> {
+    let json = descriptors::message(name).and_then(|found| write(&found, &message.encode_to_vec()).ok());
+    json.ok_or_else(|| tonic::Status::internal(format!("a {name} could not be converted")))
 }
 
 fn message(message: &DynamicMessage) -> Option<Value> {

@@ -1,7 +1,8 @@
 //! Runs as trees, with their current spend: those of the tenant, and the caller's own.
 
 use maud::{Markup, html};
-use only1mcp_client::runs::{RunRow, tree};
+use only1::own::{RunRow, run_tree};
+use only1mcp_connect::to_json;
 use only1mcp_design::{Empty, Table, Tone, badge, format, icons};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -24,8 +25,8 @@ const TREE_ORDER: ServerOrder = ServerOrder { columns: &[], default: "" };
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListKeysRequest { tenant: ctx.tenant.clone(), runs: true, ..Default::default() };
-    let rows = tree(ctx.admin.list_all(request).await?);
-    let names = Names::load(ctx, rows.iter().map(|row| row.key.principal.clone()).collect()).await;
+    let rows = tree(ctx.admin.list_all(request).await?)?;
+    let names = Names::load(ctx, rows.iter().map(|row| row.principal.clone()).collect()).await;
     Page::new("Runs")
         .parent("API keys", ctx.url("keys"))
         .description(DESCRIPTION)
@@ -35,7 +36,11 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
 }
 
 async fn own_rows(ctx: &Context) -> Result<Vec<RunRow>, ConsoleError> {
-    Ok(tree(ctx.admin.call(pb::ListOwnKeysRequest { runs: true, ..Default::default() }).await?.records))
+    tree(ctx.admin.call(pb::ListOwnKeysRequest { runs: true, ..Default::default() }).await?.records)
+}
+
+fn tree(records: Vec<pb::KeyRecord>) -> Result<Vec<RunRow>, ConsoleError> {
+    Ok(run_tree(&to_json("ListKeysResponse", &pb::ListKeysResponse { records, ..Default::default() })?))
 }
 
 pub(crate) async fn own(ctx: &Context) -> Result<Markup, ConsoleError> {
@@ -44,17 +49,15 @@ pub(crate) async fn own(ctx: &Context) -> Result<Markup, ConsoleError> {
 
 /// `owners` is `None` on the caller's own page.
 fn table(ctx: &Context, rows: &[RunRow], owners: Option<&Names>) -> Markup {
-    let empty =
-        Empty::new(icons::LuBot, "No runs", "Start one with: only1mcp ctl run --budget 5USD -- COMMAND");
+    let empty = Empty::new(icons::LuBot, "No runs", "Start one with: only1 run --budget 5USD -- COMMAND");
     let table = Table::new("Runs").column("Run").column("Status").column("Spend").column("Calls");
     let mut table = table.column("Started").column("Ends").actions().empty(empty);
     for row in rows {
-        let (key, usage) = (&row.key, row.run.usage);
         let name = html! {
-            strong { bdi { (visible(if key.label.is_empty() { &key.id } else { &key.label })) } }
+            strong { bdi { (visible(if row.name.is_empty() { &row.id } else { &row.name })) } }
             span.subtext {
-                code { (key.id) }
-                @if let Some(names) = owners.filter(|_| row.depth == 0) { " · " (names.link(ctx, &key.principal)) }
+                code { (row.id) }
+                @if let Some(names) = owners.filter(|_| row.depth == 0) { " · " (names.link(ctx, &row.principal)) }
             }
         };
         table.push([
@@ -66,12 +69,12 @@ fn table(ctx: &Context, rows: &[RunRow], owners: Option<&Names>) -> Markup {
             },
             html! { (row.spend()) },
             html! {
-                (format::count(usage.model_calls)) " to models, " (format::count(usage.tool_calls)) " to tools"
-                @if usage.refusals > 0 { span.subtext { (format::count(usage.refusals)) " refused" } }
+                (format::count(row.model_calls)) " to models, " (format::count(row.tool_calls)) " to tools"
+                @if row.refusals > 0 { span.subtext { (format::count(row.refusals)) " refused" } }
             },
-            format::relative(key.created_at_ms, ctx.now_ms),
-            format::relative(key.revoked_at_ms.or(key.expires_at_ms).unwrap_or_default(), ctx.now_ms),
-            html! { @if row.is_running() { (stop_button(ctx, &key.id, if owners.is_some() { "runs" } else { "me/runs" })) } },
+            format::relative(row.created_at_ms, ctx.now_ms),
+            format::relative(row.ended_at_ms.or(row.expires_at_ms).unwrap_or_default(), ctx.now_ms),
+            html! { @if row.is_running() { (stop_button(ctx, &row.id, if owners.is_some() { "runs" } else { "me/runs" })) } },
         ]);
     }
     let note = "Ended runs are listed for 15 minutes, and stay in cost reports.";
@@ -88,7 +91,7 @@ fn stop_button(ctx: &Context, id: &str, page: &str) -> Markup {
 }
 
 pub(crate) async fn stop_own(ctx: &Context) -> Outcome {
-    let is_own = own_rows(ctx).await?.iter().any(|row| row.key.id == ctx.params.get("id"));
+    let is_own = own_rows(ctx).await?.iter().any(|row| row.id == ctx.params.get("id"));
     if is_own { stop(ctx).await } else { Err(ConsoleError::NotFound) }
 }
 

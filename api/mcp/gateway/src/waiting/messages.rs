@@ -56,7 +56,7 @@ impl ApprovalMessages for PendingApproval {
 
     fn required(&self, item: &str, refused: &Refused) -> RpcError {
         let ask = format!(
-            "repeat the call with exactly the same arguments once it is approved; `only1mcp ctl approval wait {}` \
+            "repeat the call with exactly the same arguments once it is approved; `only1 approval wait {}` \
              waits for that",
             self.id
         );
@@ -81,7 +81,7 @@ impl ApprovalMessages for PendingApproval {
 
 /// Returns the error for a caller whose approval has gone while it waited.
 pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
-    let ask = "`only1mcp ctl audit query` shows its outcome; a new call requests approval again";
+    let ask = "a new call requests approval again";
     let message = format!(
         "approval {id} of {item} has ended (approval_ended): it was withdrawn, it has expired, its rule \
          has ended, or an identical call has used it; {ask}"
@@ -107,7 +107,7 @@ pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, A
         ),
         ApprovalError::TooMany(bound) => (
             "approvals_exhausted",
-            format!("{bound}: wait for decisions, or end some with `only1mcp ctl approval withdraw`"),
+            format!("{bound}: wait for decisions, or end some with `only1 approval withdraw`"),
         ),
         ApprovalError::Unavailable => {
             ("approval_unavailable", "the cluster did not accept the request in time: call again".to_owned())

@@ -4,7 +4,7 @@ import { ctlText } from '../mcp/kit.mjs';
 import { answers, bob, chat, ok, own, prompt, put, refused, script, seen, tenant } from './kit.mjs';
 
 await put({ restrictions: [{ id: 'ask', tools: '*', everyone: true, require_approval: true, approvers: { roles: ['second'] } }] });
-const parked = async (body) => (await refused(chat(body), 403, 'approval_required')).error.message.match(/ctl approval wait (\w+)/)[1];
+const parked = async (body) => (await refused(chat(body), 403, 'approval_required')).error.message.match(/only1 approval wait (\w+)/)[1];
 const approve = (id) => own(`approval approve ${id} --reason fine --wait --key ${bob}`);
 const show = (id) => own(`approval show ${id} --key ${bob}`);
 

@@ -16,7 +16,7 @@ await put({
 await ok(chat(prompt('see HUSH-1')));
 assert.match(seen.at(-1).body.messages[0].content, /^see (?!HUSH)/);
 const guarded = () => chat({ model: 'b/m' }, { key: bob });
-const [, approval] = (await refused(guarded(), 403, 'approval_required')).error.message.match(/ctl approval wait (\w+)/);
+const [, approval] = (await refused(guarded(), 403, 'approval_required')).error.message.match(/only1 approval wait (\w+)/);
 await own(`approval approve ${approval} --reason fine --wait`, '--key', await keyOf('ann'));
 await ok(guarded());
 

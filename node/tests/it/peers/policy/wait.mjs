@@ -55,7 +55,7 @@ async function reaches(node, task, status) {
 
 async function errorsSayHowToGoOn() {
   const { message, data: { approval } } = await failure(call(1, 'db__drop', 'plain'));
-  for (const part of ['approval_required', `ctl approval wait ${approval.id}`, 'repeat the call', approval.link]) {
+  for (const part of ['approval_required', `only1 approval wait ${approval.id}`, 'repeat the call', approval.link]) {
     assert(message.includes(part), message);
   }
   assert(message.includes(new Date(approval.ends_at_ms).toISOString().slice(0, 19)), message);
