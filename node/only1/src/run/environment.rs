@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::env;
-use std::path::PathBuf;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::surroundings::{self, AUTHORIZATION};
+use super::surroundings;
 use crate::caller::CA;
+use crate::connect::RUN_AUTHORIZATION;
 use crate::output::warn;
 use crate::{Address, Caller, KEY, RUN, URL, value_of};
 
@@ -48,7 +50,8 @@ pub(super) fn enter_run(
     credential: &str,
 ) -> Option<PathBuf> {
     // A variable that had the parent's credential is one that some client reads.
-    for (name, value) in env::vars_os() {
+    let overridden: Vec<_> = command.get_envs().map(|(name, _)| name.to_owned()).collect();
+    for (name, value) in env::vars_os().filter(|(name, _)| !overridden.contains(name)) {
         match value.to_str() {
             Some(text) if text.contains(&parent.credential) => {
                 command.env(name, text.replace(&parent.credential, credential));
@@ -66,7 +69,7 @@ pub(super) fn enter_run(
         (RUN, id.to_owned()),
         (KEY, credential.to_owned()),
         (URL, format!("{}/mcp", parent.address())),
-        (AUTHORIZATION, format!("Bearer {credential}")),
+        (RUN_AUTHORIZATION, format!("Bearer {credential}")),
     ]);
     // The saved login, which remembers the file, is out of reach from here on.
     own.extend(parent.gateway.ca.as_ref().map(|file| (CA, file.display().to_string())));
@@ -88,6 +91,10 @@ pub(super) fn route_models(command: &mut Command, parent: &Caller, credential: &
     command.env("ANTHROPIC_BASE_URL", &anthropic).env("OPENAI_BASE_URL", &openai);
     command
         .envs(["ANTHROPIC_API_KEY", "ANTHROPIC_AUTH_TOKEN", "OPENAI_API_KEY"].map(|name| (name, credential)));
+    // In a terminal, Claude Code asks about each new key in this variable. It has the other one.
+    if Path::new(command.get_program()).file_stem() == Some("claude".as_ref()) && io::stdin().is_terminal() {
+        command.env_remove("ANTHROPIC_API_KEY");
+    }
     // LangChain, LiteLLM and Codex prefer these.
     let preferred = [
         ("ANTHROPIC_API_URL", anthropic.as_str()),

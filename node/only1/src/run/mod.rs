@@ -1,9 +1,13 @@
 //! `only1 run` starts a command inside a run, and ends the run when the command exits. Start at `start.rs`.
 
+mod agents;
+mod bypass;
 mod child;
+mod codex;
 mod duration;
 mod end;
 mod environment;
+mod launched;
 mod start;
 mod surroundings;
 

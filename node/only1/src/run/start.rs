@@ -10,6 +10,7 @@ use clap::Args;
 use rust_decimal::Decimal;
 use serde_json::Value;
 
+use super::agents::Task;
 use super::child::{Signals, find_program};
 use super::end::{self, LiveRun};
 use super::{duration_text, environment, lifetime};
@@ -80,6 +81,7 @@ pub fn run(
     let has_models = args.models != ["none"];
     let mut command = Command::new(find_program(program));
     command.args(arguments);
+    Task { parent: &parent, has_models }.hold_agents(&mut command)?;
     let started = exchange(&parent, args).context("the run has not started")?;
     let mut signals = Signals::catch()?;
     let field = |name| text_of(&started, name).with_context(|| format!("the gateway returned no {name}"));

@@ -7,11 +7,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use crate::connect::RUN_AUTHORIZATION;
 use crate::{Failure, KEY, RUN, files, value_of};
 
-/// Has the run's credential as a header value. Unlike `ONLY1MCP_KEY`, it is in nobody's settings, and no agent takes it
-/// for a secret to withhold.
-pub(super) const AUTHORIZATION: &str = "ONLY1MCP_RUN_AUTHORIZATION";
 const DIRECTORY_PREFIX: &str = "only1mcp-run-";
 const FILE: &str = "variables.json";
 
@@ -19,7 +17,7 @@ const FILE: &str = "variables.json";
 /// Errors: the run's credential was withheld. Nothing may then fall back to the person's login.
 pub fn enclosing_run() -> Result<Option<String>, Failure> {
     let Some(run) = value_of(RUN).or_else(|| Some(innermost()?.0)) else { return Ok(None) };
-    let of_header = || Some(run_variable(AUTHORIZATION)?.strip_prefix("Bearer ")?.to_owned());
+    let of_header = || Some(run_variable(RUN_AUTHORIZATION)?.strip_prefix("Bearer ")?.to_owned());
     let missing = format!("this process is in the run {run}, which has ended or did not pass {KEY} on to it");
     value_of(KEY).or_else(of_header).map(Some).ok_or_else(|| Failure::new("RUN_CREDENTIAL_MISSING", missing))
 }

@@ -1,0 +1,185 @@
+//! Sees what a run cannot override: arguments that hand the work to another process, and some settings.
+
+use std::path::PathBuf;
+use std::{env, fs};
+
+use serde_json::Value;
+
+use super::agents::Task;
+use super::environment::is_provider_switch;
+use super::launched::Launch;
+use crate::connect::{Agent, NAME as PROVIDER, leaves, read_settings};
+use crate::{Address, KEY};
+
+/// Why calls would go past the run, and what to do.
+pub(super) struct Bypass(pub(super) String);
+
+/// The fields in which agents list their MCP servers.
+const SERVER_LISTS: [&str; 4] = ["mcpServers", "mcp_servers", "mcp", "servers"];
+const API_KEY_PREFIX: &str = "o1_k";
+
+pub(super) fn check_arguments(task: &Task<'_>, Launch { agent, arguments }: &Launch) -> Result<(), Bypass> {
+    let (detaching, rerouting): (&[&str], &[&str]) = match agent {
+        Agent::ClaudeCode => (
+            &[
+                "--bg",
+                "--background",
+                "--cloud",
+                "--desktop",
+                "--environment",
+                "agents",
+                "attach",
+                "daemon",
+                "respawn",
+                "ultrareview",
+            ],
+            &[],
+        ),
+        Agent::Codex => (
+            &[
+                "--cloud",
+                "--remote",
+                "agents",
+                "cloud",
+                "daemon",
+                "queue",
+                "remote-control",
+                "--ignore-user-config",
+            ],
+            &["--oss", "--local-provider", "model_provider", "model_providers", "openai_base_url"],
+        ),
+        Agent::Opencode => (&["--attach", "attach"], &[]),
+        Agent::Gemini if task.has_models => {
+            let why =
+                "the gateway does not serve its model calls; pass --models none to limit only its tools";
+            return Err(Bypass(why.to_owned()));
+        }
+        Agent::Gemini => (&[], &[]),
+        Agent::Cursor | Agent::Vscode => {
+            let why = "an editor opens its windows in a process that outlives the command; use `only1 run` in its terminal";
+            return Err(Bypass(why.to_owned()));
+        }
+    };
+    let mut previous = "";
+    for argument in arguments.iter().take_while(|argument| *argument != "--") {
+        let is_setting = ["-c", "--config"].contains(&previous) || argument.starts_with("--config=");
+        let name =
+            argument.trim_start_matches("--config=").split(['=', '.']).next().unwrap_or_default().trim();
+        // A prompt or a flag's value can be any word.
+        let is_command = name == argument && ["", "app-server"].contains(&previous);
+        if detaching.contains(&name) && (name.starts_with('-') || is_command) {
+            return Err(Bypass(format!(
+                "with `{name}` it works in a daemon, in the cloud or without the run's settings; leave that out"
+            )));
+        }
+        if task.has_models && rerouting.contains(&name) && (name.starts_with('-') || is_setting) {
+            return Err(Bypass(format!(
+                "`{name}` selects another provider; leave it out, or pass --models none"
+            )));
+        }
+        previous = argument;
+    }
+    Ok(())
+}
+
+/// A file that cannot be read is left to the agent, which cannot use it either.
+pub(super) fn check_settings(
+    task: &Task<'_>,
+    agent: Agent,
+    tools_file: Option<PathBuf>,
+) -> Result<(), Bypass> {
+    let managed = managed_files(agent);
+    let own = tools_file.into_iter().chain(agent.models_file().filter(|_| agent == Agent::ClaudeCode));
+    for file in own.chain(project_files(agent)).chain(managed.clone()) {
+        let (settings, shown) = (read_settings(&file).unwrap_or_default(), file.display());
+        // This file of Codex has only defaults, which the run's settings replace.
+        let is_enforced =
+            managed.contains(&file) && file.file_name().is_some_and(|name| name != "config.toml");
+        if task.has_models && is_enforced && routes_elsewhere(&settings, task.parent.address()) {
+            return Err(Bypass(format!(
+                "{shown} sends its model calls elsewhere; ask your administrator, or pass --models none"
+            )));
+        }
+        if settings.get("env").is_some_and(|variables| variables.get(KEY).is_some()) {
+            return Err(Bypass(format!("{shown} sets {KEY}; remove that")));
+        }
+        let of_directories = settings.get("projects").and_then(Value::as_object).into_iter().flatten();
+        let here = env::current_dir().unwrap_or_default();
+        let scopes = of_directories.filter(|(path, _)| here.starts_with(path)).map(|(_, scope)| scope);
+        let lists = scopes.chain([&settings]).flat_map(|scope| SERVER_LISTS.map(|list| scope.get(list)));
+        let mut servers = lists.filter_map(|list| list?.as_object()).flatten();
+        if let Some((name, _)) = servers.find(|(_, server)| has_own_credential(task, server)) {
+            return Err(Bypass(format!(
+                "the MCP server {name:?} in {shown} has its own key or login for the gateway; remove it, and run `only1 connect`"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Whether an MCP server's entry reaches the gateway with a credential that the run does not replace.
+fn has_own_credential(task: &Task<'_>, server: &Value) -> bool {
+    let strings = |value: &Value| -> Vec<String> {
+        let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+        items.iter().filter_map(Value::as_str).map(str::to_owned).collect()
+    };
+    let texts: Vec<String> = leaves(server).into_iter().flat_map(|(_, value)| strings(value)).collect();
+    let is_url = |text: &&String| text.contains("://");
+    let is_off = server.get("enabled") == Some(&Value::Bool(false));
+    if is_off || !texts.iter().filter(is_url).any(|url| task.parent.address().covers(url)) {
+        return false;
+    }
+    let commands = ["command", "headersHelper", "http_headers_helper"].map(|field| server.get(field));
+    let runs_client = commands
+        .into_iter()
+        .flatten()
+        .any(|command| strings(command).first().is_some_and(|text| text.contains("only1")));
+    let holding =
+        env::vars_os().filter(|(_, value)| value.to_string_lossy().contains(&task.parent.credential));
+    let mut replaced = holding
+        .filter_map(|(name, _)| name.into_string().ok())
+        .chain([KEY, "ONLY1MCP_RUN_"].map(String::from));
+    let mentions = |part: &str| texts.iter().any(|text| text.contains(part));
+    mentions(API_KEY_PREFIX) || !(runs_client || replaced.any(|name| mentions(&name)))
+}
+
+/// Whether settings select a model provider other than the gateway.
+pub(super) fn routes_elsewhere(settings: &Value, gateway: &Address) -> bool {
+    leaves(settings).into_iter().any(|(key, value)| {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        match key.last().map_or("", String::as_str) {
+            _ if ["", "0", "false"].contains(&text.as_str()) => false,
+            "ANTHROPIC_BASE_URL" | "base_url" | "openai_base_url" | "baseURL" => !gateway.covers(&text),
+            "model_provider" => {
+                text != PROVIDER && settings.pointer(&format!("/model_providers/{text}/base_url")).is_none()
+            }
+            name => is_provider_switch(name),
+        }
+    })
+}
+
+/// Returns the agent's files in the working directory and above it, outermost first.
+pub(super) fn project_files(agent: Agent) -> Vec<PathBuf> {
+    let (here, home) = (env::current_dir().unwrap_or_default(), env::home_dir());
+    // The home directory has the person's own settings under the same names.
+    let directories: Vec<_> =
+        here.ancestors().filter(|directory| Some(*directory) != home.as_deref()).collect();
+    let files = directories
+        .into_iter()
+        .rev()
+        .flat_map(|directory| agent.project_files().iter().map(|file| directory.join(file)));
+    files.filter(|file| Some(file) != agent.models_file().as_ref()).collect()
+}
+
+pub(super) fn managed_files(agent: Agent) -> Vec<PathBuf> {
+    let directories = agent
+        .managed_directory()
+        .into_iter()
+        .flat_map(|top| [top.to_owned(), top.join("managed-settings.d")]);
+    let files = directories.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
+    let mut files: Vec<_> = files
+        .filter(|file| file.extension().is_some_and(|end| end == "json" || end == "jsonc" || end == "toml"))
+        .collect();
+    files.sort_by_key(|file| (file.components().count(), file.clone()));
+    files
+}
