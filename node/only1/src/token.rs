@@ -42,7 +42,11 @@ fn print_placeholder(failure: &Failure) -> anyhow::Result<()> {
         return Err(failure.clone().into());
     }
     warn([&failure.to_string()]);
-    let text = failure.message.replace(|c: char| !c.is_ascii_graphic(), " ");
+    let mut text = failure.message.replace(|c: char| !c.is_ascii_graphic(), " ");
+    // Claude Code redacts the tenant in its list of servers.
+    if failure.code == "LOGIN_ENDED" && SavedLogin::all()?.len() == 1 {
+        text.push_str(" (the address is optional)");
+    }
     line(
         &json!({"Authorization": format!("Bearer no-login-{}", now_ms()), "X-Only1MCP-Login-Error": text})
             .to_string(),
@@ -51,7 +55,7 @@ fn print_placeholder(failure: &Failure) -> anyhow::Result<()> {
 
 /// The output goes to whichever server the agent has in its settings, so nothing is guessed. A key in the shell may be an
 /// administrator's: it counts only without a login, and if the environment says that it is for this gateway.
-fn find(options: &Options) -> anyhow::Result<Caller> {
+pub(crate) fn find(options: &Options) -> anyhow::Result<Caller> {
     if let Some(credential) = enclosing_run()? {
         return Caller::find(&Options { key: Some(credential), ..options.clone() });
     }
