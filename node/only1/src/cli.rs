@@ -44,6 +44,12 @@ enum Command {
     Status,
     /// Run a command with its own budget, and only some of your tools and models.
     Run(crate::run::TaskArgs),
+    /// Set up your agents for the gateway's tools and models.
+    ///
+    /// It shows what it changes in their settings, and keeps everything else.
+    Connect(crate::connect::ConnectArgs),
+    /// Serve the gateway's tools on standard input and output, for an agent that cannot run `only1 token`.
+    Mcp,
     /// Print a short-lived token for tools and models.
     ///
     /// Agents run this command. The token cannot administer. Inside a run, it is the run's credential.
@@ -69,6 +75,8 @@ fn dispatch(Cli { options, output, directory, command }: Cli) -> anyhow::Result<
     let printer = Printer::new(output);
     match command {
         Command::Login(args) => login::login(&options, &printer, &args, Audience::Calls, Vec::new())?,
+        Command::Connect(args) => crate::connect::run(&options, &printer, &args)?,
+        Command::Mcp => crate::connect::relay(&options)?,
         Command::Logout => login::logout(&options, &printer)?,
         Command::Own(command) => crate::own::run(&options, &printer, command)?,
         Command::Status => status::print(&options, &printer)?,

@@ -7,6 +7,7 @@
 mod address;
 mod caller;
 pub mod cli;
+pub mod connect;
 mod failure;
 pub mod files;
 mod gateway;

@@ -77,8 +77,8 @@ impl ModelTarget {
 
 impl CompiledPolicy {
     /// Returns the models to try, by priority; at least one. `requested` is an alias, or else `PROVIDER__NAME` or
-    /// `PROVIDER/NAME`, or else a name or id at any provider, or else such an id without its date. Disabled models come
-    /// last, so that a refusal can say why.
+    /// `PROVIDER/NAME`, or else a name or id at any provider, or else such an id without its date, or else
+    /// `MODEL@ALIAS`. Disabled models come last, so that a refusal can say why.
     pub fn resolve_model(
         &self,
         state: &State,
@@ -89,7 +89,10 @@ impl CompiledPolicy {
         let named = self
             .by_alias(state, tenant, requested)
             .or_else(|| self.by_qualified_name(tenant, requested).map(|target| vec![target]))
-            .unwrap_or_else(|| self.at_any_provider(tenant, api, requested));
+            .or_else(|| Some(self.at_any_provider(tenant, api, requested)).filter(|found| !found.is_empty()))
+            // Agents choose their features by the first part. It is not checked, so that an alias can change its targets.
+            .or_else(|| self.by_alias(state, tenant, requested.split_once('@')?.1))
+            .unwrap_or_default();
         if named.is_empty() {
             return Err(UnresolvedModel::Unknown);
         }

@@ -128,6 +128,8 @@ fn names_resolve_in_order_within_one_api() {
     for (api, name, expected) in [
         (Chat, "smart", "local__llama cloud__gpt"),
         (Messages, "smart", "other__sonnet local__llama"),
+        (Chat, "gpt@smart", "local__llama cloud__gpt"),
+        (Chat, "gpt@no-alias", "unknown"),
         (Chat, "llama", "cloud__gpt"),
         (Chat, "cloud__gpt", "cloud__gpt"),
         (Chat, "cloud/gpt", "cloud__gpt"),

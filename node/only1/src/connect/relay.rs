@@ -1,0 +1,204 @@
+//! `only1 mcp`: an MCP server on standard input and output that forwards to the gateway. With it, an agent that cannot
+//! run a token command uses the same login, key or run as the others.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use ureq::Body;
+use ureq::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use ureq::http::{Method, Request, Response, StatusCode};
+
+use crate::{Caller, Options, text_of, token};
+
+const SESSION: &str = "mcp-session-id";
+/// The agent and the gateway have their own limits, and a call may wait for an approval.
+const CALL_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// The session's stream is opened again after this time, because a laptop's sleep ends a connection silently.
+const STREAM_TIMEOUT: Duration = Duration::from_secs(600);
+const PAUSE: Duration = Duration::from_secs(5);
+const INITIALIZED: &str = r#"{"jsonrpc":"2.0","method":"notifications/initialized"}"#;
+const METHOD_NOT_FOUND: i32 = -32601;
+const INTERNAL_ERROR: i32 = -32603;
+
+#[derive(Default)]
+struct Relay {
+    options: Options,
+    caller: Mutex<Option<Caller>>,
+    session: Mutex<Session>,
+    /// The ids of the requests that the agent waits for.
+    pending: Mutex<Vec<Value>>,
+}
+
+#[derive(Default)]
+struct Session {
+    id: String,
+    /// The agent's first request, with which an ended session is replaced.
+    initialize: String,
+}
+
+pub fn relay(options: &Options) -> anyhow::Result<()> {
+    let relay = Arc::new(Relay { options: options.clone(), ..Relay::default() });
+    thread::scope(|scope| {
+        for line in std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
+            let message: Value = serde_json::from_str(&line).unwrap_or_default();
+            let (method, relay) = (text_of(&message, "method"), &relay);
+            let id = message.get("id").filter(|_| method.is_some()).cloned();
+            relay.pending.lock().extend(id.clone());
+            match method {
+                // The agent then uses `initialize`. Requests without a session need headers from each tool's schema.
+                Some("server/discover") => relay.fail(id.as_ref(), METHOD_NOT_FOUND, "use initialize"),
+                Some("initialize") => {
+                    *relay.session.lock() = Session { id: String::new(), initialize: line.clone() };
+                    relay.forward(&line, id.as_ref());
+                }
+                _ if id.is_some() => drop(scope.spawn(move || relay.forward(&line, id.as_ref()))),
+                _ => {
+                    if method == Some("notifications/cancelled") {
+                        relay.pending.lock().retain(|id| message.pointer("/params/requestId") != Some(id));
+                    }
+                    relay.forward(&line, None);
+                }
+            }
+            if method == Some("notifications/initialized") {
+                let relay = Arc::clone(relay);
+                thread::spawn(move || relay.listen());
+            }
+        }
+    });
+    let session = std::mem::take(&mut relay.session.lock().id);
+    if !session.is_empty() {
+        // The gateway ends an idle session by itself.
+        let _ = relay.send(&Method::DELETE, &session, "");
+    }
+    Ok(())
+}
+
+impl Relay {
+    fn forward(&self, message: &str, id: Option<&Value>) {
+        let outcome = self.post(message).and_then(|answer| self.print(answer));
+        let why =
+            outcome.map_or_else(|error| format!("{error:#}"), |()| "the gateway sent no result".to_owned());
+        self.fail(id, INTERNAL_ERROR, &why);
+    }
+
+    /// Answers a request with an error, unless it has its answer or was canceled.
+    fn fail(&self, id: Option<&Value>, code: i32, message: &str) {
+        if id.is_some_and(|id| self.pending.lock().contains(id)) {
+            // Some agents show only this.
+            let _ = writeln!(std::io::stderr(), "{message}");
+            self.emit(
+                &json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}}).to_string(),
+            );
+        }
+    }
+
+    fn emit(&self, text: &str) {
+        let Ok(message) = serde_json::from_str::<Value>(text) else { return };
+        self.pending.lock().retain(|id| message.get("method").is_some() || message.get("id") != Some(id));
+        // If the agent has gone, standard input ends too.
+        let _ = writeln!(std::io::stdout(), "{}", text.trim().replace(['\r', '\n'], " "));
+    }
+
+    /// Sends a message in the session, and once more in a new one if that has ended.
+    fn post(&self, message: &str) -> anyhow::Result<Response<Body>> {
+        let used = self.session.lock().id.clone();
+        let answer = self.send(&Method::POST, &used, message)?;
+        let mut session = self.session.lock();
+        if used.is_empty() {
+            session.id = session_of(&answer);
+        }
+        if used.is_empty() || answer.status() != StatusCode::NOT_FOUND {
+            return Ok(answer);
+        }
+        if session.id == used {
+            let started = self.send(&Method::POST, "", &session.initialize)?;
+            if !started.status().is_success() {
+                return Ok(started);
+            }
+            session.id = session_of(&started);
+            self.send(&Method::POST, &session.id, INITIALIZED)?;
+        }
+        let current = session.id.clone();
+        drop(session);
+        self.send(&Method::POST, &current, message)
+    }
+
+    /// Passes on what the gateway sends by itself, such as changes of the tools.
+    fn listen(&self) {
+        let mut ended = String::new();
+        loop {
+            let session = self.session.lock().id.clone();
+            if session != ended
+                && let Ok(answer) = self.send(&Method::GET, &session, "")
+            {
+                if answer.status().is_client_error() {
+                    ended = session;
+                }
+                let _ = self.print(answer);
+            }
+            thread::sleep(PAUSE);
+        }
+    }
+
+    /// A refused token is replaced once, which also picks up a new login.
+    fn send(&self, method: &Method, session: &str, body: &str) -> anyhow::Result<Response<Body>> {
+        let attempt = |caller: &Caller| {
+            let mut request = Request::builder()
+                .method(method)
+                .uri(format!("{}/mcp", caller.address()))
+                .header(AUTHORIZATION, format!("Bearer {}", caller.credential))
+                .header(CONTENT_TYPE, "application/json")
+                .header(ACCEPT, "application/json, text/event-stream");
+            if !session.is_empty() {
+                request = request.header(SESSION, session);
+            }
+            let timeout = match *method {
+                Method::POST => CALL_TIMEOUT,
+                Method::GET => STREAM_TIMEOUT,
+                _ => PAUSE,
+            };
+            anyhow::Ok(caller.gateway.with_timeout(timeout).open(&request.body(body.into())?)?)
+        };
+        let known = self.caller.lock().clone();
+        match known.as_ref().map(attempt).transpose()? {
+            Some(answer) if answer.status() != StatusCode::UNAUTHORIZED => Ok(answer),
+            _ => {
+                *self.caller.lock() = None;
+                let caller = token::find(&self.options)?;
+                *self.caller.lock() = Some(caller.clone());
+                attempt(&caller)
+            }
+        }
+    }
+
+    fn print(&self, answer: Response<Body>) -> anyhow::Result<()> {
+        let (status, body) = (answer.status(), answer.into_body());
+        if body.mime_type() != Some("text/event-stream") {
+            let text = std::io::read_to_string(body.into_reader())?;
+            if status.is_success() {
+                self.emit(&text);
+                return Ok(());
+            }
+            let refusal: Value = serde_json::from_str(&text).unwrap_or_default();
+            let why = refusal.pointer("/error/message").and_then(Value::as_str);
+            return Err(anyhow!("the gateway answers {status}: {}", why.unwrap_or("no reason is given")));
+        }
+        let mut data = String::new();
+        for line in BufReader::new(body.into_reader()).lines() {
+            match line?.as_str() {
+                "" => self.emit(&std::mem::take(&mut data)),
+                line => data.extend(line.strip_prefix("data:")),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn session_of(answer: &Response<Body>) -> String {
+    answer.headers().get(SESSION).and_then(|id| id.to_str().ok()).unwrap_or_default().to_owned()
+}
