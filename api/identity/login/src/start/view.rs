@@ -17,17 +17,22 @@ const SAMPLES: [(&str, &str); 3] = [
         r#"import os
 from openai import OpenAI
 
-client = OpenAI(base_url="@ADDRESS@/v1", api_key=os.environ["ONLY1MCP_KEY"])
-print(client.responses.create(model="MODEL", input="Hello").output_text)"#,
+url = "@ADDRESS@/v1"
+client = OpenAI(base_url=url, api_key=os.environ["ONLY1MCP_KEY"])
+messages = [{"role": "user", "content": "Hello"}]
+answer = client.chat.completions.create(model="MODEL", messages=messages)
+print(answer.choices[0].message.content)"#,
     ),
     (
         "Anthropic",
         r#"import os
 from anthropic import Anthropic
 
-client = Anthropic(base_url="@ADDRESS@", auth_token=os.environ["ONLY1MCP_KEY"])
+url = "@ADDRESS@"
+client = Anthropic(base_url=url, auth_token=os.environ["ONLY1MCP_KEY"])
 messages = [{"role": "user", "content": "Hello"}]
-print(client.messages.create(model="MODEL", max_tokens=1024, messages=messages).content)"#,
+answer = client.messages.create(model="MODEL", max_tokens=1024, messages=messages)
+print(answer.content)"#,
     ),
     (
         "MCP",
@@ -35,11 +40,13 @@ print(client.messages.create(model="MODEL", max_tokens=1024, messages=messages).
 from mcp import Client
 from mcp.client.streamable_http import create_mcp_http_client, streamable_http_client
 
+url = "@ADDRESS@/mcp"
+headers = {"Authorization": "Bearer " + os.environ["ONLY1MCP_KEY"]}
+
 async def main():
-    http = create_mcp_http_client(headers={"Authorization": "Bearer " + os.environ["ONLY1MCP_KEY"]})
-    server = streamable_http_client("@ADDRESS@/mcp", http_client=http)
-    async with http, Client(server) as client:
-        print([tool.name for tool in (await client.list_tools()).tools])
+    async with create_mcp_http_client(headers=headers) as http:
+        async with Client(streamable_http_client(url, http_client=http)) as client:
+            print([tool.name for tool in (await client.list_tools()).tools])
 
 asyncio.run(main())"#,
     ),
@@ -54,7 +61,7 @@ pub(super) struct Content<'a> {
 impl Content<'_> {
     pub(super) fn render(&self) -> Markup {
         html! {
-            p { "Three commands give Claude Code, Codex and other agents the tools and models that you may use." }
+            p { "Three commands give Claude Code, Codex and other agents your tools and models." }
             div.start {
                 section { h2 { "1. Install the client" } (self.install()) }
                 @if self.can_log_in {
