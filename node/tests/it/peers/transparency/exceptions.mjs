@@ -46,7 +46,7 @@ const BY_NAME = {
     // Prefixes, also where a client shows tools to its model.
     { at: /^client\/.*\/(name|toolName|tool)$/, change: replace(new RegExp(`^(${SERVERS})__`, 'g'), '') },
     { at: /^client\/.*\/(uri|uriTemplate)$/, change: replace(new RegExp(`^(${SERVERS})\\+`, 'g'), '') },
-    { at: /^(upstream\/\w+\/requests|client\/\d+ claude-code)\//, change: replace(/(?<=^|mcp__work__)files__/g, '') },
+    { at: /^(upstream\/\w+\/requests|client\/\d+ claude-code)\//, change: replace(/(?<=^|mcp__(work|only1mcp)__)files__/g, '') },
     // Agents repeat the model's name from their settings. The provider must get its own name as `model`.
     { at: /^(?!.*\/body\/model$)(upstream|client\/\d+ claude-code)\//, change: withoutProvider },
     {

@@ -46,7 +46,7 @@ export async function runSide(settings, directory) {
     ],
     ['--ro-bind', '/', '/', '--dev', '/dev', '--proc', '/proc', '--tmpfs', '/run', '--tmpfs', '/tmp'],
     // These may be below /tmp.
-    [binary, node, peers, packages].flatMap((path) => ['--ro-bind', path, path]),
+    [binary, `${dirname(binary)}/only1`, node, peers, packages].flatMap((path) => ['--ro-bind-try', path, path]),
     // Python caches its bytecode here, which a server in the gateway's sandbox cannot do.
     ['python', 'python-1']
       .map((name) => realpathSync(`${packages}/transparency-${name}/lib`))

@@ -1,5 +1,7 @@
 // Three nodes, configured as in the tutorial, and a load balancer without sticky sessions.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
+import { dirname } from 'node:path';
 import { proxy } from '../http.mjs';
 import { SCRATCH, settings } from '../isolation.mjs';
 import { HOST, output, serve, until } from '../processes.mjs';
@@ -29,7 +31,7 @@ async function startNode(port, index) {
   const config = {
     name: `node-${index + 1}`,
     data_dir: 'data',
-    http,
+    http: { ...http, clients_dir: `${DIR}/clients` },
     peer,
     admin,
     keys: { file: 'node.keys' },
@@ -46,6 +48,8 @@ export class Cluster {
   static async start() {
     const secret = await only1mcp(['pki', 'secret']);
     writeFileSync(`${DIR}/join.secret`, secret, { mode: 0o600 });
+    mkdirSync(`${DIR}/clients`);
+    symlinkSync(`${dirname(settings().binary)}/only1`, `${DIR}/clients/only1-linux-${machine()}`);
     await Promise.all(PORTS.map(startNode));
     await proxy(BALANCER_PORT, PORTS);
     return new Cluster();

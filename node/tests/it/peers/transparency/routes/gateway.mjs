@@ -2,6 +2,7 @@
 // upstream option is set, apart from the paths and ports of sandboxes.
 import { writeFileSync } from 'node:fs';
 import { SCRATCH } from '../isolation.mjs';
+import { startIdentityProvider } from './company.mjs';
 
 /** @typedef {import('./direct.mjs').Server} Server */
 /** @typedef {import('./direct.mjs').Provider} Provider */
@@ -125,6 +126,20 @@ export class Gateway {
       'json',
     ]);
     return String(JSON.parse(printed).block);
+  }
+
+  /**
+   * The administrator adds single sign-on. The developer gets only the address of the page.
+   * @param {import('../clients/laptop.mjs').Laptop} laptop
+   * @param {import('./direct.mjs').Offer} offer
+   */
+  async setUp(laptop, { site }) {
+    const [address, file] = [this.cluster.url(), `${SCRATCH}/${this.tenant}-login.json`];
+    const company = await startIdentityProvider(site.nextPort(), `${address}/t/${this.tenant}/login/company`);
+    const providers = [{ id: 'company', ...company, address, roles: { '*': 'worker' } }];
+    writeFileSync(file, JSON.stringify({ providers }));
+    await this.#ctl(['apply', '-f', file, '--wait']);
+    await laptop.follow(`${address}/t/${this.tenant}/start`);
   }
 
   /** Ends the processes that nodes still keep for the tenant. */

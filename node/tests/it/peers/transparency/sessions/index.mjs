@@ -4,6 +4,7 @@ import { claudeCode, codex } from './agents.mjs';
 import { twoPeopleBrowse } from './browser.mjs';
 import * as data from './data.mjs';
 import * as files from './files.mjs';
+import { newLaptop } from './laptop.mjs';
 import * as protocol from './protocol.mjs';
 import { application } from './sdks.mjs';
 
@@ -37,6 +38,7 @@ export const SESSIONS = {
   'fastmcp-beside-stdio': protocol.askBesideAnotherServer,
   'claude-code': claudeCode,
   codex,
+  'new-laptop': newLaptop,
   'anthropic-ts': application('anthropic_app.mjs', 'anthropic'),
   'anthropic-py': application('anthropic_app.py', 'anthropic'),
   'openai-ts': application('openai_app.mjs', 'openai'),
