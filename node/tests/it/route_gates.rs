@@ -15,17 +15,21 @@ use crate::http::Answer;
 const SECRET: &str = "whsec_U0FNUExFU0FNUExFU0FNUExFU0FNUExFU0FNUExFMTI=";
 
 /// These serve the same to everybody, or have a credential of their own.
-const PUBLIC: [&str; 15] = [
+const PUBLIC: [&str; 19] = [
     "/",
     "/.well-known/oauth-authorization-server/t/{tenant}",
     "/.well-known/oauth-protected-resource/{*path}",
     "/metrics",
     "/register",
+    "/start",
+    "/t/{tenant}",
+    "/t/{tenant}/",
     "/t/{tenant}/assets/logo",
     "/t/{tenant}/assets/page.css",
     "/t/{tenant}/jwks.json",
     "/t/{tenant}/register",
     "/t/{tenant}/saml/{provider}",
+    "/t/{tenant}/start/",
     "/t/{tenant}/upstreams/{upstream}/client.json",
     "/t/{tenant}/upstreams/{upstream}/jwks.json",
     "/t/{tenant}/logout/{provider}",
@@ -34,7 +38,8 @@ const PUBLIC: [&str; 15] = [
 ];
 
 /// These take no key, and their result meets the gates. An identity provider must be able to remove people at any time.
-const OF_PROTOCOLS: [&str; 5] = [
+const OF_PROTOCOLS: [&str; 6] = [
+    "/t/{tenant}/device_authorization",
     "/t/{tenant}/revoke",
     "/t/{tenant}/scim/{provider}/{*path}",
     "/t/{tenant}/token",
@@ -43,17 +48,22 @@ const OF_PROTOCOLS: [&str; 5] = [
 ];
 
 /// A login works from any network, because a hosted client calls from another one than its user's browser. The account and
-/// approval pages apply the rule after it, which the tests of `api/identity/login` show.
-const OF_LOGINS: [&str; 10] = [
+/// approval pages apply the rule after it, which the tests of `api/identity/login` show. The page for developers precedes it.
+const OF_LOGINS: [&str; 15] = [
     "/t/{tenant}/account",
     "/t/{tenant}/approvals/{id}",
     "/t/{tenant}/authorize",
+    "/t/{tenant}/clients/{name}",
     "/t/{tenant}/console",
+    "/t/{tenant}/device",
+    "/t/{tenant}/install.ps1",
+    "/t/{tenant}/install.sh",
     "/t/{tenant}/invitation",
     "/t/{tenant}/login",
     "/t/{tenant}/login/{provider}",
     "/t/{tenant}/me",
     "/t/{tenant}/password",
+    "/t/{tenant}/start",
     "/t/{tenant}/test-login",
 ];
 
