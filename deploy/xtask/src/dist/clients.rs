@@ -109,6 +109,8 @@ fn build(crates: &Crates, target: &str) -> Result<PathBuf> {
     };
     compile::reproducibly(command, crates, &directory, &sysroot, None)?
         .args(["--locked", "--profile", PROFILE, "--package", CLIENT, "--bin", CLIENT, "--target", target])
+        // Zig supplies musl's start files, which a standard library that is built from source lacks.
+        .args(target.ends_with("musl").then_some(["--", "-Clink-self-contained=no"]).into_iter().flatten())
         .env("MACOSX_DEPLOYMENT_TARGET", MACOS_VERSION_MIN)
         .must()?;
     let extension = if target.contains("windows") { "exe" } else { "" };

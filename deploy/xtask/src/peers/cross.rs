@@ -37,10 +37,10 @@ impl CrossCompiler {
         Ok(Self { sysroot: rust_with_sources(&kit)?, environment: python::environment(&kit, "zig", ZIG)? })
     }
 
-    /// Returns the equivalent of `cargo build` for a profile that aborts on a panic.
+    /// Returns the equivalent of `cargo rustc` for a profile that aborts on a panic.
     pub fn build(&self) -> Result<Cmd> {
         let bin = self.environment.join("bin");
-        let command = Cmd::new(bin.join("cargo-zigbuild")).args(["zigbuild", "-Zbuild-std=std,panic_abort"]);
+        let command = Cmd::new(bin.join("cargo-zigbuild")).args(["rustc", "-Zbuild-std=std,panic_abort"]);
         command
             .env("RUSTC_BOOTSTRAP", "1")
             .env("CARGO", self.sysroot.join("bin/cargo"))

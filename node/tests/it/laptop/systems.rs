@@ -119,7 +119,7 @@ async fn extended_the_windows_client_logs_in_connects_and_runs_an_agent() {
     let saved = wine.0.run("find . -name 'login*.json' -printf '%h\\n'").await;
     assert_eq!(wine.0.home.path().join(saved), profile.join("AppData/Local/only1mcp"));
 
-    output(only1().args(["connect", "--yes"])).await;
+    output(only1().arg("connect")).await;
     let settings: Value =
         serde_json::from_slice(&fs::read(profile.join(".claude/settings.json")).unwrap()).unwrap();
     fs::write(programs.join("helper.cmd"), format!("@{}\r\n", settings["apiKeyHelper"].as_str().unwrap()))
