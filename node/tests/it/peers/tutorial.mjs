@@ -1,9 +1,10 @@
 // Follows a page of the manual as a reader does: its commands in one shell, and the links that they print in Chromium.
+// A block after "In NAME's terminal:" runs in that person's shell, which has its own home and only the client.
 // A command must succeed unless it ends in "# fails", and print the lines shown under it, where "…" is any text.
 // Arguments: the directory of peers, the binary, the page's code blocks as JSON, and what replaces the 74 in its ports.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
@@ -21,14 +22,34 @@ const INSTALLED = new Map([
 ]);
 
 const home = mkdtempSync(`${tmpdir()}/tutorial-`);
-const shell = spawn('bash', {
-  cwd: home,
-  env: { HOME: home, PATH: `${dirname(process.execPath)}:${dirname(binary)}:/usr/bin:/bin`, ONLY1MCP_TEST_KEEP_PRIORITY: 'true' },
-  detached: true,
-});
-const lines = createInterface({ input: shell.stdout })[Symbol.asyncIterator]();
+/** @typedef {{shell: import('node:child_process').ChildProcessWithoutNullStreams, lines: AsyncIterator<string>}} Terminal */
+/** @type {Map<string, Terminal>} */
+const terminals = new Map();
+
+/**
+ * Returns a person's terminal, which is opened at its first use.
+ * @param {string} person Empty for the administrator.
+ * @returns {Terminal}
+ */
+function terminalOf(person) {
+  const open = terminals.get(person);
+  if (open) return open;
+  /** @type {Record<string, string>} */
+  let env = { HOME: home, PATH: `${dirname(process.execPath)}:${dirname(binary)}:/usr/bin:/bin` };
+  if (person) {
+    const own = `${home}/${person}`;
+    mkdirSync(own);
+    symlinkSync(`${dirname(binary)}/only1`, `${own}/only1`);
+    env = { HOME: own, BROWSER: 'true', PATH: `${own}:/usr/bin:/bin` };
+  }
+  const shell = spawn('bash', { cwd: home, env: { ...env, ONLY1MCP_TEST_KEEP_PRIORITY: 'true' }, detached: true });
+  const terminal = { shell, lines: createInterface({ input: shell.stdout })[Symbol.asyncIterator]() };
+  terminals.set(person, terminal);
+  return terminal;
+}
+
 process.on('exit', (code) => {
-  process.kill(-Number(shell.pid), 'SIGKILL');
+  for (const { shell } of terminals.values()) process.kill(-Number(shell.pid), 'SIGKILL');
   try {
     if (code !== 0) console.error(readFileSync([`${home}/only1mcp-tutorial/node.log`, `${home}/dev.log`].find(existsSync) ?? '', 'utf8'));
   } finally {
@@ -70,10 +91,11 @@ async function followLink(line) {
 
 /**
  * Runs a command and checks its exit status and output.
+ * @param {Terminal} terminal
  * @param {string} command
  * @param {string[]} shown
  */
-async function run(command, shown) {
+async function run({ shell, lines }, command, shown) {
   console.log(`$ ${command}`);
   shell.stdin.write(`{ ${command}\n} </dev/null 2>&1; printf '\\nexit status %s\\n' $?\n`);
   let output = '';
@@ -99,15 +121,16 @@ function squeeze(line) {
 
 assert(blocks.length > 0);
 for (const { kind, text, introduction } of blocks) {
+  const terminal = terminalOf(/In (?:the )?(\w+)'s terminal:$/.exec(introduction)?.[1] ?? '');
   if (kind !== 'console') {
     const file = /Save this as `(.+)`:$/.exec(introduction)?.[1];
     assert(file, `no file name in: ${introduction}`);
-    await run(`cat > ${file} <<'END'\n${text}END`, []);
+    await run(terminal, `cat > ${file} <<'END'\n${text}END`, []);
     continue;
   }
   for (const step of text.replaceAll('\\\n', '').split(/^\$ /m).slice(1)) {
     const [command, ...shown] = step.trimEnd().split('\n');
-    await run(INSTALLED.get(command) ?? command, shown);
+    await run(terminal, INSTALLED.get(command) ?? command, shown);
   }
 }
 await browser.close();
