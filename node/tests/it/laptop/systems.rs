@@ -120,17 +120,18 @@ async fn extended_the_windows_client_logs_in_connects_and_runs_an_agent() {
     assert_eq!(wine.0.home.path().join(saved), profile.join("AppData/Local/only1mcp"));
 
     output(only1().arg("connect")).await;
-    let settings: Value =
-        serde_json::from_slice(&fs::read(profile.join(".claude/settings.json")).unwrap()).unwrap();
-    fs::write(programs.join("helper.cmd"), format!("@{}\r\n", settings["apiKeyHelper"].as_str().unwrap()))
-        .unwrap();
-    let token = output(wine.command("cmd").args(["/c", "helper"])).await;
-    assert_eq!(status(&token).await, 200);
+    let settings: Value = serde_json::from_slice(&fs::read(profile.join(".claude.json")).unwrap()).unwrap();
+    let helper = settings["mcpServers"]["only1mcp"]["headersHelper"].as_str().unwrap();
+    fs::write(programs.join("helper.cmd"), format!("@{helper}\r\n")).unwrap();
+    let headers: Value =
+        serde_json::from_str(&output(wine.command("cmd").args(["/c", "helper"])).await).unwrap();
+    let token = headers["Authorization"].as_str().unwrap().strip_prefix("Bearer ").unwrap();
+    assert_eq!(status(token).await, 200);
 
     let run = only1().args(["run", "--budget", "1USD", "--", "claude"]).output().await.unwrap();
     let [credential, report] = [run.stdout, run.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert!(run.status.code() == Some(7) && report.contains(" ended: "), "{}: {report}", run.status);
-    assert!(!["", token.as_str()].contains(&credential.trim()));
+    assert!(!["", token].contains(&credential.trim()));
     assert_eq!(status(credential.trim()).await, 401);
 }
 
