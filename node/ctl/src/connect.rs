@@ -3,9 +3,10 @@
 use anyhow::{Context as _, ensure};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use only1mcp_client::connect::{Endpoint, McpClient, origin};
-use only1mcp_client::models::{ModelClient, Provider};
-use only1mcp_client::token_command;
+use only1::connect::{Endpoint, McpClient, Model, ModelClient, Setup, origin};
+use only1::login::SavedLogin;
+use only1::{Address, Caller};
+use only1mcp_client::models::Provider;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, TenantId, UpstreamId};
 use only1mcp_files::{SecretPlaceholder, to_value};
@@ -20,6 +21,7 @@ use crate::{error, records};
 
 const EXAMPLES: &str = "\
 The configuration goes to standard output, and where to put it to standard error. It never holds a key.
+`only1 connect` edits the files itself.
 
 Examples:
   only1mcp ctl connect claude-code
@@ -118,21 +120,26 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let client = args.client()?;
     args.login |= args.token;
-    if args.token && args.address.is_none() && args.tenant.is_none() && !connection.has_key() {
-        // A developer may not reach the admin API.
-        (args.address, args.tenant) = only1::login::SavedLogin::find(None)
-            .ok()
-            .map(|saved| (saved.issuer.origin().to_owned(), saved.issuer.tenant().to_owned()))
-            .unzip();
-    }
     let session_setting = args.agent_session.then(|| client.session_setting()).transpose()?;
-    let mut models = Vec::new();
+    let (is_for_models, mut models) = (matches!(client, Client::Model(_)), Vec::new());
+    if let Some(public) = public_address(connection, &args)? {
+        (args.address, args.tenant) = (Some(public.origin().to_owned()), Some(public.tenant().to_owned()));
+        if is_for_models {
+            let options = connection.client_options(Some(public))?;
+            let list =
+                move || anyhow::Ok(Caller::find(&options)?.call("SelfService/ListOwnModels", &json!({}))?);
+            match tokio::task::spawn_blocking(list).await? {
+                Ok(response) => models = Model::all_of(&response),
+                Err(error) => eprintln!("warning: your models are not mapped: {error}"),
+            }
+        }
+    }
     if args.address.is_none() || (args.login && args.tenant.is_none()) {
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
             args.tenant = Some(session.call_once(pb::WhoAmIRequest::default()).await?.tenant);
         }
-        if let Some(tenant) = args.tenant.as_deref().filter(|_| args.model.is_some()) {
+        if let Some(tenant) = args.tenant.as_deref().filter(|_| is_for_models) {
             models = readable(Box::pin(known_models(&session, tenant)).await)?.unwrap_or_default();
         }
         if args.address.is_none() {
@@ -151,22 +158,28 @@ pub(super) async fn run(
     };
     let in_tenant = endpoint.login_tenant.map(|id| format!("/t/{id}")).unwrap_or_default();
     let (name, address) = (endpoint.name(), &format!("{}{in_tenant}", endpoint.address));
-    let with_token = match client {
-        Client::Mcp(client) => token_command::for_tools(client, &endpoint),
-        Client::Model(client) => token_command::for_models(client, address, args.model.as_ref(), &models),
-    };
+    let model = args.model.as_ref().map(RecordId::as_str);
     let (url, mut block, mut advice) = match client {
         Client::Mcp(client) => (endpoint.url(), client.block(&endpoint), client.advice(args.login)),
         Client::Model(client) => {
-            let model = args.model.as_ref();
             (client.base_url(address), client.block(address, model, &models), client.advice(model, &models))
         }
     };
     if args.token {
-        let (place, text) =
-            with_token.context("--token is for claude-code and codex; other clients have --login")?;
-        let login_url = Endpoint { server: None, ..endpoint }.url();
-        (block, advice) = (text, format!("{place} {}", token_command::advice(&login_url)));
+        let setup = Setup {
+            address: address.clone(),
+            server: args.server.clone(),
+            program: vec!["only1mcp".to_owned(), "ctl".to_owned()],
+            model: model.map(str::to_owned),
+            models,
+            ..Setup::default()
+        };
+        let (place, text) = match client {
+            Client::Mcp(client) => setup.tools_snippet(client),
+            Client::Model(client) => setup.models_snippet(client),
+        }?;
+        block = text;
+        advice = format!("{place} only1mcp must be on the PATH. Log in with: only1mcp ctl login {address}");
     }
     if let Some(setting) = session_setting {
         block.push_str(setting);
@@ -177,6 +190,19 @@ pub(super) async fn run(
         eprintln!("{advice}\n");
     }
     printer.done(&block, &json!({"name": name, "url": url, "advice": advice, "block": block}))
+}
+
+/// Returns the address that a pipeline or a developer has, since neither may reach the admin port.
+fn public_address(connection: &Connection, args: &ConnectArgs) -> anyhow::Result<Option<Address>> {
+    if args.address.is_some() {
+        return Ok(None);
+    }
+    let given = only1::value_of(only1::URL).map(|url| url.parse::<Address>()).transpose();
+    let given = given.map_err(|why| anyhow::anyhow!("{}: {why}", only1::URL))?;
+    let uses_login = !connection.has_key() && (args.token || connection.endpoint.is_empty());
+    let logins = if uses_login { SavedLogin::all()? } else { Vec::new() };
+    let mut known = given.into_iter().chain(logins.into_iter().map(|saved| saved.issuer));
+    Ok(known.find(|address| args.tenant.as_ref().is_none_or(|tenant| tenant == address.tenant())))
 }
 
 /// Returns the address of the caller's tenant, as `https://HOST/t/TENANT`.
@@ -208,22 +234,20 @@ fn text<'r>(record: &'r Value, field: &str) -> Option<&'r str> {
 }
 
 /// Returns the caller's own models, or all of another tenant's.
-async fn known_models(session: &Session, tenant: &str) -> Result<Vec<pb::OwnModel>, Status> {
+async fn known_models(session: &Session, tenant: &str) -> Result<Vec<Model>, Status> {
     if session.call_once(pb::WhoAmIRequest::default()).await?.tenant == tenant {
-        let own = session.call_once(pb::ListOwnModelsRequest::default()).await;
-        return Ok(own?.models);
+        let own = session.call_once(pb::ListOwnModelsRequest::default()).await?;
+        return Ok(Model::all_of(&only1mcp_connect::to_json("ListOwnModelsResponse", &own)?));
     }
     let (providers, aliases) = (session.model_providers(tenant).await?, session.model_aliases(tenant).await?);
-    let declared = providers
-        .iter()
-        .flat_map(Provider::rows)
-        .filter(|row| row.enabled)
-        .map(|row| (row.model, Vec::new()));
-    let aliases = aliases.into_iter().filter_map(|entry| entry.alias).map(|alias| (alias.id, alias.targets));
-    Ok(declared
-        .chain(aliases)
-        .map(|(name, targets)| pb::OwnModel { name, targets, ..Default::default() })
-        .collect())
+    let rows = providers.iter().flat_map(Provider::rows).filter(|row| row.enabled);
+    let declared = rows.map(|row| Model { name: row.model, apis: row.apis, ..Model::default() });
+    let aliases = aliases.into_iter().filter_map(|entry| entry.alias).map(|alias| Model {
+        name: alias.id,
+        target: alias.targets.into_iter().next(),
+        ..Model::default()
+    });
+    Ok(declared.chain(aliases).collect())
 }
 
 async fn known_address(

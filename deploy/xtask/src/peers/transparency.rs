@@ -27,6 +27,8 @@ const NPM: [Package; 16] = [
     ("@modelcontextprotocol/server-postgres", "0.6.2"),
     ("@playwright/mcp", "0.0.88"),
 ];
+/// The other agents that `only1 connect` sets up.
+const NPM_AGENTS: [Package; 2] = [("opencode-ai", "1.19.6"), ("@google/gemini-cli", "0.72.0")];
 const PYPI: [Package; 5] = [
     ("mcp", "2.4.1"),
     ("anthropic", "2.25.0"),
@@ -63,19 +65,21 @@ impl Versions {
     }
 }
 
-/// Installs `transparency-node`, `transparency-python` and `transparency-python-1` into `target`, with the Node.js of `kit`.
+/// Installs `transparency-node`, `agents-node`, `transparency-python` and `transparency-python-1` into `target`, with the
+/// Node.js of `kit`.
 pub fn ensure(kit: &Kit, target: &Kit, versions: Versions) -> Result<Vec<Peer>> {
     let (node, _) = node::node(kit)?;
-    let specs = versions.specs(&NPM, "@");
-    let dir =
-        target.install("transparency-node", &specs.join(" "), |dir| node::npm(dir, &specs, node.parent()))?;
     let mut found = Vec::new();
-    for (name, _) in NPM {
-        let manifest = dir.join("node_modules").join(name).join("package.json");
-        let version =
-            Cmd::new(&node).args(["--print", "require(process.argv[1]).version"]).args([manifest]).read();
-        let version = version.with_context(|| format!("cannot read the version of {name}"))?;
-        found.push(Peer { name, version, origin: "npm registry".to_owned() });
+    for (directory, packages) in [("transparency-node", &NPM[..]), ("agents-node", &NPM_AGENTS)] {
+        let specs = versions.specs(packages, "@");
+        let dir = target.install(directory, &specs.join(" "), |dir| node::npm(dir, &specs, node.parent()))?;
+        for (name, _) in packages {
+            let manifest = dir.join("node_modules").join(name).join("package.json");
+            let version =
+                Cmd::new(&node).args(["--print", "require(process.argv[1]).version"]).args([manifest]).read();
+            let version = version.with_context(|| format!("cannot read the version of {name}"))?;
+            found.push(Peer { name, version, origin: "npm registry".to_owned() });
+        }
     }
     for (environment, packages, sdk) in
         [("transparency-python", PYPI, None), ("transparency-python-1", PYPI_FIRST_SDK, Some(FIRST_SDK))]

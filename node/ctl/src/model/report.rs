@@ -1,6 +1,7 @@
 //! Prints providers, their models, and what is left to do.
 
-use only1mcp_client::models::{Comparison, ModelClient, ModelRow, Provider, Synced};
+use only1::connect::ModelClient;
+use only1mcp_client::models::{Comparison, ModelRow, Provider, Synced};
 use only1mcp_domain::model::BetaFlags;
 use serde_json::json;
 

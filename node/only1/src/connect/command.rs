@@ -250,7 +250,8 @@ fn overriding_files(agent: Agent) -> Vec<PathBuf> {
         agent.directory().and_then(|directory| fs::read_dir(directory).ok()).into_iter().flatten().flatten();
     let profiles =
         own.map(|entry| entry.path()).filter(|file| file.to_string_lossy().ends_with(".config.toml"));
-    let mut files: Vec<_> = managed.chain(project).chain(profiles).collect();
+    let named = value_of("OPENCODE_CONFIG").filter(|_| agent == Agent::Opencode).map(PathBuf::from);
+    let mut files: Vec<_> = managed.chain(project).chain(profiles).chain(named).collect();
     files.dedup();
     files
 }

@@ -7,13 +7,16 @@ use super::agents::{PerSystem, SYSTEMS};
 use super::command::by_file;
 use super::document::render;
 use super::settings::{OPENCODE_PLUGIN, Setup, extend};
-use crate::output::Printer;
+use crate::output::{Printer, warn};
 
 /// An agent that is started from the desktop has only a minimal `PATH`.
 const PROGRAM: PerSystem =
     ["/usr/local/bin/only1", "/usr/local/bin/only1", "C:/Program Files/only1/only1.exe"];
 
 pub(super) fn print(printer: &Printer, setup: &Setup, agents: &[Agent]) -> anyhow::Result<()> {
+    if setup.models.is_empty() {
+        warn([&"these settings connect only tools, because none of your own models is mapped".to_owned()]);
+    }
     let (mut text, mut files) = (Vec::new(), Vec::new());
     for (index, (system, program)) in SYSTEMS.into_iter().zip(PROGRAM).enumerate() {
         let (program, is_for_windows) = (vec![program.to_owned()], system == "Windows");

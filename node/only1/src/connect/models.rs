@@ -7,11 +7,12 @@ use serde_json::Value;
 
 use crate::own::fields::{items, number, text};
 
+const FABLE: &str = "ANTHROPIC_DEFAULT_FABLE_MODEL";
 /// Each family of Claude Code with its variable, and the families that stand in for it.
 const FAMILIES: [(&str, &[&str]); 4] = [
     ("ANTHROPIC_DEFAULT_OPUS_MODEL", &["opus", "sonnet"]),
     ("ANTHROPIC_DEFAULT_SONNET_MODEL", &["sonnet", "opus"]),
-    ("ANTHROPIC_DEFAULT_FABLE_MODEL", &["fable", "opus", "sonnet"]),
+    (FABLE, &["fable"]),
     ("ANTHROPIC_DEFAULT_HAIKU_MODEL", &["haiku", "sonnet"]),
 ];
 /// Words in the names of models that providers list, but that cannot drive an agent.
@@ -172,9 +173,11 @@ impl<'a> Choice<'a> {
 
     /// Returns the variables that give every family of Claude Code, and so its background tasks and subagents, a model.
     pub(super) fn claude_variables(&self, main: &'a Model) -> Vec<(&'static str, String)> {
-        let families = FAMILIES.iter().map(|(variable, families)| {
-            let model = families.iter().find_map(|family| self.beside(main, family)).unwrap_or(main);
-            (*variable, self.name_for(ModelClient::ClaudeCode, &model.name))
+        let families = FAMILIES.iter().filter_map(|(variable, families)| {
+            // Claude Code would tell a substitute that it is Fable, and needs none for itself.
+            let substitute = Some(main).filter(|_| *variable != FABLE);
+            let model = families.iter().find_map(|family| self.beside(main, family)).or(substitute)?;
+            Some((*variable, self.name_for(ModelClient::ClaudeCode, &model.name)))
         });
         let limits = [
             ("CLAUDE_CODE_MAX_CONTEXT_TOKENS", main.context_tokens_max),

@@ -19,6 +19,7 @@ pub const CLAUDE_SWITCHES: [&str; 7] = [
     "CLAUDE_CODE_USE_MANTLE",
     "CLAUDE_CODE_USE_VERTEX",
 ];
+const HEADERS: &str = "ANTHROPIC_CUSTOM_HEADERS";
 /// opencode has no setting for a token command.
 pub(super) const OPENCODE_PLUGIN: &str = include_str!("opencode_plugin.mjs");
 
@@ -145,7 +146,17 @@ impl Setup {
                 variables.push((variable, String::new()));
             }
         }
+        let headers = current.get("env").and_then(|env| text_of(env, HEADERS)).map(str::to_owned);
+        let headers = headers.or_else(|| value_of(HEADERS)).map(|text| text.to_lowercase());
+        // They would replace the token, or hand the gateway another proxy's key.
+        if headers
+            .is_some_and(|text| text.is_empty() || text.contains("authorization") || text.contains("-key"))
+        {
+            variables.push((HEADERS, String::new()));
+        }
         let mut settings = self.claude_access(variables);
+        // It has a cloud's own ids for models.
+        extend(&mut settings, [("modelOverrides", Value::Null)]);
         let (own, family) = (text_of(current, "model"), family_of(main.declared()));
         let model = match named {
             Some(name) if main.target.is_some() && Some(name) != family || name.contains("__") => {
@@ -180,7 +191,7 @@ impl Setup {
         let token = self.command("token", &[]);
         let (command, args) = token.split_first().unzip();
         json!({
-            "model": model, "model_provider": NAME, "web_search": "disabled",
+            "model": model, "model_provider": NAME, "profile": null, "web_search": "disabled",
             "model_providers": {NAME: {
                 "name": "Only1MCP", "base_url": format!("{}/v1", self.address), "wire_api": "responses",
                 "auth": {"command": command, "args": args, "timeout_ms": 30_000},

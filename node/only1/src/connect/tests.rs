@@ -218,9 +218,22 @@ fn every_family_of_claude_code_has_a_model_that_the_person_may_use() {
         let mapped = ["OPUS", "SONNET", "HAIKU"]
             .map(|one| settings["env"][format!("ANTHROPIC_DEFAULT_{one}_MODEL")].clone());
         assert_eq!((settings["model"].as_str(), json!(mapped)), (model, json!(families)), "{own:?}");
+        assert!(settings["env"]["ANTHROPIC_DEFAULT_FABLE_MODEL"].is_null());
         assert_eq!(settings["env"]["CLAUDE_CODE_MAX_CONTEXT_TOKENS"].is_string(), own == Some("qwen"));
     }
     assert_eq!(setup("o__gpt-5").models(Agent::ClaudeCode, &Value::Null), None);
+}
+
+#[test]
+fn settings_for_another_provider_are_overridden() {
+    let env = json!({"ANTHROPIC_MODEL": "arn:own", "ANTHROPIC_CUSTOM_HEADERS": "X-Api-Key: hush", "CLAUDE_CODE_USE_VERTEX": "1"});
+    let file =
+        File::new("a.json", Some(&json!({"env": env, "modelOverrides": {"a": "arn:own"}}).to_string()));
+    for is_first in [true, false] {
+        let patch = setup(ALL).models(Agent::ClaudeCode, &read_settings(&file.path).unwrap());
+        assert_eq!(file.apply(patch.as_ref()).unwrap().is_empty(), !is_first);
+        assert!(["arn:own", "hush", "\"1\""].iter().all(|own| !file.text().contains(own)), "{}", file.text());
+    }
 }
 
 #[test]

@@ -49,9 +49,11 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "ANTHROPIC_",
         "CLAUDE_",
         "CODEX_",
+        "GEMINI_",
         "OPENAI_",
         "OPENCODE_",
         "SSH_",
+        "VSCODE_",
         "WAYLAND_",
     ];
     let variables = [

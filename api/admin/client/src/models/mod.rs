@@ -1,15 +1,12 @@
-//! Sets up model providers: their records, the discovery of their models, and the settings of clients.
+//! Sets up model providers: their records, and the discovery of their models.
 
 mod cloud;
-mod connect;
 mod health;
-mod names;
 mod provider;
 mod setup;
 mod sync;
 
 pub use cloud::CloudSetup;
-pub use connect::ModelClient;
 pub use health::model_health;
 pub use provider::{ModelRow, Provider};
 pub use setup::{SetupError, new_provider, parse_model};

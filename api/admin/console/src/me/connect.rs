@@ -1,7 +1,7 @@
 //! The configuration to copy into an MCP client.
 
 use maud::{Markup, html};
-use only1mcp_client::connect::{Endpoint, McpClient, origin};
+use only1::connect::{Endpoint, McpClient, origin};
 use only1mcp_design::{Card, Field, Tone, callout, code_block, copyable, facts};
 use only1mcp_proto::admin as pb;
 
@@ -86,6 +86,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     ]));
     Page::new("Connect a client")
         .description("Give your editor or agent the tools that your roles allow.")
+        .add(crate::start_page::pointer(ctx))
         .add(ctx.filters(choices))
         .add(html! { div.stack.narrow { (warning) (setup) (other) } })
         .reply()

@@ -1,9 +1,8 @@
 //! The models that the caller may use, and the settings of a client for one of them.
 
 use maud::{Markup, html};
-use only1mcp_client::models::ModelClient;
+use only1::connect::{Model, ModelClient};
 use only1mcp_design::{Card, Empty, Field, Table, code_block, icons, tabs};
-use only1mcp_domain::ids::RecordId;
 use only1mcp_proto::admin as pb;
 
 use super::connect::{address, endpoints};
@@ -17,7 +16,9 @@ use crate::widgets::{ctl_command, panel};
 
 pub(super) async fn show(ctx: &Context) -> Outcome {
     let request = pb::ListOwnModelsRequest::default();
-    let models = ctx.admin.call_once(request).await?.models;
+    let response = ctx.admin.call_once(request).await?;
+    let known = Model::all_of(&only1mcp_connect::to_json("ListOwnModelsResponse", &response)?);
+    let models = response.models;
     let page = Page::new("My models")
         .description(
             "The models that your roles give you through the gateway, with the same key as your tools.",
@@ -32,7 +33,7 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
     page.add(ctx.filters(search))
         .add(list(ctx, &models))
         .add(warning)
-        .add(settings(ctx, chosen, &models, &address))
+        .add(settings(ctx, chosen, &known, &address))
         .reply()
 }
 
@@ -68,18 +69,18 @@ fn list(ctx: &Context, models: &[pb::OwnModel]) -> Card {
 }
 
 /// Offers only the clients that speak one of the model's APIs.
-fn settings(ctx: &Context, model: &pb::OwnModel, all: &[pb::OwnModel], address: &str) -> Markup {
+fn settings(ctx: &Context, model: &pb::OwnModel, all: &[Model], address: &str) -> Markup {
     let clients: Vec<_> = ModelClient::ALL.into_iter().filter(|client| client.can_use(&model.apis)).collect();
     let chosen = clients.iter().find(|client| client.id() == ctx.query.get("client"));
     let Some(&client) = chosen.or(clients.first()) else { return Markup::default() };
     let tab = |one: &ModelClient| {
         (one.title(), ctx.here_with(&[("client", one.id())]) + "#connect", *one == client)
     };
-    let name = RecordId::new(model.name.as_str()).ok();
-    let block = client.block(address, name.as_ref(), all);
+    let name = all.iter().map(|one| one.name.as_str()).find(|name| *name == model.name);
+    let block = client.block(address, name, all);
     let card = Card::new(&format!("Connect to {}", model.name)).body(html! {
         (tabs("Client", clients.iter().map(tab)))
-        p { (client.advice(name.as_ref(), all)) }
+        p { (client.advice(name, all)) }
         (code_block(&format!("Settings of {}", client.title()), &block))
         p.muted { "You can find and create keys under " (ctx.anchor("me/keys", "My keys")) "." }
         (ctl_command(&["connect", client.id(), "--model", &model.name, "--address", address]))

@@ -1,7 +1,7 @@
 //! Creates a self-service key, and shows its secret once.
 
 use maud::{Markup, html};
-use only1mcp_client::connect::{Endpoint, McpClient};
+use only1::connect::{Endpoint, McpClient};
 use only1mcp_design::{Card, Empty, Field, Tone, callout, code_block, format, icons};
 use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::admin as pb;
