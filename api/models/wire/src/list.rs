@@ -35,8 +35,9 @@ pub fn model_list(dialect: Dialect, models: &[ListedModel<'_>]) -> Bytes {
     let data: Vec<_> = models.iter().map(|model| entry(dialect, *model)).collect();
     let [first, last] = [models.first(), models.last()].map(|model| model.map(|model| model.id));
     let list = match dialect {
-        // Codex adds `models` to its own catalog, and reports an error without it.
-        Dialect::OpenAi => json!({"object": "list", "data": data, "models": []}),
+        // Codex logs an error over plain HTTP unless there is a member `models`. Over HTTPS, however, that member would
+        // replace its own catalog, and every model would lose `apply_patch`.
+        Dialect::OpenAi => json!({"object": "list", "data": data}),
         Dialect::Anthropic => json!({"data": data, "has_more": false, "first_id": first, "last_id": last}),
     };
     list.to_string().into()

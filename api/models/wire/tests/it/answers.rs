@@ -77,8 +77,7 @@ fn a_providers_message_is_short_and_printable() {
 #[test]
 fn model_lists_are_written_and_read() {
     let models = [ListedModel { id: "a", owner: "o" }];
-    let expected =
-        r#"{"object":"list","data":[{"id":"a","object":"model","created":0,"owned_by":"o"}],"models":[]}"#;
+    let expected = r#"{"object":"list","data":[{"id":"a","object":"model","created":0,"owned_by":"o"}]}"#;
     assert_eq!(model_list(Dialect::OpenAi, &models), expected);
     assert!(
         model_list(Dialect::Anthropic, &models)
