@@ -6,6 +6,7 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::{KeptArguments, Reason};
 use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
 use only1mcp_domain::outcome::Effect;
+use only1mcp_domain::time::TimestampMs;
 use only1mcp_gateway::is_temporary;
 use only1mcp_model_wire::ErrorKind;
 use tokio::sync::broadcast::Receiver;
@@ -47,7 +48,7 @@ impl Attempt<'_> {
     pub(crate) async fn interrupted(&self, effects: Receiver<Effect>, until: Instant) -> Interruption {
         tokio::select! {
             biased;
-            () = self.revoked(effects) => Interruption::of(CallOutcome::Withheld, Reason::RevokedInFlight),
+            () = self.revoked(effects) => self.revocation(),
             () = self.exchange.service.gateway.stop().cancelled() => Interruption::of(CallOutcome::Cancelled, Reason::Draining),
             () = self.given_up() => Interruption::of(CallOutcome::Cancelled, Reason::Withdrawn),
             () = sleep_until(until) => self.timed_out("call_timeout", self.provider.call_timeout_ms),
@@ -70,11 +71,20 @@ impl Attempt<'_> {
             }
             sleep(FRESHNESS_INTERVAL).await;
         }
-        if self.is_allowed() {
-            Ok(())
-        } else {
-            Err(Interruption::of(CallOutcome::Withheld, Reason::RevokedInFlight))
-        }
+        if self.is_allowed() { Ok(()) } else { Err(self.revocation()) }
+    }
+
+    /// Agents stop at this refusal without asking for a token, so it says how to replace an ended login.
+    fn revocation(&self) -> Interruption {
+        let (cluster, reason) = (self.exchange.service.gateway.cluster(), Reason::RevokedInFlight);
+        let state = cluster.state();
+        let key = state.api_keys.get(&self.exchange.caller.identity.key).map(|record| &record.value);
+        let remedy = key.filter(|key| key.check(TimestampMs(cluster.now_ms())).is_err()).and_then(|key| {
+            let login = key.login.as_ref()?;
+            let provider = state.browser_providers(&key.tenant).find(|one| one.id == login.provider)?;
+            Some(format!("the login has ended: run `only1 login {}`", provider.own_issuer()))
+        });
+        Interruption::withheld(Refusal::because(reason, remedy.as_deref().unwrap_or(reason.ask())))
     }
 
     /// The cheap form, for use while [`Self::interrupted`] is polled.

@@ -1,4 +1,4 @@
-// Starts three nodes for `coding_agents.mjs`. It runs in namespaces that have only loopback, and end all its processes.
+// Starts three nodes for the script in its last argument. It runs in namespaces that have only loopback, and end all its processes.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -8,5 +8,5 @@ const dev = spawn(binary, ['dev', '--dir', folder, '--base-port', basePort], { s
 once(dev, 'exit').then(() => process.exit(1));
 for await (const line of createInterface({ input: dev.stdout })) if (line.includes('Ctrl-C')) break;
 dev.stdout.resume();
-await import('./coding_agents.mjs');
+await import(`./${process.argv[6]}`);
 process.exit();
