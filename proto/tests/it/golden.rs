@@ -282,7 +282,7 @@ fn plain_records_keep_their_bytes() {
         "attribution" => vec![6],
         "closed_month" => vec![15],
         "credential" => vec![10, 11],
-        "login_policy" => vec![13, 16],
+        "login_policy" => vec![13, 16, 17],
         "model_alias" => vec![4],
         "provider" => vec![15, 37, 39],
         "schedule" => vec![22],
