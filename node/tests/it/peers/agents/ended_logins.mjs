@@ -13,7 +13,6 @@ import { answerResponses } from '../transparency/provider/responses.mjs';
 
 const ADDRESS = at(1, '/t/acme');
 const REMEDY = `run \`only1 login ${ADDRESS}\``;
-const IDLE_MS = 60_000;
 const PLACEHOLDER_MS = 10_000;
 const WAIT = 'touch began; until test -e ended; do sleep 1; done';
 const packages = `${kit}/transparency-node/node_modules`;
@@ -199,6 +198,12 @@ async function claims(home) {
 /** @param {string} home */
 const revoke = async (home) => ctl(`key revoke ${(await claims(home)).sid} --tenant acme --wait`);
 
+/** @param {string} home */
+async function expire(home) {
+  const { sid } = await claims(home);
+  while (!JSON.stringify(await ctl('audit query --kind SessionExpired --tenant acme')).includes(sid)) await sleep(5_000);
+}
+
 /** @param {(home: string) => Promise<unknown>} end */
 const checkAll = (end) =>
   Promise.all([
@@ -235,8 +240,8 @@ assert.match(JSON.stringify(await ctl('audit query --kind LoginSuccess --tenant 
 const { sub: ann } = await claims(home);
 await apply({ roles: [{ id: 'models', permissions: ['ModelUse(*)'] }], grants: [{ principal: ann, role: 'models' }] });
 await checkAll(revoke);
-await apply({ login_policies: [{ idle: `${IDLE_MS / 1_000}s` }] });
-await checkAll(() => sleep(IDLE_MS + 10_000));
+await apply({ login_policies: [{ idle: '1m' }] });
+await checkAll(expire);
 
 await apply({ login_policies: [{ device_login_disabled: true }] });
 assert.match(await start(home, `only1 login ${ADDRESS} --device`).exited, /device_login_disabled.*NO_DEVICE_LOGIN/);
