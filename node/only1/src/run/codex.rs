@@ -56,13 +56,17 @@ fn fill(task: &Task<'_>, own: &Path, home: &Path) -> anyhow::Result<()> {
         }
     }
     // Sessions of a run can be resumed outside it.
-    let _ = fs::create_dir(own.join("sessions"));
+    for name in ["sessions", "thread-writer-locks"] {
+        let _ = fs::create_dir(own.join(name));
+    }
     for name in names_in(own).filter(|name| name != SETTINGS).chain([SETTINGS.into()]) {
         let (from, to, name) = (own.join(&name), home.join(&name), name.to_string_lossy());
         let is_private = name.starts_with("app-server") || (name == "auth.json" && task.has_models);
         if name.ends_with(SETTINGS) {
             let text = if from.exists() { fs::read_to_string(&from) } else { Ok(String::new()) };
-            let copy = || anyhow::Ok(files::replace(&to, rewrite(task, &text?)?.as_bytes(), None)?);
+            let copy = || {
+                anyhow::Ok(files::replace(&to, rewrite(task, &text?, name != SETTINGS)?.as_bytes(), None)?)
+            };
             copy().with_context(|| format!("cannot copy {}", from.display()))?;
         } else if !is_private && !name.contains(".sqlite") && !name.starts_with(PROVIDER) {
             // It exists since an earlier run, or Codex does without it.
@@ -90,7 +94,7 @@ fn link(from: &Path, to: &Path) -> io::Result<()> {
     Command::new("cmd").args(["/c", "mklink", "/J"]).args([to, from]).output().map(drop)
 }
 
-fn rewrite(task: &Task<'_>, text: &str) -> anyhow::Result<String> {
+fn rewrite(task: &Task<'_>, text: &str, is_profile: bool) -> anyhow::Result<String> {
     // The parser's own message quotes the line, which may hold a secret.
     let mut document = text.parse::<DocumentMut>().map_err(|error| anyhow::anyhow!("{}", error.message()))?;
     let (settings, address) = (document.as_table_mut(), task.parent.address());
@@ -101,7 +105,11 @@ fn rewrite(task: &Task<'_>, text: &str) -> anyhow::Result<String> {
     servers.filter(|server| is_at_gateway(*server, "url") == Some(true)).try_for_each(use_run_credential)?;
     if task.has_models {
         let url = openai_url(address);
-        settings.insert("model_provider", value(PROVIDER));
+        let earlier = settings.insert("model_provider", value(PROVIDER));
+        // Without a permission for the provider's search, which Codex asks for by default, every call is refused.
+        if !is_profile && earlier.as_ref().and_then(Item::as_str) != Some(PROVIDER) {
+            settings.entry("web_search").or_insert(value("disabled"));
+        }
         settings.insert("openai_base_url", value(&url));
         let providers = table(settings, "model_providers")?;
         table(providers, PROVIDER)?.entry("base_url").or_insert(value(&url));
