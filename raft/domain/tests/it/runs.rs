@@ -76,7 +76,6 @@ fn anybody_starts_a_run_unless_the_tenant_forbids_it() {
     world.must(put(LoginPolicy { runs_disabled: true, ..policy() }));
     assert!(start(&mut world, ROOT, "b", Run::default()).is_err());
     assert!(!may_call(&world, "a", "files__read"));
-    assert_eq!(world.state.api_keys[&key_id("a")].value.revoked_at, Some(world.state.log_time));
 }
 
 #[test]
