@@ -1,6 +1,7 @@
 //! `only1 mcp`: an MCP server on standard input and output that forwards to the gateway. With it, an agent that cannot
 //! run a token command uses the same login, key or run as the others.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::sync::Arc;
 use std::thread;
@@ -30,8 +31,8 @@ struct Relay {
     options: Options,
     caller: Mutex<Option<Caller>>,
     session: Mutex<Session>,
-    /// The ids of the requests that the agent waits for.
-    pending: Mutex<Vec<Value>>,
+    /// The id of each request that the agent waits for, by the number of its line, since some agents reuse ids.
+    pending: Mutex<BTreeMap<usize, Value>>,
 }
 
 #[derive(Default)]
@@ -44,24 +45,28 @@ struct Session {
 pub fn relay(options: &Options) -> anyhow::Result<()> {
     let relay = Arc::new(Relay { options: options.clone(), ..Relay::default() });
     thread::scope(|scope| {
-        for line in std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
+        let lines = std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty());
+        for (number, line) in lines.enumerate() {
             let message: Value = serde_json::from_str(&line).unwrap_or_default();
             let (method, relay) = (text_of(&message, "method"), &relay);
-            let id = message.get("id").filter(|_| method.is_some()).cloned();
-            relay.pending.lock().extend(id.clone());
+            let id = message.get("id").filter(|_| method.is_some());
+            relay.pending.lock().extend(id.map(|id| (number, id.clone())));
             match method {
                 // The agent then uses `initialize`. Requests without a session need headers from each tool's schema.
-                Some("server/discover") => relay.fail(id.as_ref(), METHOD_NOT_FOUND, "use initialize"),
+                Some("server/discover") => relay.fail(number, METHOD_NOT_FOUND, "use initialize"),
                 Some("initialize") => {
                     *relay.session.lock() = Session { id: String::new(), initialize: line.clone() };
-                    relay.forward(&line, id.as_ref());
+                    relay.forward(&line, number);
                 }
-                _ if id.is_some() => drop(scope.spawn(move || relay.forward(&line, id.as_ref()))),
+                _ if id.is_some() => drop(scope.spawn(move || relay.forward(&line, number))),
                 _ => {
                     if method == Some("notifications/cancelled") {
-                        relay.pending.lock().retain(|id| message.pointer("/params/requestId") != Some(id));
+                        relay
+                            .pending
+                            .lock()
+                            .retain(|_, id| message.pointer("/params/requestId") != Some(&*id));
                     }
-                    relay.forward(&line, None);
+                    relay.forward(&line, number);
                 }
             }
             if method == Some("notifications/initialized") {
@@ -79,27 +84,28 @@ pub fn relay(options: &Options) -> anyhow::Result<()> {
 }
 
 impl Relay {
-    fn forward(&self, message: &str, id: Option<&Value>) {
+    fn forward(&self, message: &str, number: usize) {
         let outcome = self.post(message).and_then(|answer| self.print(answer));
         let why =
             outcome.map_or_else(|error| format!("{error:#}"), |()| "the gateway sent no result".to_owned());
-        self.fail(id, INTERNAL_ERROR, &why);
+        self.fail(number, INTERNAL_ERROR, &why);
     }
 
     /// Answers a request with an error, unless it has its answer or was canceled.
-    fn fail(&self, id: Option<&Value>, code: i32, message: &str) {
-        if id.is_some_and(|id| self.pending.lock().contains(id)) {
-            // Some agents show only this.
-            let _ = writeln!(std::io::stderr(), "{message}");
-            self.emit(
-                &json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}}).to_string(),
-            );
-        }
+    fn fail(&self, number: usize, code: i32, message: &str) {
+        let Some(id) = self.pending.lock().remove(&number) else { return };
+        // Some agents show only this.
+        let _ = writeln!(std::io::stderr(), "{message}");
+        self.emit(
+            &json!({"jsonrpc": "2.0", "id": id, "error": {"code": code, "message": message}}).to_string(),
+        );
     }
 
     fn emit(&self, text: &str) {
         let Ok(message) = serde_json::from_str::<Value>(text) else { return };
-        self.pending.lock().retain(|id| message.get("method").is_some() || message.get("id") != Some(id));
+        self.pending
+            .lock()
+            .retain(|_, id| message.get("method").is_some() || message.get("id") != Some(&*id));
         // If the agent has gone, standard input ends too.
         let _ = writeln!(std::io::stdout(), "{}", text.trim().replace(['\r', '\n'], " "));
     }
