@@ -127,12 +127,15 @@ impl Core {
         let ip = given.or_else(|| request.remote_addr().map(|address| address.ip()));
         match self.credentials.check(&self.ports, &self.mail_index, request, ip).await {
             Ok(identity) => {
-                if let Some(key) = &identity.key {
+                let is_public = request.extensions().get::<PublicPort>().is_some();
+                // Idle agents check their token this way, which must not keep a login from timing out.
+                let is_check = is_public && method == pb::principals_methods::WHO_AM_I.name;
+                if let Some(key) = identity.key.as_ref().filter(|_| !is_check) {
                     self.ports.host.key_used(key);
                 }
                 let call =
                     AdminCall::new(method, identity, ip, request.metadata(), self.random_id().to_string());
-                Ok(AdminCall { is_public: request.extensions().get::<PublicPort>().is_some(), ..call })
+                Ok(AdminCall { is_public, ..call })
             }
             // The gateway has counted these.
             Err(error @ (AdminError::TokenRefused { .. } | AdminError::Unavailable)) => Err(error),

@@ -23,7 +23,7 @@ use crate::token::TokenIssuer;
 
 pub(crate) const TOKEN_EXCHANGE_GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN_TYPE: &str = "urn:ietf:params:oauth:token-type:access_token";
-/// What limits a run. A misspelled or empty one must not give a run without that limit.
+/// What limits a run. A misspelled one must not give a run without that limit. An empty one counts as omitted (RFC 6749, 3.2).
 const LIMITS: [&str; 3] = ["budget_usd", "scope", "expires_in"];
 /// `name`, and the parameters of RFC 8693 and of client authentication, which OAuth libraries send.
 const OTHER_PARAMETERS: [&str; 13] = [
@@ -204,11 +204,6 @@ fn check_parameters(request: &HttpRequest) -> Result<(), String> {
     }
     if let Some(name) = request.conflict() {
         return Err(format!("the parameter {name:?} has several values"));
-    }
-    if let Some(name) =
-        request.names().find(|name| LIMITS.contains(name) && request.get(name).trim().is_empty())
-    {
-        return Err(format!("{name} is empty: give it a value, or omit it for a run without that limit"));
     }
     if !request.get("actor_token").is_empty() {
         return Err("actor_token is not supported: the run has the agent of the subject_token".to_owned());

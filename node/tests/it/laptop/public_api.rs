@@ -4,7 +4,7 @@ use hyper::Method;
 use only1mcp_proto::admin::RPC_NAMES;
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, eventually};
 use crate::http::{self, Answer};
 use crate::steps::{Steps, step};
 
@@ -181,6 +181,21 @@ async fn conditions_and_limits_count_the_forwarded_address(cluster: &Cluster) {
     assert_eq!(status(&key, "192.0.2.1", "application/proto").await, 200);
 }
 
+async fn checking_a_credential_is_no_activity(cluster: &Cluster) {
+    ctl(cluster, "principal create idle").await;
+    for method in [WHO_AM_I, "SelfService/ListOwnLimits"] {
+        let key = text(&ctl(cluster, &format!("key create --principal idle --label {method}")).await["key"]);
+        api(cluster, &key, method, json!({})).await.unwrap();
+    }
+    let used = async || -> Vec<String> {
+        let keys = ctl(cluster, "key list --principal idle").await;
+        let used = keys.as_array().unwrap().iter().filter(|key| !key["last_used_at"].is_null());
+        used.map(|key| text(&key["label"])).collect()
+    };
+    eventually("a use is recorded", async || !used().await.is_empty()).await;
+    assert_eq!(used().await, ["SelfService/ListOwnLimits"]);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn public_port_serves_only_own_data() {
     let mut cluster = Cluster::start_at(7_500, &["--nodes", "1"], &[]).await;
@@ -193,5 +208,6 @@ async fn public_port_serves_only_own_data() {
     step!(steps, administrator_reaches_nobody_else(&cluster));
     step!(steps, own_data_needs_no_role(&cluster));
     step!(steps, run_reaches_only_itself_and_those_below(&cluster));
+    step!(steps, checking_a_credential_is_no_activity(&cluster));
     step!(steps, conditions_and_limits_count_the_forwarded_address(&cluster));
 }

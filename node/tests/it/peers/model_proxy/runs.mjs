@@ -35,7 +35,7 @@ await assert.rejects(start(ann, { scope: 'tools:wkii__*' }), /invalid_scope.*no 
 await assert.rejects(start(ann, { budget_usd: '0' }), /budget/);
 await assert.rejects(start(ann, { budget: '1' }), /invalid_request.*"budget" is unknown/);
 await assert.rejects(start(ann, { [ann]: '' }), (error) => /is unknown/.test(error.message) && !error.message.includes(ann));
-for (const name of ['budget_usd', 'scope', 'expires_in']) await assert.rejects(start(ann, { [name]: '' }), new RegExp(`${name} is empty`));
+await end(await start(bob, { budget_usd: '', scope: '', expires_in: '' }));
 for (const scope of ['tools:wiki__*,models:none', 'tools:wiki__*+models:none']) await assert.rejects(start(ann, { scope }), /invalid_scope.*several/);
 await end(await start(bob, { client_id: 'library', client_secret: '', audience: 'gateway', resource: at(1), subject_token_type: 'urn:ietf:params:oauth:token-type:access_token' }));
 await refused(chat({}, { key: (await start(bob)).key }), 403, 'no_permission');
