@@ -24,7 +24,9 @@ async fn listen() -> (TcpListener, u16) {
 pub(super) async fn balancer(node: String) -> (u16, String) {
     let certified = rcgen::generate_simple_self_signed([HOST.to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(certified.signing_key.serialize_der()).unwrap();
-    let config = rustls::ServerConfig::builder().with_no_client_auth();
+    let config =
+        rustls::ServerConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into());
+    let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let acceptor = TlsAcceptor::from(Arc::new(
         config.with_single_cert(vec![certified.cert.der().clone()], key).unwrap(),
     ));
