@@ -73,7 +73,10 @@ pub(crate) async fn list(
 ) -> Result<pb::ListApprovalsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let newest = core.view(call, message.consistency).await?;
-    let visibility = Visibility::of(core, call, &newest, &tenant)?;
+    let visibility = match call.is_public {
+        true => Visibility::of_named(core, call, &newest, &tenant)?,
+        false => Visibility::of(core, call, &newest, &tenant)?,
+    };
     let pb::ListApprovalsRequest { status, principal, to_decide, decided, newest_first, .. } = &message;
     if !status.is_empty() && !ApprovalStatus::ALL.iter().any(|known| known.name() == status) {
         return Err(AdminError::invalid("status", "is not one of waiting, approved, refused and granted"));

@@ -43,7 +43,7 @@ impl<'a> Visibility<'a> {
         Ok(visibility)
     }
 
-    /// Like [`Visibility::of`], for one approval whose id the caller has. A run or limited key may then wait for that of
+    /// Like [`Visibility::of`], for one approval whose id the caller has, and on the public port. A run or limited key may then wait for that of
     /// its call.
     pub(super) fn of_named(
         core: &'a Core,

@@ -46,6 +46,15 @@ pub fn read_settings(path: &Path) -> anyhow::Result<Value> {
     Ok(Document::parse(path, read(path)?.as_deref())?.value())
 }
 
+/// Reads a text of JSON or TOML. Any other text has no settings.
+pub(crate) fn parse_settings(text: &str) -> Value {
+    let parse = |name| Document::parse(Path::new(name), Some(text)).ok();
+    parse("settings.json")
+        .or_else(|| parse("settings.toml"))
+        .map(|document| document.value())
+        .unwrap_or_default()
+}
+
 pub(super) fn read(path: &Path) -> anyhow::Result<Option<String>> {
     match std::fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use parking_lot::Mutex;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use ureq::Body;
 use ureq::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use ureq::http::{Method, Request, Response, StatusCode};
 
-use crate::{Caller, Options, text_of, token};
+use crate::{Caller, Options, token};
 
 const SESSION: &str = "mcp-session-id";
 /// The agent and the gateway have their own limits, and a call may wait for an approval.
@@ -42,14 +43,21 @@ struct Session {
     initialize: String,
 }
 
+/// The members by which a message is routed. The rest is not parsed, so every message passes unchanged.
+#[derive(Deserialize, Default)]
+struct Head {
+    id: Option<Value>,
+    method: Option<String>,
+}
+
 pub fn relay(options: &Options) -> anyhow::Result<()> {
     let relay = Arc::new(Relay { options: options.clone(), ..Relay::default() });
     thread::scope(|scope| {
         let lines = std::io::stdin().lines().map_while(Result::ok).filter(|line| !line.trim().is_empty());
         for (number, line) in lines.enumerate() {
-            let message: Value = serde_json::from_str(&line).unwrap_or_default();
-            let (method, relay) = (text_of(&message, "method"), &relay);
-            let id = message.get("id").filter(|_| method.is_some());
+            let head: Head = serde_json::from_str(&line).unwrap_or_default();
+            let (method, relay) = (head.method.as_deref(), &relay);
+            let id = head.id.as_ref().filter(|_| method.is_some());
             relay.pending.lock().extend(id.map(|id| (number, id.clone())));
             match method {
                 // The agent then uses `initialize`. Requests without a session need headers from each tool's schema.
@@ -61,6 +69,7 @@ pub fn relay(options: &Options) -> anyhow::Result<()> {
                 _ if id.is_some() => drop(scope.spawn(move || relay.forward(&line, number))),
                 _ => {
                     if method == Some("notifications/cancelled") {
+                        let message: Value = serde_json::from_str(&line).unwrap_or_default();
                         relay
                             .pending
                             .lock()
@@ -102,10 +111,8 @@ impl Relay {
     }
 
     fn emit(&self, text: &str) {
-        let Ok(message) = serde_json::from_str::<Value>(text) else { return };
-        self.pending
-            .lock()
-            .retain(|_, id| message.get("method").is_some() || message.get("id") != Some(&*id));
+        let Ok(head) = serde_json::from_str::<Head>(text) else { return };
+        self.pending.lock().retain(|_, id| head.method.is_some() || head.id.as_ref() != Some(id));
         // If the agent has gone, standard input ends too.
         let _ = writeln!(std::io::stdout(), "{}", text.trim().replace(['\r', '\n'], " "));
     }

@@ -1,6 +1,6 @@
 //! Sees what a run cannot override: arguments that hand the work to another process, and some settings.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use serde_json::Value;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::agents::Task;
 use super::environment::is_provider_switch;
 use super::launched::Launch;
-use crate::connect::{Agent, NAME as PROVIDER, leaves, read_settings};
+use crate::connect::{Agent, NAME as PROVIDER, leaves, parse_settings, read_settings};
 use crate::{Address, KEY};
 
 /// Why calls would go past the run, and what to do.
@@ -77,6 +77,7 @@ pub(super) fn check_arguments(task: &Task<'_>, Launch { agent, arguments }: &Lau
                 "`{name}` selects another provider; leave it out, or pass --models none"
             )));
         }
+        check_given_settings(task, argument)?;
         previous = argument;
     }
     Ok(())
@@ -100,21 +101,41 @@ pub(super) fn check_settings(
                 "{shown} sends its model calls elsewhere; ask your administrator, or pass --models none"
             )));
         }
-        if settings.get("env").is_some_and(|variables| variables.get(KEY).is_some()) {
-            return Err(Bypass(format!("{shown} sets {KEY}; remove that")));
-        }
-        let of_directories = settings.get("projects").and_then(Value::as_object).into_iter().flatten();
-        let here = env::current_dir().unwrap_or_default();
-        let scopes = of_directories.filter(|(path, _)| here.starts_with(path)).map(|(_, scope)| scope);
-        let lists = scopes.chain([&settings]).flat_map(|scope| SERVER_LISTS.map(|list| scope.get(list)));
-        let mut servers = lists.filter_map(|list| list?.as_object()).flatten();
-        if let Some((name, _)) = servers.find(|(_, server)| has_own_credential(task, server)) {
-            return Err(Bypass(format!(
-                "the MCP server {name:?} in {shown} has its own key or login for the gateway; remove it, and run `only1 connect`"
-            )));
-        }
+        check_tools(task, &settings, &shown.to_string())?;
     }
     Ok(())
+}
+
+/// `source` names the file or the argument.
+fn check_tools(task: &Task<'_>, settings: &Value, source: &str) -> Result<(), Bypass> {
+    if settings.get("env").is_some_and(|variables| variables.get(KEY).is_some()) {
+        return Err(Bypass(format!("{source} sets {KEY}; remove that")));
+    }
+    let of_directories = settings.get("projects").and_then(Value::as_object).into_iter().flatten();
+    let here = env::current_dir().unwrap_or_default();
+    let scopes = of_directories.filter(|(path, _)| here.starts_with(path)).map(|(_, scope)| scope);
+    let lists = scopes.chain([settings]).flat_map(|scope| SERVER_LISTS.map(|list| scope.get(list)));
+    let mut servers = lists.filter_map(|list| list?.as_object()).flatten();
+    match servers.find(|(_, server)| has_own_credential(task, server)) {
+        Some((name, _)) => Err(Bypass(format!(
+            "the MCP server {name:?} in {source} has its own key or login for the gateway; remove it, and run `only1 connect`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Checks an argument that is JSON or TOML, or names a file or a plugin's directory with settings.
+fn check_given_settings(task: &Task<'_>, argument: &str) -> Result<(), Bypass> {
+    let value = argument
+        .strip_prefix("--")
+        .and_then(|flag| flag.split_once('='))
+        .map_or(argument, |(_, value)| value);
+    check_tools(task, &parse_settings(value), "an argument")?;
+    // Reading a pipe would take its content from the agent.
+    let files =
+        [PathBuf::from(value), Path::new(value).join(".mcp.json")].into_iter().filter(|file| file.is_file());
+    let mut texts = files.filter_map(|file| only1mcp_text::read(&file).ok());
+    texts.try_for_each(|text| check_tools(task, &parse_settings(&text), value))
 }
 
 /// Whether an MCP server's entry reaches the gateway with a credential that the run does not replace.
@@ -126,6 +147,18 @@ fn has_own_credential(task: &Task<'_>, server: &Value) -> bool {
     let texts: Vec<String> = leaves(server).into_iter().flat_map(|(_, value)| strings(value)).collect();
     let is_url = |text: &&String| text.contains("://");
     let is_off = server.get("enabled") == Some(&Value::Bool(false));
+    let mentions = |part: &str| texts.iter().any(|text| text.contains(part));
+    let variables_with = |part: &str| -> Vec<String> {
+        let holding = env::vars_os().filter(|(_, value)| value.to_string_lossy().contains(part));
+        holding.filter_map(|(name, _)| name.into_string().ok()).collect()
+    };
+    let replaced =
+        [variables_with(&task.parent.credential), vec![KEY.into(), "ONLY1MCP_RUN_".into()]].concat();
+    // A gateway can have several names, so one of its keys counts with any address.
+    let mut other_keys = variables_with(API_KEY_PREFIX).into_iter().filter(|name| !replaced.contains(name));
+    if !is_off && (mentions(API_KEY_PREFIX) || other_keys.any(|name| mentions(&name))) {
+        return true;
+    }
     if is_off || !texts.iter().filter(is_url).any(|url| task.parent.address().covers(url)) {
         return false;
     }
@@ -134,13 +167,7 @@ fn has_own_credential(task: &Task<'_>, server: &Value) -> bool {
         .into_iter()
         .flatten()
         .any(|command| strings(command).first().is_some_and(|text| text.contains("only1")));
-    let holding =
-        env::vars_os().filter(|(_, value)| value.to_string_lossy().contains(&task.parent.credential));
-    let mut replaced = holding
-        .filter_map(|(name, _)| name.into_string().ok())
-        .chain([KEY, "ONLY1MCP_RUN_"].map(String::from));
-    let mentions = |part: &str| texts.iter().any(|text| text.contains(part));
-    mentions(API_KEY_PREFIX) || !(runs_client || replaced.any(|name| mentions(&name)))
+    !(runs_client || replaced.iter().any(|name| mentions(name)))
 }
 
 /// Whether settings select a model provider other than the gateway.

@@ -105,6 +105,9 @@ async fn administrator_reaches_nobody_else(cluster: &Cluster) {
     api(cluster, &developer, "Tools/CallTool", call).await.unwrap();
     let asked = api(cluster, &developer, "Approvals/ListApprovals", json!({})).await.unwrap();
     let named = json!({"id": text(&asked["approvals"][0]["id"])});
+    let (_, run) = start_run(cluster, &developer, "1").await;
+    let in_run = api(cluster, &run, "Approvals/ListApprovals", json!({})).await.unwrap();
+    assert_eq!(in_run["approvals"][0]["id"], named["id"]);
     let listed = api(cluster, &admin, "Approvals/ListApprovals", json!({})).await.unwrap();
     assert_eq!(listed["approvals"], json!([]));
     for method in ["Approvals/GetApproval", "Approvals/EndApproval"] {

@@ -126,6 +126,17 @@ async fn visible_bypasses_are_refused(laptop: &Laptop, address: &str, key: &str)
             attempt("claude").await.unwrap();
         }
     }
+    let other_name = url.replace("127.0.0.1", "localhost");
+    let own = servers(json!({"url": other_name, "headers": {"X-API-Key": key}}));
+    write(laptop, "work/own", &own);
+    for line in [
+        "claude --mcp-config own".to_owned(),
+        format!("claude '--mcp-config={own}'"),
+        format!(r#"codex -c 'mcp_servers.company={{url="{url}", bearer_token_env_var="OWN"}}'"#),
+    ] {
+        refused(&line, "\"company\"").await;
+    }
+    refused(r#"claude --settings '{"env": {"ONLY1MCP_KEY": "own"}}'"#, "sets ONLY1MCP_KEY").await;
     write(laptop, ".codex/config.toml", "model = ");
     refused("codex", "config.toml").await;
     write(laptop, ".codex/config.toml", "");
