@@ -45,6 +45,8 @@ const OTHER_PARAMETERS: [&str; 13] = [
 const QUOTED_NAME_BYTES_MAX: usize = 32;
 /// The end of a run waits this often, and this long each time, for the cost of its last calls.
 const SETTLEMENT_POLLS: (u32, Duration) = (150, Duration::from_millis(20));
+/// Nodes record a burst of refusals at the end of its second, so the summary waits for this many polls.
+const FOLD_POLLS: u32 = 65;
 
 /// The credential that starts a run.
 struct Parent {
@@ -177,11 +179,13 @@ impl TokenIssuer {
         }
         let (polls, pause) = SETTLEMENT_POLLS;
         let mut summary = json!({});
-        for _ in 0..polls {
+        for poll in 0..polls {
             let (state, _) = self.port.state();
             let Some(key) = state.api_keys.get(&key.id).map(|record| &record.value) else { break };
             summary = summarize(&state, key, was_running);
-            if state.run_usage(key).open_calls() == 0 {
+            let usage = state.run_usage(key);
+            let may_be_folded = usage.refusals >= limits::REFUSALS_PER_SECOND_MAX.into() && poll < FOLD_POLLS;
+            if usage.open_calls() == 0 && !may_be_folded {
                 break;
             }
             sleep(pause).await;

@@ -236,7 +236,7 @@ fn trust(
     Ok(vec![(bundle, text.into()), (directory.join(file), patch)])
 }
 
-fn system_authorities() -> Option<PathBuf> {
+pub(crate) fn system_authorities() -> Option<PathBuf> {
     SYSTEM_AUTHORITIES.into_iter().map(PathBuf::from).find(|file| file.is_file())
 }
 

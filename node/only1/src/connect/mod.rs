@@ -16,6 +16,7 @@ mod tests;
 
 pub use agents::Agent;
 pub(crate) use agents::on_path;
+pub(crate) use command::system_authorities;
 pub use command::{ConnectArgs, run};
 pub use document::read_settings;
 pub(crate) use document::{leaves, parse_settings};

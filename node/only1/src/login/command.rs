@@ -72,9 +72,7 @@ fn refuse_in_run() -> Result<(), Failure> {
 pub fn logout(options: &Options, printer: &Printer) -> anyhow::Result<()> {
     refuse_in_run()?;
     let saved = SavedLogin::find(options.url.as_ref())?;
-    // The tokens leave this machine even if the gateway is gone.
-    let revoked = saved.gateway(options.ca.as_deref()).and_then(|gateway| saved.revoke(&gateway));
-    saved.delete()?;
+    let revoked = saved.log_out(options.ca.as_deref())?;
     if let Err(failure) = &revoked {
         warn([&format!("the login is deleted here, but lasts at the gateway until it expires: {failure}")]);
     }

@@ -18,6 +18,9 @@ const RENEW_MS: u64 = 60_000;
 /// How long the gateway may take to confirm a token. Agents give their token command only a few seconds.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Older replaced logins are revoked at once.
+const REPLACED_MAX: usize = 16;
+
 /// What a token is for. One for calls cannot administer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Audience {
@@ -49,6 +52,10 @@ pub struct SavedLogin {
     call_token_renew_at: u64,
     #[serde(default)]
     created_at: u64,
+    /// The client and refresh token of the logins that this one replaced. They last until a logout, so that a new login
+    /// does not end the runs of the previous one.
+    #[serde(default)]
+    replaced: Vec<(String, String)>,
     /// How the gateway was reached, because agents run `only1 token` without the person's variables.
     #[serde(default)]
     pub(super) ca: Option<PathBuf>,
@@ -115,13 +122,19 @@ impl SavedLogin {
             call_token: String::new(),
             call_token_renew_at: 0,
             created_at: now_ms(),
+            replaced: Vec::new(),
             ca: gateway.ca.clone(),
             proxy: gateway.proxy(),
         };
         files::create_private_directory(&directory)
             .with_context(|| format!("cannot create {}", directory.display()))?;
         let _lock = login.lock()?;
-        login.accept(tokens, audience).map(drop)
+        login.replaced = Self::read(&login.path).map(Self::into_grants).unwrap_or_default();
+        let oldest = login.replaced.split_off(REPLACED_MAX.min(login.replaced.len()));
+        login.accept(tokens, audience)?;
+        // They have usually expired.
+        let _ = revoke(gateway, &oldest);
+        Ok(())
     }
 
     /// Waits for other processes that change the file. A refresh token works once, and a second use ends the login.
@@ -227,14 +240,22 @@ impl SavedLogin {
         Failure::new("LOGIN_ENDED", format!("{why}: run `{program} login {}`", self.issuer))
     }
 
-    pub(super) fn revoke(&self, gateway: &Gateway) -> Result<(), Failure> {
-        gateway
-            .post_form("revoke", &[("token", &self.refresh_token), ("client_id", &self.client_id)])
-            .map(drop)
+    /// Returns the client and refresh token of this login and of those that it replaced, the latest first.
+    fn into_grants(self) -> Vec<(String, String)> {
+        [vec![(self.client_id, self.refresh_token)], self.replaced].concat()
     }
 
-    pub(super) fn delete(&self) -> anyhow::Result<()> {
+    /// Deletes the file even if the gateway is gone. Returns whether the logins have ended there too.
+    pub(super) fn log_out(&self, ca: Option<&Path>) -> anyhow::Result<Result<(), Failure>> {
         let _lock = self.lock()?;
-        fs::remove_file(&self.path).with_context(|| format!("cannot delete {}", self.path.display()))
+        let grants = Self::read(&self.path).map(Self::into_grants).unwrap_or_default();
+        fs::remove_file(&self.path).with_context(|| format!("cannot delete {}", self.path.display()))?;
+        Ok(self.gateway(ca).and_then(|gateway| revoke(&gateway, &grants)))
     }
+}
+
+fn revoke(gateway: &Gateway, grants: &[(String, String)]) -> Result<(), Failure> {
+    grants.iter().try_for_each(|(client, token)| {
+        gateway.post_form("revoke", &[("token", token), ("client_id", client)]).map(drop)
+    })
 }

@@ -101,15 +101,18 @@ pub(super) fn check_settings(
                 "{shown} sends its model calls elsewhere; ask your administrator, or pass --models none"
             )));
         }
-        check_tools(task, &settings, &shown.to_string())?;
+        check_credentials(task, &settings, &shown.to_string())?;
     }
     Ok(())
 }
 
 /// `source` names the file or the argument.
-fn check_tools(task: &Task<'_>, settings: &Value, source: &str) -> Result<(), Bypass> {
+fn check_credentials(task: &Task<'_>, settings: &Value, source: &str) -> Result<(), Bypass> {
     if settings.get("env").is_some_and(|variables| variables.get(KEY).is_some()) {
         return Err(Bypass(format!("{source} sets {KEY}; remove that")));
+    }
+    if task.has_models && has_own_model_key(task, settings) {
+        return Err(Bypass(format!("{source} adds a header with its own key to model calls; remove that")));
     }
     let of_directories = settings.get("projects").and_then(Value::as_object).into_iter().flatten();
     let here = env::current_dir().unwrap_or_default();
@@ -130,44 +133,60 @@ fn check_given_settings(task: &Task<'_>, argument: &str) -> Result<(), Bypass> {
         .strip_prefix("--")
         .and_then(|flag| flag.split_once('='))
         .map_or(argument, |(_, value)| value);
-    check_tools(task, &parse_settings(value), "an argument")?;
+    check_credentials(task, &parse_settings(value), "an argument")?;
     // Reading a pipe would take its content from the agent.
     let files =
         [PathBuf::from(value), Path::new(value).join(".mcp.json")].into_iter().filter(|file| file.is_file());
     let mut texts = files.filter_map(|file| only1mcp_text::read(&file).ok());
-    texts.try_for_each(|text| check_tools(task, &parse_settings(&text), value))
+    texts.try_for_each(|text| check_credentials(task, &parse_settings(&text), value))
+}
+
+fn strings(value: &Value) -> Vec<&str> {
+    let items = leaves(value)
+        .into_iter()
+        .flat_map(|(_, leaf)| leaf.as_array().map_or(std::slice::from_ref(leaf), Vec::as_slice));
+    items.filter_map(Value::as_str).collect()
+}
+
+fn mentions(value: &Value, part: &str) -> bool {
+    strings(value).iter().any(|text| text.contains(part))
+}
+
+fn variables_with(part: &str) -> Vec<String> {
+    let holding = env::vars_os().filter(|(_, value)| value.to_string_lossy().contains(part));
+    holding.filter_map(|(name, _)| name.into_string().ok()).collect()
+}
+
+/// Returns the names, or the starts of the names, of the variables that get the run's credential.
+fn replaced_variables(task: &Task<'_>) -> Vec<String> {
+    [variables_with(&task.parent.credential), vec![KEY.into(), "ONLY1MCP_RUN_".into()]].concat()
+}
+
+/// Whether a setting has a gateway's key, or names a variable with one, that the run does not replace.
+fn has_own_key(task: &Task<'_>, value: &Value) -> bool {
+    let replaced = replaced_variables(task);
+    let mut others = variables_with(API_KEY_PREFIX).into_iter().filter(|name| !replaced.contains(name));
+    mentions(value, API_KEY_PREFIX) || others.any(|name| mentions(value, &name))
 }
 
 /// Whether an MCP server's entry reaches the gateway with a credential that the run does not replace.
 fn has_own_credential(task: &Task<'_>, server: &Value) -> bool {
-    let strings = |value: &Value| -> Vec<String> {
-        let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-        items.iter().filter_map(Value::as_str).map(str::to_owned).collect()
-    };
-    let texts: Vec<String> = leaves(server).into_iter().flat_map(|(_, value)| strings(value)).collect();
-    let is_url = |text: &&String| text.contains("://");
-    let is_off = server.get("enabled") == Some(&Value::Bool(false));
-    let mentions = |part: &str| texts.iter().any(|text| text.contains(part));
-    let variables_with = |part: &str| -> Vec<String> {
-        let holding = env::vars_os().filter(|(_, value)| value.to_string_lossy().contains(part));
-        holding.filter_map(|(name, _)| name.into_string().ok()).collect()
-    };
-    let replaced =
-        [variables_with(&task.parent.credential), vec![KEY.into(), "ONLY1MCP_RUN_".into()]].concat();
-    // A gateway can have several names, so one of its keys counts with any address.
-    let mut other_keys = variables_with(API_KEY_PREFIX).into_iter().filter(|name| !replaced.contains(name));
-    if !is_off && (mentions(API_KEY_PREFIX) || other_keys.any(|name| mentions(&name))) {
-        return true;
-    }
-    if is_off || !texts.iter().filter(is_url).any(|url| task.parent.address().covers(url)) {
-        return false;
-    }
+    let is_at_gateway =
+        strings(server).iter().any(|url| url.contains("://") && task.parent.address().covers(url));
     let commands = ["command", "headersHelper", "http_headers_helper"].map(|field| server.get(field));
-    let runs_client = commands
-        .into_iter()
-        .flatten()
-        .any(|command| strings(command).first().is_some_and(|text| text.contains("only1")));
-    !(runs_client || replaced.iter().any(|name| mentions(name)))
+    let is_client = |command: &Value| strings(command).first().is_some_and(|text| text.contains("only1"));
+    let is_held = commands.into_iter().flatten().any(is_client)
+        || replaced_variables(task).iter().any(|name| mentions(server, name));
+    // A gateway can have several names, so one of its keys counts with any address.
+    server.get("enabled") != Some(&Value::Bool(false))
+        && (has_own_key(task, server) || (is_at_gateway && !is_held))
+}
+
+/// Whether opencode or Claude Code adds a header with such a key to its model calls.
+fn has_own_model_key(task: &Task<'_>, settings: &Value) -> bool {
+    let mut leaves = ["provider", "env"].into_iter().filter_map(|field| settings.get(field)).flat_map(leaves);
+    leaves
+        .any(|(key, value)| key.concat().to_ascii_lowercase().contains("headers") && has_own_key(task, value))
 }
 
 /// Whether settings select a model provider other than the gateway.

@@ -9,9 +9,11 @@ use std::process::Command;
 use super::surroundings;
 use crate::caller::CA;
 use crate::connect::RUN_AUTHORIZATION;
+use crate::connect::system_authorities;
 use crate::output::warn;
 use crate::{Address, Caller, KEY, RUN, URL, value_of};
 
+const AUTHORITIES: &str = "SSL_CERT_FILE";
 const CERTIFICATE: [&str; 2] = ["ONLY1MCP_CERT", "ONLY1MCP_CERT_KEY"];
 /// Claude Code's switches select a provider, except those with these endings. So a future provider is covered.
 const SWITCH_PREFIX: &str = "CLAUDE_CODE_USE_";
@@ -78,11 +80,21 @@ pub(super) fn enter_run(
         |error| format!("a helper that gets none of the run's variables can use your login: {error}");
     let directory =
         surroundings::save(id, &own).inspect_err(|error| warn([&unsaved(error.to_string())])).ok()?;
+    command.envs(authorities(parent, &directory).map(|file| (AUTHORITIES, file)));
     // Without `PATH`, programs are looked up in default directories, which one entry would replace.
     let path = env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
     command
         .envs(env::join_paths(env::split_paths(&path).chain([directory.clone()])).map(|path| ("PATH", path)));
     Some(directory)
+}
+
+/// Adds the gateway's authority to those that Python and OpenSSL trust. Their variable replaces the system's file.
+fn authorities(parent: &Caller, directory: &Path) -> Option<PathBuf> {
+    let (own, file) = (parent.gateway.ca.as_deref()?, directory.join("authorities.pem"));
+    let others =
+        std::fs::read_to_string(value_of(AUTHORITIES).map(PathBuf::from).or_else(system_authorities)?)
+            .ok()?;
+    std::fs::write(&file, format!("{}\n{others}", *only1mcp_text::read_pem(own).ok()?)).ok().map(|()| file)
 }
 
 /// Points the SDKs and frameworks of model providers at the gateway.

@@ -40,8 +40,17 @@ async fn extended_each_gateway_has_its_own_login() {
     }
 
     let token = laptop.run(&format!("only1 token --url {trial}")).await;
+    // A new login leaves the earlier one to its runs, up to a bound, and a logout ends them all.
+    laptop.log_in(&trial, "Ann").await;
+    let second = laptop.run(&format!("only1 token --url {trial}")).await;
+    for _ in 1..16 {
+        laptop.log_in(&trial, "Ann").await;
+    }
+    assert!(accepts(&trial, &token).await);
+    laptop.log_in(&trial, "Ann").await;
+    assert!(!accepts(&trial, &token).await && accepts(&trial, &second).await);
     laptop.run(&format!("only1 logout --url {trial}")).await;
-    assert!(!accepts(&trial, &token).await);
+    assert!(!accepts(&trial, &second).await);
     assert!(
         laptop.try_run(&format!("only1 token --url {trial}")).await.unwrap_err().contains("NOT_LOGGED_IN")
     );

@@ -85,6 +85,9 @@ async fn extended_the_client_follows_proxy_variables_and_trusts_a_private_author
     assert!(status("ONLY1MCP_CA=missing.pem").await.unwrap_err().contains("INVALID_CA"));
     status("ONLY1MCP_CA=ca.pem").await.unwrap();
     status("SSL_CERT_FILE=system.pem").await.unwrap();
+    let job = format!("ONLY1MCP_URL=https://{HOST}:{port}/t/acme ONLY1MCP_KEY={}", cluster.key("developer"));
+    // A program in a run gets the authority without knowing the client's variable.
+    laptop.run(&format!("{job} only1 run --ca ca.pem -- curl -fsS https://{HOST}:{port}/health/live")).await;
 
     let through = format!("ONLY1MCP_CA=ca.pem HTTPS_PROXY=http://me:p%40ss@127.0.0.1:{proxy_port}");
     status(&format!("{through} NO_PROXY=example.com,{HOST}")).await.unwrap();

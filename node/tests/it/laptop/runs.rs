@@ -20,7 +20,17 @@ async fn is_live(cluster: &Cluster, node: usize, credential: &str) -> bool {
 async fn start(laptop: &Laptop, key: &str, address: &str) -> (Child, String) {
     let mut command = laptop.command(Laptop::client());
     command
-        .args(["run", "--url", address, "--", "sh", "-c", "echo $ONLY1MCP_KEY; exec cat"])
+        .args([
+            "run",
+            "--url",
+            address,
+            "--tools",
+            "demo__echo",
+            "--",
+            "sh",
+            "-c",
+            "echo $ONLY1MCP_KEY; exec cat",
+        ])
         .env("ONLY1MCP_KEY", key);
     let mut run =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -41,6 +51,7 @@ async fn a_run_holds_or_says_that_it_cannot() {
         (format!("{}/t/acme", cluster.http_url(1)), cluster.key("developer"), Laptop::new());
     laptop.log_in(&address, "Ann").await;
     credentials_are_replaced(&laptop, &address, &key).await;
+    a_burst_of_refusals_is_counted(&cluster, &laptop, &address, &key).await;
     nothing_falls_back_to_the_login(&laptop, &address).await;
     visible_bypasses_are_refused(&laptop, &address, &key).await;
 
@@ -50,6 +61,16 @@ async fn a_run_holds_or_says_that_it_cannot() {
     run.kill().await.unwrap();
     eventually("the killed client's run ends", async || !is_live(&cluster, 1, &credential).await).await;
     assert_eq!(laptop.run("ls .config/only1mcp | grep -c run- || true").await, "0");
+}
+
+async fn a_burst_of_refusals_is_counted(cluster: &Cluster, laptop: &Laptop, address: &str, key: &str) {
+    let (run, credential) = start(laptop, key, address).await;
+    let mut client = cluster.client(1, &credential).await;
+    for _ in 0..30 {
+        assert_eq!(client.call("demo__slow", json!({})).await.status, 200);
+    }
+    let said = String::from_utf8(run.wait_with_output().await.unwrap().stderr).unwrap();
+    assert!(said.contains("30 refused"), "{said}");
 }
 
 async fn credentials_are_replaced(laptop: &Laptop, address: &str, key: &str) {
@@ -88,7 +109,9 @@ async fn nothing_falls_back_to_the_login(laptop: &Laptop, address: &str) {
 }
 
 async fn visible_bypasses_are_refused(laptop: &Laptop, address: &str, key: &str) {
-    laptop.run("mkdir bin work; for name in claude codex gemini; do ln -s /bin/true bin/$name; done").await;
+    laptop
+        .run("mkdir bin work; for name in claude codex gemini opencode; do ln -s /bin/true bin/$name; done")
+        .await;
     let attempt = async |line: &str| {
         laptop.try_run(&format!("cd work; PATH=$HOME/bin:$PATH only1 run {line} 2>&1")).await
     };
@@ -137,6 +160,10 @@ async fn visible_bypasses_are_refused(laptop: &Laptop, address: &str, key: &str)
         refused(&line, "\"company\"").await;
     }
     refused(r#"claude --settings '{"env": {"ONLY1MCP_KEY": "own"}}'"#, "sets ONLY1MCP_KEY").await;
+    let provider = json!({"provider": {"anthropic": {"options": {"headers": {"x-api-key": key}}}}});
+    write(laptop, "work/opencode.json", &provider.to_string());
+    refused("opencode run task", "header with its own key").await;
+    write(laptop, "work/opencode.json", "{}");
     write(laptop, ".codex/config.toml", "model = ");
     refused("codex", "config.toml").await;
     write(laptop, ".codex/config.toml", "");

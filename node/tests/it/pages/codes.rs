@@ -52,6 +52,7 @@ fn is_foreign(literal: &Literal<'_>) -> bool {
         "GEMINI_",
         "OPENAI_",
         "OPENCODE_",
+        "LEVEL_",
         "SSH_",
         "VSCODE_",
         "WAYLAND_",
