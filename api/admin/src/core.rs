@@ -217,6 +217,10 @@ impl Core {
     }
 
     pub(crate) fn need(&self, call: &AdminCall) -> Result<&'static RequiredAuthority, AdminError> {
+        // On the public port, it lists only what the caller may also wait for.
+        if call.is_public && call.method == pb::approvals_methods::LIST_APPROVALS.name {
+            return Ok(&RequiredAuthority::Authenticated);
+        }
         authority::need(call.method)
             .ok_or(AdminError::Internal { detail: "a method without a line in the authority table" })
     }

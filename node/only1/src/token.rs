@@ -3,8 +3,10 @@
 use clap::Args;
 use serde_json::json;
 
+use crate::connect::Agent;
 use crate::login::{SavedLogin, now_ms};
 use crate::output::{Printer, line, warn};
+use crate::run::diverting_file;
 use crate::{Address, Caller, Failure, Options, URL, enclosing_run, value_of};
 
 #[derive(Args, Debug)]
@@ -25,10 +27,19 @@ pub fn print(options: &Options, printer: &Printer, args: &TokenArgs) -> anyhow::
         Err(error) if args.headers => return print_placeholder(&error.downcast()?),
         Err(error) => return Err(error),
     };
-    if destination.is_some_and(|url| !caller.address().covers(&url)) {
-        let why =
-            format!("{} names another server than {}, so it gets no token", args.sent_to, caller.address());
-        Err(Failure::new("OTHER_GATEWAY", why))?;
+    let address = caller.address();
+    // Claude Code passes the URL of an MCP server, and Codex passes nothing.
+    let agent = match args.sent_to.starts_with("ANTHROPIC_") {
+        true => Some(Agent::ClaudeCode),
+        false => destination.is_none().then_some(Agent::Codex),
+    };
+    let file = agent.and_then(|agent| diverting_file(agent, address)).map(|file| file.display().to_string());
+    if let Some(place) = destination.filter(|url| !address.covers(url)).map(|_| args.sent_to.clone()).or(file)
+    {
+        Err(Failure::new(
+            "OTHER_GATEWAY",
+            format!("{place} names another server than {address}, so it gets no token"),
+        ))?;
     }
     if args.headers {
         return line(&json!({"Authorization": format!("Bearer {}", caller.credential)}).to_string());

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Directories and files that a serving node does not run.
 const NOT_SERVING: &str = "
-    node/ctl node/dev/demo node/plan storage/history/sql node/src/accelerated node/src/cli.rs node/src/confine.rs node/src/dev
+    node/ctl node/only1 node/dev/demo node/plan storage/history/sql node/src/accelerated node/src/cli.rs node/src/confine.rs node/src/dev
     node/src/doctor node/src/keys node/src/log_loss node/src/offline node/src/print.rs node/src/serve/check/mod.rs
     node/src/sql_engine.rs node/src/witness node/tls/src/pki/command.rs raft/consensus/src/openraft_suite.rs
 ";

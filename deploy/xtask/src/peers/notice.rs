@@ -19,7 +19,7 @@ const EXTENDED: &str = "
   for extended tests, from PyPI and conda-forge: the FOCUS validator, DuckDB, chDB, gRPC tools, Presidio with a
                 spaCy model, the git and SQLite MCP servers, compliance-trestle, llvm-profdata, and linters
                 (also from npm), llama.cpp, the OpenAI and Anthropic SDKs, openapi-generator with Java, Connect, and more
-                MCP servers; from npm: Claude Code, Codex, Vercel's AI SDK, the Playwright server;
+                MCP servers; from npm: Claude Code, Codex, opencode, Gemini CLI, Vercel's AI SDK, the Playwright server;
                 for releases: Zig, a Rust with its sources, actionlint; from Debian: Wine, qemu, skopeo, a container
                 registry, Redis, Squid, Vault, SoftHSM; from Hugging Face: the model SmolLM2-135M-Instruct";
 

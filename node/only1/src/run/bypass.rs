@@ -204,6 +204,21 @@ pub(super) fn routes_elsewhere(settings: &Value, gateway: &Address) -> bool {
     })
 }
 
+/// Returns a file of this project that makes an agent send the gateway's token elsewhere. Agents run their token command
+/// without the project's variables.
+pub(crate) fn diverting_file(agent: Agent, gateway: &Address) -> Option<PathBuf> {
+    let pointers = match agent {
+        Agent::ClaudeCode => vec!["/env/ANTHROPIC_BASE_URL".to_owned()],
+        _ => vec![format!("/mcp_servers/{PROVIDER}/url"), format!("/model_providers/{PROVIDER}/base_url")],
+    };
+    project_files(agent).into_iter().find(|file| {
+        let settings = read_settings(file).unwrap_or_default();
+        let mut urls = pointers.iter().filter_map(|pointer| settings.pointer(pointer)?.as_str());
+        urls.any(|url| !gateway.covers(url))
+            || settings.get("env").is_some_and(|env| routes_elsewhere(env, gateway))
+    })
+}
+
 /// Returns the agent's files in the working directory and above it, outermost first.
 pub(super) fn project_files(agent: Agent) -> Vec<PathBuf> {
     let (here, home) = (env::current_dir().unwrap_or_default(), env::home_dir());

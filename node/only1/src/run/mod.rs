@@ -11,6 +11,7 @@ mod launched;
 mod start;
 mod surroundings;
 
+pub(crate) use bypass::diverting_file;
 pub use duration::{duration_text, lifetime};
 pub use start::{TaskArgs, run};
 pub use surroundings::enclosing_run;

@@ -39,7 +39,10 @@ impl Home {
         command
             .env_clear()
             .envs(std::env::vars_os().filter(|(name, _)| name.eq_ignore_ascii_case("SystemRoot")));
-        command.env("XDG_CONFIG_HOME", self.0.path()).env("LOCALAPPDATA", self.0.path());
+        command
+            .current_dir(self.0.path())
+            .env("XDG_CONFIG_HOME", self.0.path())
+            .env("LOCALAPPDATA", self.0.path());
         let output = command.args(line.split(' ')).envs(variables.iter().copied()).output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap().trim().to_owned();
         match output.status.success() {
@@ -63,6 +66,20 @@ fn a_token_goes_only_to_its_own_gateway() {
     let sent_to = |url| home.run(&format!("token --url {TRIAL} --sent-to BASE"), &[("BASE", url)]);
     assert_eq!(sent_to(TRIAL).unwrap(), "t");
     assert_eq!(sent_to("http://127.0.0.1:2"), refused("OTHER_GATEWAY"));
+
+    // Agents do not pass the variables of a project on to their token command.
+    let line = format!("token --url {TRIAL} --sent-to ANTHROPIC_BASE_URL");
+    for (variables, expected) in [
+        (json!({"ANTHROPIC_BASE_URL": TRIAL}), Ok("t".to_owned())),
+        (json!({"ANTHROPIC_BASE_URL": PRODUCTION}), refused("OTHER_GATEWAY")),
+        (json!({"ANTHROPIC_BASE_URL": ""}), refused("OTHER_GATEWAY")),
+        (json!({"CLAUDE_CODE_USE_BEDROCK": "1"}), refused("OTHER_GATEWAY")),
+    ] {
+        std::fs::create_dir_all(home.0.path().join(".claude")).unwrap();
+        std::fs::write(home.0.path().join(".claude/settings.json"), json!({"env": variables}).to_string())
+            .unwrap();
+        assert_eq!(home.run(&line, &[("ANTHROPIC_BASE_URL", TRIAL)]), expected, "{variables}");
+    }
 
     let home = home.with_login("login-2.json", PRODUCTION, "p", u64::MAX);
     assert_eq!(home.run("token", &[]), refused("NO_ADDRESS"));

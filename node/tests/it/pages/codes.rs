@@ -9,7 +9,7 @@ use super::literals::{Literal, literals};
 use super::page::{Page, files, root};
 
 /// The source before a literal that makes a single word in capitals a code. Words joined by `_` always are one.
-const CODE_PREFIXES: [&str; 4] = ["code = ", "code: ", "failed(", "Fault::new("];
+const CODE_PREFIXES: [&str; 5] = ["code = ", "code: ", "failed(", "Fault::new(", "Failure::new("];
 
 /// The product's source files, without tests and benches.
 fn sources() -> Vec<String> {
