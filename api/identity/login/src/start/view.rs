@@ -96,11 +96,11 @@ impl Content<'_> {
             let names = wanted.iter().filter(|(_, system)| has(system) == has_client).map(|(name, _)| *name);
             names.collect::<Vec<_>>().join(", ")
         };
-        let all @ [macos, linux, _] = [("macOS", "macos"), ("Linux", "linux"), ("Windows", "windows")];
+        let all @ [macos, linux, _] = [("macOS", "-macos-"), ("Linux", "-linux-"), ("Windows", "-windows-")];
         let missing = systems(&all, false);
         html! {
-            @if has("macos") || has("linux") { (labeled(&systems(&[macos, linux], true), &unix)) }
-            @if has("windows") { (labeled("Windows PowerShell", &windows)) }
+            @if has("-macos-") || has("-linux-") { (labeled(&systems(&[macos, linux], true), &unix)) }
+            @if has("-windows-") { (labeled("Windows PowerShell", &windows)) }
             @if has("only1") {
                 p.muted {
                     "It needs no administrator's rights, and verifies the " a href="clients/SHA256SUMS" { "checksum" }
