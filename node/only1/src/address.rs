@@ -8,11 +8,19 @@ use ureq::http::Uri;
 
 /// `https://HOST/t/TENANT`, which is also the tenant's OAuth issuer. It is pasted into shells and settings, so it has no
 /// character that ends a quoted string.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Address {
     origin: String,
     tenant: String,
+    /// The virtual server of the URL that was given. Logins and runs are the tenant's, so it is not shown or compared.
+    pub(crate) server: Option<String>,
+}
+
+impl PartialEq for Address {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.origin, &self.tenant) == (&other.origin, &other.tenant)
+    }
 }
 
 impl Address {
@@ -33,6 +41,10 @@ impl Address {
     }
 }
 
+fn is_plain(text: &str) -> bool {
+    text.chars().all(|one| one.is_ascii_alphanumeric() || ":._-[]".contains(one))
+}
+
 /// Returns the origin, and the tenant if the path names one.
 fn split(url: &str) -> Option<(String, Option<String>)> {
     let url = url.trim();
@@ -43,7 +55,6 @@ fn split(url: &str) -> Option<(String, Option<String>)> {
     let authority = authority.strip_suffix(&format!(":{usual}")).unwrap_or(&authority);
     let tenant =
         uri.path().strip_prefix("/t/").and_then(|rest| rest.split('/').next()).filter(|id| !id.is_empty());
-    let is_plain = |text: &str| text.chars().all(|one| one.is_ascii_alphanumeric() || ":._-[]".contains(one));
     (is_plain(authority) && tenant.is_none_or(is_plain))
         .then(|| (format!("{scheme}://{authority}"), tenant.map(str::to_owned)))
 }
@@ -54,7 +65,15 @@ impl FromStr for Address {
 
     fn from_str(url: &str) -> Result<Self, String> {
         match split(url) {
-            Some((origin, Some(tenant))) => Ok(Self { origin, tenant }),
+            Some((origin, Some(tenant))) => {
+                let below = url.trim().split_once(&format!("/t/{tenant}/s/")).map(|(_, below)| below);
+                match below.and_then(|below| below.split('/').next()) {
+                    Some(id) if id.is_empty() || !is_plain(id) => {
+                        Err("the virtual server's name is not valid".to_owned())
+                    }
+                    server => Ok(Self { server: server.map(str::to_owned), origin, tenant }),
+                }
+            }
             Some((origin, None)) => {
                 Err(format!("the address names no tenant: write it as {origin}/t/TENANT"))
             }

@@ -29,6 +29,20 @@ pub struct Options {
     pub key: Option<String>,
 }
 
+impl Options {
+    /// Whether the environment has a key, and says that it is for this gateway. A key alone may be an administrator's, so
+    /// agents do not get it.
+    pub(crate) fn has_key_for_url(&self) -> bool {
+        self.key.is_some()
+            && self.url.as_ref().zip(value_of(URL)).is_some_and(|(address, url)| address.covers(&url))
+    }
+
+    /// The virtual server that the address names.
+    pub(crate) fn server(&self) -> Option<&str> {
+        self.url.as_ref()?.server.as_deref()
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
     Run,

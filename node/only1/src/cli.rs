@@ -52,7 +52,8 @@ enum Command {
     Mcp,
     /// Print a short-lived token for tools and models.
     ///
-    /// Agents run this command. The token cannot administer. Inside a run, it is the run's credential.
+    /// Agents run this command. A login's token cannot administer. Inside a run, it prints the run's credential, and with
+    /// ONLY1MCP_URL and ONLY1MCP_KEY, that key.
     Token(token::TokenArgs),
     #[command(flatten)]
     Own(crate::own::Command),

@@ -7,7 +7,7 @@ use crate::connect::Agent;
 use crate::login::{SavedLogin, now_ms};
 use crate::output::{Printer, line, warn};
 use crate::run::diverting_file;
-use crate::{Address, Caller, Failure, Options, URL, enclosing_run, value_of};
+use crate::{Caller, Failure, Options, enclosing_run, value_of};
 
 #[derive(Args, Debug)]
 pub struct TokenArgs {
@@ -64,21 +64,17 @@ fn print_placeholder(failure: &Failure) -> anyhow::Result<()> {
     )
 }
 
-/// The output goes to whichever server the agent has in its settings, so nothing is guessed. A key in the shell may be an
-/// administrator's: it counts only without a login, and if the environment says that it is for this gateway.
+/// The output goes to whichever server the agent has in its settings, so nothing is guessed.
 pub(crate) fn find(options: &Options) -> anyhow::Result<Caller> {
     if let Some(credential) = enclosing_run()? {
         return Caller::find(&Options { key: Some(credential), ..options.clone() });
+    }
+    if options.has_key_for_url() {
+        return Caller::find(options);
     }
     if options.url.is_none() && SavedLogin::all()?.len() > 1 {
         let why = "you have logins at several gateways: pass --url, or run `only1 connect` to update the agent's settings";
         Err(Failure::new("NO_ADDRESS", why))?;
     }
-    let is_of_key =
-        |address: &Address| options.key.is_some() && value_of(URL).is_some_and(|url| address.covers(&url));
-    match SavedLogin::find(options.url.as_ref()) {
-        Ok(saved) => Caller::of_login(&saved, options),
-        Err(_) if options.url.as_ref().is_some_and(is_of_key) => Caller::find(options),
-        Err(error) => Err(error),
-    }
+    Caller::of_login(&SavedLogin::find(options.url.as_ref())?, options)
 }

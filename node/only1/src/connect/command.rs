@@ -116,10 +116,9 @@ struct Target {
 
 impl Target {
     fn find(options: &Options, args: &ConnectArgs) -> anyhow::Result<Self> {
-        // As in `only1 token`, a login comes before a key, which may be an administrator's.
         let caller = match SavedLogin::find(options.url.as_ref()) {
-            Ok(saved) => Caller::of_login(&saved, options)?,
-            Err(_) => Caller::find(options)?,
+            Ok(saved) if !options.has_key_for_url() => Caller::of_login(&saved, options)?,
+            _ => Caller::find(options)?,
         };
         let mut models = Model::all_of(&caller.call("SelfService/ListOwnModels", &json!({}))?);
         models.retain(|_| !args.tools_only);
@@ -135,7 +134,7 @@ impl Target {
         let flags = flags.filter_map(|(flag, path)| Some([flag.to_owned(), path?.display().to_string()]));
         let setup = Setup {
             address: caller.address().to_string(),
-            server: None,
+            server: options.server().map(str::to_owned),
             program: vec![own_path()?.display().to_string()],
             flags: flags.flatten().collect(),
             is_for_windows: cfg!(windows),

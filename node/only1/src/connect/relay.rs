@@ -160,10 +160,11 @@ impl Relay {
 
     /// A refused token is replaced once, which also picks up a new login.
     fn send(&self, method: &Method, session: &str, body: &str) -> anyhow::Result<Response<Body>> {
+        let server = self.options.server().map(|id| format!("/s/{id}")).unwrap_or_default();
         let attempt = |caller: &Caller| {
             let mut request = Request::builder()
                 .method(method)
-                .uri(format!("{}/mcp", caller.address()))
+                .uri(format!("{}{server}/mcp", caller.address()))
                 .header(AUTHORIZATION, format!("Bearer {}", caller.credential))
                 .header(CONTENT_TYPE, "application/json")
                 .header(ACCEPT, "application/json, text/event-stream");

@@ -44,8 +44,13 @@ pub struct Setup {
 
 impl Setup {
     fn command(&self, name: &str, more: &[&str]) -> Vec<String> {
-        let own = [&[name, "--url", &self.address], more].concat().into_iter().map(str::to_owned);
+        let url = if name == "mcp" { self.tools_address() } else { self.address.clone() };
+        let own = [&[name, "--url", &url], more].concat().into_iter().map(str::to_owned);
         self.program.iter().cloned().chain(own).chain(self.flags.iter().cloned()).collect()
+    }
+
+    fn tools_address(&self) -> String {
+        self.server.iter().fold(self.address.clone(), |address, id| format!("{address}/s/{id}"))
     }
 
     /// Returns the token command for a shell. On Windows, the line suits both `cmd` and Git Bash.
@@ -60,8 +65,7 @@ impl Setup {
 
     pub(super) fn tools(&self, agent: Agent) -> Value {
         let name = self.server.as_deref().unwrap_or(NAME);
-        let below = self.server.as_ref().map(|id| format!("/s/{id}")).unwrap_or_default();
-        let (url, helper) = (format!("{}{below}/mcp", self.address), self.token_line(&["--headers"]));
+        let (url, helper) = (format!("{}/mcp", self.tools_address()), self.token_line(&["--headers"]));
         let relay = self.command("mcp", &[]);
         let (command, args) = relay.split_first().unzip();
         match agent {
@@ -123,7 +127,7 @@ impl Setup {
                 extend(&mut settings, window.map(|tokens| ("model_context_window", tokens.into())));
                 settings
             }
-            _ => self.opencode(&choice, main),
+            _ => self.opencode(&choice, main, current),
         })
     }
 
@@ -200,7 +204,7 @@ impl Setup {
         })
     }
 
-    fn opencode(&self, choice: &Choice<'_>, main: &Model) -> Value {
+    fn opencode(&self, choice: &Choice<'_>, main: &Model, current: &Value) -> Value {
         let describe = |model: &Model| {
             let (name, version) = (model.declared(), model.version());
             let (is_claude, is_gpt) = (name.contains("claude"), name.starts_with("gpt-"));
@@ -229,7 +233,7 @@ impl Setup {
             (model.name.clone(), entry)
         };
         let small = ["haiku", "-mini"].iter().find_map(|family| choice.beside(main, family)).unwrap_or(main);
-        json!({
+        let mut settings = json!({
             "model": format!("{NAME}/{}", main.name), "small_model": format!("{NAME}/{}", small.name),
             "provider": {NAME: {
                 "name": "Only1MCP",
@@ -240,7 +244,18 @@ impl Setup {
                 },
                 "models": choice.for_agents().map(describe).collect::<Value>(),
             }},
-        })
+        });
+        // Each of its agents, modes and commands can have a model of its own.
+        for list in ["agent", "mode", "command"] {
+            let entries = current.get(list).and_then(Value::as_object).into_iter().flatten();
+            let mapped = entries.filter_map(|(name, entry)| {
+                let model = choice.find(text_of(entry, "model")?.split_once('/')?.1).unwrap_or(main);
+                Some((name.clone(), json!({"model": format!("{NAME}/{}", model.name)})))
+            });
+            let mapped: serde_json::Map<_, _> = mapped.collect();
+            extend(&mut settings, (!mapped.is_empty()).then(|| (list, mapped.into())));
+        }
+        settings
     }
 }
 

@@ -248,6 +248,12 @@ fn codex_and_opencode_start_with_a_model_that_the_person_may_use() {
     ] {
         assert_eq!(setup(ALL).models(agent, &json!({"model": own})).unwrap()["model"], expected);
     }
+    let own =
+        json!({"agent": {"build": {"model": "openai/gpt-5"}, "plan": {"model": "other/x"}, "docs": {}}});
+    assert_eq!(
+        setup(ALL).models(Agent::Opencode, &own).unwrap()["agent"],
+        json!({"build": {"model": "only1mcp/o__gpt-5"}, "plan": {"model": "only1mcp/a__claude-opus-4-10"}})
+    );
     let mut refused = setup("o__gpt-5 o__gpt-6");
     refused.models[1].is_refused = true;
     assert_eq!(refused.models(Agent::Codex, &Value::Null).unwrap()["model"], "o/gpt-5");

@@ -101,7 +101,8 @@ pub fn print_call(printer: &Printer, response: &Value) -> anyhow::Result<()> {
     let cost = Some(text(response, "cost")).filter(|cost| !cost.is_empty());
     let duration_ms = number(response, "durationMs").unwrap_or_default();
     if printer.is_table() {
-        for block in items(&result, "content") {
+        let blocks = items(&result, "content");
+        for block in blocks.iter().chain(result.get("structuredContent").filter(|_| blocks.is_empty())) {
             line(&printable(
                 &crate::text_of(block, "text").map_or_else(|| block.to_string(), str::to_owned),
             ))?;

@@ -89,6 +89,12 @@ pub(super) fn check_settings(
     agent: Agent,
     tools_file: Option<PathBuf>,
 ) -> Result<(), Bypass> {
+    if let Some(file) = diverting_file(agent, task.parent.address()).filter(|_| agent == Agent::Codex) {
+        return Err(Bypass(format!(
+            "{} sends the run's credential to another server; remove that",
+            file.display()
+        )));
+    }
     let managed = managed_files(agent);
     let own = tools_file.into_iter().chain(agent.models_file().filter(|_| agent == Agent::ClaudeCode));
     for file in own.chain(project_files(agent)).chain(managed.clone()) {
@@ -119,6 +125,19 @@ fn check_credentials(task: &Task<'_>, settings: &Value, source: &str) -> Result<
     let scopes = of_directories.filter(|(path, _)| here.starts_with(path)).map(|(_, scope)| scope);
     let lists = scopes.chain([settings]).flat_map(|scope| SERVER_LISTS.map(|list| scope.get(list)));
     let mut servers = lists.filter_map(|list| list?.as_object()).flatten();
+    let is_elsewhere = |server: &Value| {
+        let mut urls = strings(server).into_iter().filter(|url| url.contains("://")).peekable();
+        urls.peek().is_some() && urls.all(|url| !task.parent.address().covers(url))
+    };
+    // The command of `only1 connect` names the gateway, and gets no credential in a run at another one.
+    if servers
+        .clone()
+        .any(|(name, server)| name == PROVIDER && mentions(server, "--url") && is_elsewhere(server))
+    {
+        return Err(Bypass(format!(
+            "{source} connects it to another gateway; pass that one with --url, or run `only1 connect`"
+        )));
+    }
     match servers.find(|(_, server)| has_own_credential(task, server)) {
         Some((name, _)) => Err(Bypass(format!(
             "the MCP server {name:?} in {source} has its own key or login for the gateway; remove it, and run `only1 connect`"

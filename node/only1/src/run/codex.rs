@@ -101,8 +101,20 @@ fn rewrite(task: &Task<'_>, text: &str, is_profile: bool) -> anyhow::Result<Stri
     let is_at_gateway =
         |table: &dyn TableLike, field| table.get(field).and_then(Item::as_str).map(|url| address.covers(url));
     table(settings, "features")?.insert("daemon_auto_start", value(false));
-    let servers = table(settings, "mcp_servers")?.iter_mut().filter_map(|(_, item)| item.as_table_like_mut());
-    servers.filter(|server| is_at_gateway(*server, "url") == Some(true)).try_for_each(use_run_credential)?;
+    for server in table(settings, "mcp_servers")?.iter_mut().filter_map(|(_, item)| item.as_table_like_mut())
+    {
+        match is_at_gateway(server, "url") {
+            Some(true) => use_run_credential(server)?,
+            // `only1 connect` has written this header for another gateway.
+            Some(false) => {
+                let headers = table(server, "env_http_headers")?;
+                if headers.get("Authorization").and_then(Item::as_str) == Some(RUN_AUTHORIZATION) {
+                    headers.remove("Authorization");
+                }
+            }
+            None => {}
+        }
+    }
     if task.has_models {
         let url = openai_url(address);
         let earlier = settings.insert("model_provider", value(PROVIDER));

@@ -93,6 +93,9 @@ fn a_key_is_printed_only_for_the_gateway_that_the_environment_names() {
     assert_eq!(Home::new().run(&line, &[key, ("ONLY1MCP_URL", TRIAL)]).unwrap(), "key");
     assert_eq!(Home::new().run(&line, &[key, ("ONLY1MCP_URL", PRODUCTION)]), refused("NOT_LOGGED_IN"));
     assert_eq!(Home::new().run(&line, &[key]), refused("NOT_LOGGED_IN"));
+    let home = Home::new().with_login("login.json", TRIAL, "t", u64::MAX);
+    assert_eq!(home.run(&line, &[key, ("ONLY1MCP_URL", TRIAL)]).unwrap(), "key");
+    assert_eq!(home.run(&line, &[key]).unwrap(), "t");
 }
 
 #[test]

@@ -39,6 +39,18 @@ async fn extended_a_pipeline_connects_its_agents() {
     assert!(shown.contains("+ mcp_servers.only1mcp.url") && shown.contains("Only its tools"), "{shown}");
     assert_eq!(laptop.run("ls -A").await, "");
 
+    let line = format!("{developer} only1 connect codex cursor --dry-run --url {address}/s/desk/mcp");
+    let shown = laptop.run(&line).await;
+    assert!(
+        shown.contains(&format!("\"{address}/s/desk/mcp\""))
+            && shown.contains(&format!("\"{address}/s/desk\"")),
+        "{shown}"
+    );
+    let request = r#"{"jsonrpc":"2.0","id":1,"method":"initialize","params":{}}"#;
+    let answer =
+        laptop.run(&format!("{developer} echo '{request}' | only1 mcp --url {address}/s/desk")).await;
+    assert!(answer.contains("404"), "{answer}");
+
     // One damaged file stops no other agent, and each agent's variable moves its files.
     laptop.run("mkdir .cursor .codex moved; echo '{' > .cursor/mcp.json").await;
     laptop.run("echo 'mcp_servers.only1mcp.url = \"other\"' > .codex/config.toml").await;

@@ -164,6 +164,17 @@ async fn visible_bypasses_are_refused(laptop: &Laptop, address: &str, key: &str)
     write(laptop, "work/opencode.json", &provider.to_string());
     refused("opencode run task", "header with its own key").await;
     write(laptop, "work/opencode.json", "{}");
+    let connected = "[mcp_servers.only1mcp]\nurl = 'http://127.0.0.1:1/t/trial/mcp'\n\
+                     http_headers_helper = 'only1 token --url http://127.0.0.1:1/t/trial --headers'\n\
+                     env_http_headers = { Authorization = 'ONLY1MCP_RUN_AUTHORIZATION' }";
+    write(laptop, ".codex/config.toml", connected);
+    refused("codex", "another gateway").await;
+    let copy = attempt("sh -c 'grep -A3 mcp_servers.only1mcp $CODEX_HOME/config.toml'").await.unwrap();
+    assert!(copy.contains("env_http_headers") && !copy.contains("RUN_AUTHORIZATION"), "{copy}");
+    write(laptop, ".codex/config.toml", "");
+    write(laptop, "work/.codex/config.toml", "mcp_servers.only1mcp.url = 'http://127.0.0.1:1'");
+    refused("codex", "another server").await;
+    write(laptop, "work/.codex/config.toml", "");
     write(laptop, ".codex/config.toml", "model = ");
     refused("codex", "config.toml").await;
     write(laptop, ".codex/config.toml", "");
