@@ -45,6 +45,8 @@ impl CrossCompiler {
             .env("RUSTC_BOOTSTRAP", "1")
             .env("CARGO", self.sysroot.join("bin/cargo"))
             .env("RUSTC", self.sysroot.join("bin/rustc"))
+            // Cargo points this at its own Rust, whose compiler library would bring its sysroot along.
+            .env("LD_LIBRARY_PATH", self.sysroot.join("lib"))
             .env("CARGO_ZIGBUILD_ZIG_PATH", self.zig()?.join("zig"))
             .env("CARGO_ZIGBUILD_CACHE_DIR", self.environment.join("cache"))
             .env("ZIG_GLOBAL_CACHE_DIR", self.environment.join("cache"))
