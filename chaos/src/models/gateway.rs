@@ -64,7 +64,7 @@ pub fn start(host: &Arc<SimHost>, handle: &Handle, enforcer: &Arc<Enforcer>) -> 
     let (port, config) = (Arc::new(port), Config { seal_ms_max: SEAL_MS_MAX, ..Config::default() });
     let gateway = Gateway::new(port.clone(), Arc::new(PeerHomes::new(handle.clone())), config);
     let watched = Arc::new(WatchedPort { inner: port, host: host.clone() });
-    ModelProxy::with_transport(gateway.handle(), watched, Box::new(SimProvider(host.clone())))
+    ModelProxy::with_transport(Arc::new(gateway.handle()), watched, Box::new(SimProvider(host.clone())))
 }
 
 /// What no world has: identity providers, secret managers and recordings.

@@ -379,7 +379,7 @@ impl Joined {
             (gateway.clone(), processes.clone()),
             |(gateway, processes)| super::watch::sandbox_homes::run(gateway, processes),
         );
-        let models = only1mcp_models::ModelProxy::new(gateway.handle(), gateway_port.clone());
+        let models = only1mcp_models::ModelProxy::new(Arc::new(gateway.handle()), gateway_port.clone());
         let _ = self.forwarded.models.set(models.clone());
         let _ = self.forwarded.gateway.set(gateway.clone());
 

@@ -24,6 +24,29 @@ pub struct Receipt {
     pub audit: Option<(AuditIndex, Digest)>,
 }
 
+impl Receipt {
+    /// Appends the receipt as a JSON object. No value in it needs an escape, so no serializer is involved.
+    pub fn push_json(&self, json: &mut String) {
+        let mode = match self.mode {
+            SealMode::Journaled => "journaled",
+            SealMode::Sealed => "sealed",
+            SealMode::BeforeDispatch => "before_dispatch",
+            SealMode::Completion => "completion",
+        };
+        let mut digits = itoa::Buffer::new();
+        json.extend([r#"{"call":""#, &self.call.to_hex(), r#"","node":"#, digits.format(self.node.0)]);
+        json.extend([r#","epoch":"#, digits.format(self.epoch)]);
+        json.extend([r#","revision":"#, digits.format(self.revision.0), r#","mode":""#, mode]);
+        match self.audit {
+            Some((index, hash)) => {
+                json.extend([r#"","audit_index":"#, digits.format(index.0)]);
+                json.extend([r#","event_hash":""#, &hash.to_hex(), r#"","state":"sealed"}"#]);
+            }
+            None => json.push_str(r#"","state":"pending"}"#),
+        }
+    }
+}
+
 /// A refusal that is already recorded.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Refused {

@@ -8,6 +8,7 @@ use http::StatusCode;
 use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::model::{SessionMode, Upstream};
 use only1mcp_pipeline::Pipeline;
+use only1mcp_services::Tracer;
 use serde_json::value::RawValue;
 use tokio::sync::SetOnce;
 use tokio::time::timeout;
@@ -30,7 +31,6 @@ use crate::session::{Bounds, EventLog, EventReader, Flight, InUse, Session, Sess
 use crate::sessionless::ParkedCalls;
 use crate::shared::Shared;
 use crate::tasks::TaskRequest;
-use crate::trace::Tracer;
 use crate::upstream::Connection;
 use crate::waiting::{Client, Questions, Results, TaskCall, Waiters, own_question};
 

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
 use only1mcp_domain::model::{Checker, Upstream};
+use only1mcp_services::Tracer;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
@@ -28,7 +29,6 @@ use crate::probe::{Probe, probe, probe_unsaved};
 use crate::reconciler::{Reconciler, follow, reap};
 use crate::session::{EndReason, SessionStore};
 use crate::shared::Shared;
-use crate::trace::Tracer;
 use crate::upstream::UpstreamHealth;
 
 /// A node that leaves passes requests on until none has come for `QUIET`, within `LINGER_MAX`. So a load
@@ -57,7 +57,7 @@ impl Gateway {
     /// Each component depends only on those that are built before it.
     fn start(shared: Shared) -> Self {
         let placement = Placement::new(&shared);
-        let tracer = Tracer::new(&shared);
+        let tracer = Arc::new(Tracer::new(shared.config.collector.is_some(), shared.cluster.clone()));
         let store = SessionStore::new(&shared, &placement);
         let pool = UpstreamPool::new(&shared, &placement, &store);
         let catalog = Catalog::new(&shared, &pool);
@@ -74,7 +74,9 @@ impl Gateway {
         lifecycle.keep(supervisor.until_done("reap_sessions", reconciler, reap));
         lifecycle.keep(supervisor.until_done("share_sessions", store.clone(), share_copies));
         if let Some(collector) = shared.config.collector.clone() {
-            let export = move |tracer| crate::trace::export(tracer, collector.clone());
+            let (client, left) = (shared.client.clone(), lifecycle.left.clone());
+            let export =
+                move |tracer| crate::trace::export(tracer, collector.clone(), client.clone(), left.clone());
             lifecycle.keep(supervisor.until_done("export_traces", tracer, export));
         }
         Self { shared: Arc::new(shared), store, pool, catalog, frontend }

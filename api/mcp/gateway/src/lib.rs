@@ -36,18 +36,13 @@ mod trace;
 mod upstream;
 mod waiting;
 
-pub use self::http::{DedicatedCluster, GatewayHandle, Rejection, model_path, without_credential};
-pub use call::push_receipt;
+pub use self::http::{DedicatedCluster, GatewayHandle};
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
-pub use json::is_temporary;
-pub use metrics::{
-    CallsByName, FIRST_TOKEN_BUCKETS_MS, LATENCY_BUCKETS_MS, MetricsSnapshot, ModelCalls, ModelUsage,
-    TOKEN_TYPES, TenantCalls, ToolCalls, UpstreamCalls,
-};
+pub use metrics::{CallsByName, LATENCY_BUCKETS_MS, MetricsSnapshot, TenantCalls, ToolCalls, UpstreamCalls};
 pub use only1mcp_inspection::SchemaGap;
-pub use probe::{Probe, ProbeFailure};
-pub use trace::{Span, Tracer};
-pub use upstream::{
-    Health, ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaHealth, UpstreamHealth,
+pub use only1mcp_services::{
+    FIRST_TOKEN_BUCKETS_MS, GatewayServices, ModelHealth, ModelStatus, ProbeFailure, TOKEN_TYPES,
 };
+pub use probe::Probe;
+pub use upstream::{Health, ReplicaHealth, UpstreamHealth};

@@ -1,7 +1,6 @@
 //! Counters that the node exports. The number of their labels is bounded.
 
 mod by_name;
-mod models;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,30 +8,15 @@ use std::time::Duration;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Finding;
+use only1mcp_services::OUTCOMES;
 use parking_lot::{Mutex, MutexGuard};
 
 pub(crate) use by_name::Names;
 pub use by_name::{CallsByName, TenantCalls, ToolCalls, UpstreamCalls};
-pub use models::{FIRST_TOKEN_BUCKETS_MS, ModelCalls, ModelUsage, TOKEN_TYPES};
 
 /// Upper bounds of the latency buckets; the last bucket has none.
 /// Units: milliseconds.
 pub const LATENCY_BUCKETS_MS: [u64; 12] = [1, 2, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000, 30_000];
-
-const OUTCOMES: [(CallOutcome, &str); 8] = [
-    (CallOutcome::Success, "success"),
-    (CallOutcome::ToolError, "tool_error"),
-    (CallOutcome::UpstreamError, "upstream_error"),
-    (CallOutcome::UpstreamFailed, "upstream_failed"),
-    (CallOutcome::TimedOut, "timed_out"),
-    (CallOutcome::Cancelled, "cancelled"),
-    (CallOutcome::Withheld, "withheld"),
-    (CallOutcome::Unknown, "unknown"),
-];
-
-pub(crate) fn outcome_name(outcome: CallOutcome) -> &'static str {
-    OUTCOMES.iter().find(|(known, _)| *known == outcome).map_or("unknown", |(_, name)| name)
-}
 
 #[derive(Default)]
 pub(crate) struct Metrics {

@@ -1,7 +1,6 @@
 //! Traits and types through which the gateway uses the rest of the node. Implemented by `node/`.
 
 mod authentication;
-mod cluster;
 mod sessions;
 mod upstreams;
 
@@ -17,9 +16,9 @@ pub use only1mcp_pipeline::ports::{
     Admission, AdmittedCall, ApprovalError, ApprovalRequest, Approvals, CallCompletion, CallPolicy,
     CallRequest, CallerInfo, Identity, PendingApproval, Receipt, Refused, ReportedUsage, Route, Verdict,
 };
+pub use only1mcp_services::ClusterView;
 
 pub use self::authentication::{Authentication, LoginMetadata, TokenRefused};
-pub use self::cluster::ClusterView;
 pub use self::sessions::{SessionControl, SessionPermit};
 pub use self::upstreams::{Confinement, UpstreamAccess, UpstreamDirectory};
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
 use only1mcp_outbound::Cause;
+use only1mcp_services::ProbeFailure;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::catalog::Catalog;
@@ -19,14 +20,6 @@ pub struct Probe {
     pub tools: Result<Vec<String>, ProbeFailure>,
     /// Items in the upstream's lists that the protocol forbids, each with the reason. Clients do not see them.
     pub left_out: Vec<String>,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ProbeFailure {
-    /// Continues a sentence that begins with the upstream's name: `cannot be reached (…)`.
-    pub error: String,
-    /// What to do about it.
-    pub advice: &'static str,
 }
 
 /// Tries an upstream and returns by `until`. A trial that takes longer continues in the background, and the upstream's

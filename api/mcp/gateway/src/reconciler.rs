@@ -12,7 +12,6 @@ use tokio::time::{Duration, Instant};
 use crate::catalog::Catalog;
 use crate::config::{Config, ms};
 use crate::dispatch::Dispatcher;
-use crate::json::is_temporary;
 use crate::lifecycle::Lifecycle;
 use crate::pool::{UpstreamPool, reject_server_request};
 use crate::ports::{CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
@@ -159,7 +158,7 @@ impl Reconciler {
 
     /// Whether the caller has lost the right to use sessions at all. False while this node cannot decide.
     fn has_lost_authority(&self, caller: &CallerInfo) -> bool {
-        self.session_control.evaluate_session(caller).is_err_and(|reason| !is_temporary(reason))
+        self.session_control.evaluate_session(caller).is_err_and(|reason| !reason.is_temporary())
     }
 
     fn recheck(&self, tenant: Option<&TenantId>) {

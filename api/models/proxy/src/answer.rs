@@ -11,7 +11,6 @@ use http::{HeaderMap, StatusCode};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::Upstream;
-use only1mcp_gateway::push_receipt;
 use only1mcp_inspection::Redactor;
 use only1mcp_model_wire::{
     UsageReader, blames_account, is_json, late_error_status, replace_ids_in_body, tag_items_in_body,
@@ -291,7 +290,7 @@ impl Attempt<'_> {
     /// It takes the receipt, so no header of the provider leaves before the seal. INVARIANT: P2
     pub(crate) fn response(&self, mut headers: HeaderMap, receipt: &Receipt, body: Body) -> Response {
         let mut json = String::new();
-        push_receipt(&mut json, receipt);
+        receipt.push_json(&mut json);
         headers::set(&mut headers, headers::RECEIPT, &json);
         headers::set(&mut headers, headers::MODEL, &self.target.item);
         headers::set(&mut headers, "cache-control", "no-store");

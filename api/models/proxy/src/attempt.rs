@@ -9,11 +9,11 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::{CallInput, ModelTarget, Reason};
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::model::{Tags, Upstream};
-use only1mcp_gateway::ModelCircuit;
 use only1mcp_inspection::Redactor;
 use only1mcp_model_wire::{ModelRequest, TokenUsage, UsageReader};
 use only1mcp_pipeline::ports::{HeldLimits, Remainder};
 use only1mcp_pipeline::{Accepted, Call, NotAdmitted, estimate_tokens};
+use only1mcp_services::ModelCircuit;
 use tokio::time::Instant;
 
 use crate::exchange::{Exchange, Pending};
@@ -141,7 +141,7 @@ impl Exchange {
             input: gateway.pipeline().input_of(&call, admitted.handle(), hints, 0),
             provider_tools: request.provider_tools.clone(),
             conversation: Conversation::new(&request, admitted.handle().call(), previous, tokens_max),
-            items: request.stores.then(|| self.item_ids(target).for_answer(&request)).flatten(),
+            items: request.stores.then(|| self.item_ids(target).for_answer(&request)),
             is_stream: request.stream,
             has_opaque_input: demand.provider_adds_input,
             is_sent: AtomicBool::new(false),

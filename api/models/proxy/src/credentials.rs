@@ -5,8 +5,8 @@ use std::sync::Arc;
 use http::HeaderValue;
 use http::header::AUTHORIZATION;
 use only1mcp_domain::model::{ModelProvider, Upstream};
-use only1mcp_gateway::GatewayHandle;
 use only1mcp_keys::{AwsAccess, AwsRole};
+use only1mcp_services::GatewayServices;
 use tokio::sync::OnceCell;
 
 use crate::ports::{ProviderRequest, SendError, SentCredential};
@@ -35,7 +35,7 @@ impl Credentials {
     pub(crate) async fn add_to(
         &self,
         request: &mut ProviderRequest,
-        gateway: &GatewayHandle,
+        gateway: &dyn GatewayServices,
         provider: &Arc<Upstream>,
         rejected: Option<SentCredential>,
     ) -> Result<Option<SentCredential>, SendError> {

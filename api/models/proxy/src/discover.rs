@@ -10,9 +10,9 @@ use http::StatusCode;
 use only1mcp_domain::limits::{MODEL_TOKENS_MAX, NAME_BYTES_MAX};
 use only1mcp_domain::model::{DeclaredModel, ModelEndpoint, ModelPreset, ModelProvider, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
-use only1mcp_gateway::{GatewayHandle, ProbeFailure};
 use only1mcp_model_wire::{OfferedModel, blames_account, error_message, parse_model_list};
 use only1mcp_outbound::{Outbound, OutboundError};
+use only1mcp_services::{GatewayServices, ProbeFailure};
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
@@ -29,7 +29,7 @@ const CHECK_IDENTITY: &str = "check the provider's credentials, or the cloud ide
 const CHECK_TLS: &str = "check the certificates, and the provider's `tls` settings";
 
 struct Test<'a> {
-    gateway: &'a GatewayHandle,
+    gateway: &'a dyn GatewayServices,
     upstream: Arc<Upstream>,
     client: Outbound<Body>,
     credentials: Credentials,
@@ -42,7 +42,7 @@ fn failure(error: impl Into<String>, advice: &'static str) -> ProbeFailure {
 
 /// Returns the models that a provider lists; none if it has no list. The upstream's secrets must be readable.
 pub async fn discover(
-    gateway: &GatewayHandle,
+    gateway: &dyn GatewayServices,
     upstream: &Upstream,
     until: Instant,
 ) -> Result<Vec<OfferedModel>, ProbeFailure> {

@@ -90,7 +90,11 @@ impl Exchange {
         }
         let (reply, response) = oneshot::channel();
         let (gateway, guard) = (self.service.gateway.clone(), self.client_gone.clone().drop_guard());
-        gateway.spawn_call(self.run(targets, digest, Pending { reply: Some(reply), request: Some(request) }));
+        gateway.calls().spawn(self.run(
+            targets,
+            digest,
+            Pending { reply: Some(reply), request: Some(request) },
+        ));
         let response = response.await.map_err(|_| internal_error());
         guard.disarm();
         response
@@ -162,7 +166,7 @@ impl Exchange {
             let request = if rest.is_empty() { pending.request.take() } else { pending.request.clone() };
             let Some(request) = request else { break };
             let output_limit = request.output_limit;
-            let observer = Observer::new(self.service.gateway.tracer().begin(self.traceparent.as_deref()));
+            let observer = Observer::new(self.service.gateway.tracer().begin(|| self.traceparent.as_ref()));
             let ended =
                 Box::pin(self.attempt(&target, &rest, request, digest, &observer, &mut pending)).await;
             self.end_span(observer, &target, output_limit, &ended);
@@ -195,14 +199,14 @@ impl Exchange {
     }
 
     pub(crate) fn item_ids(&self, target: &ModelTarget) -> ItemIds<'_> {
-        ItemIds::new(&self.service.gateway, &self.caller, target)
+        ItemIds::new(&*self.service.gateway, &self.caller, target)
     }
 
     /// `None` for an API without stored responses.
     pub(crate) fn response_ids(&self, target: &ModelTarget) -> Option<ResponseIds<'_>> {
         self.endpoint
             .has_stored_input()
-            .then(|| ResponseIds::new(&self.service.gateway, &self.caller, target))
+            .then(|| ResponseIds::new(&*self.service.gateway, &self.caller, target))
     }
 }
 

@@ -4,9 +4,9 @@ use std::future::pending;
 use std::sync::atomic::Ordering;
 
 use http::{HeaderMap, StatusCode};
-use only1mcp_gateway::ModelFailure;
 use only1mcp_model_wire::{Endpoint, ModelRequest, blames_account};
 use only1mcp_outbound::retry_after;
+use only1mcp_services::ModelFailure;
 use tokio::time::{Duration, sleep};
 
 use crate::attempt::Attempt;

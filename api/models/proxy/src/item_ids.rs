@@ -5,10 +5,9 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 
 use only1mcp_domain::decide::ModelTarget;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
-use only1mcp_gateway::GatewayHandle;
 use only1mcp_model_wire::{ItemOrigin, ModelRequest, SentItemId};
 use only1mcp_pipeline::ports::CallerInfo;
+use only1mcp_services::GatewayServices;
 use subtle::ConstantTimeEq as _;
 
 use crate::response_ids::binding;
@@ -18,7 +17,7 @@ const PURPOSE: &str = "only1mcp item id 1";
 
 /// The tags of one principal at one deployment.
 pub(crate) struct ItemIds<'a> {
-    gateway: &'a GatewayHandle,
+    gateway: &'a dyn GatewayServices,
     binding: String,
 }
 
@@ -31,7 +30,7 @@ pub(crate) struct AnswerTags<'a> {
 }
 
 impl<'a> ItemIds<'a> {
-    pub(crate) fn new(gateway: &'a GatewayHandle, caller: &CallerInfo, target: &ModelTarget) -> Self {
+    pub(crate) fn new(gateway: &'a dyn GatewayServices, caller: &CallerInfo, target: &ModelTarget) -> Self {
         Self { gateway, binding: binding(gateway, caller, target) }
     }
 
@@ -40,16 +39,12 @@ impl<'a> ItemIds<'a> {
         request.item_ids.iter().filter(|id| id.is_reference).all(|id| self.is_own(id))
     }
 
-    /// `None` while an older node could send a tag on to the provider.
-    pub(crate) fn for_answer(self, request: &ModelRequest) -> Option<AnswerTags<'a>> {
-        if self.gateway.cluster().state().feature_level() < FEATURE_LEVEL_TRANSPARENCY {
-            return None;
-        }
+    pub(crate) fn for_answer(self, request: &ModelRequest) -> AnswerTags<'a> {
         let (mut sent, hasher) = (HashMap::new(), RandomState::new());
         for id in &request.item_ids {
             *sent.entry(hasher.hash_one(id.provider_id.as_str())).or_default() |= self.is_own(id);
         }
-        Some(AnswerTags { ids: self, sent, hasher })
+        AnswerTags { ids: self, sent, hasher }
     }
 
     fn is_own(&self, id: &SentItemId) -> bool {

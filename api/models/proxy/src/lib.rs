@@ -1,7 +1,7 @@
 //! Model APIs over HTTP: forwards OpenAI and Anthropic requests to their providers, through the call pipeline.
 //!
 //! Owns endpoints, pools, streams and the memory for bodies. It makes no policy decision, and does not translate between
-//! APIs. Authentication, placement and shutdown come from [`only1mcp_gateway::GatewayHandle`].
+//! APIs. Authentication, placement and shutdown come from [`only1mcp_services::GatewayServices`].
 //! A request passes `proxy.rs`, `exchange.rs`, `attempt.rs`, `answer.rs` and, if its answer is a stream, `relay.rs`.
 
 mod answer;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::response::Response;
 use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::hash::sha256;
-use only1mcp_gateway::ModelCircuit;
+use only1mcp_services::ModelCircuit;
 
 use crate::attempt::Fallback;
 use crate::exchange::Exchange;

@@ -104,7 +104,7 @@ impl Exchange {
     }
 
     fn prompt_ids(&self, target: &ModelTarget) -> Option<PromptIds> {
-        let gateway = &self.service.gateway;
+        let gateway = &*self.service.gateway;
         // Beta features change how a provider renders a conversation.
         let betas = self.caller.headers.iter().filter(|(name, _)| name.as_str().contains("beta"));
         let (owner, model) = (binding(gateway, &self.caller, target), target.model.provider_id());

@@ -13,10 +13,9 @@ use http::header::{CONTENT_ENCODING, UPGRADE};
 use http::request::Parts;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
-use only1mcp_gateway::{GatewayHandle, model_path, without_credential};
 use only1mcp_model_wire::{Dialect, Endpoint, ErrorKind};
 use only1mcp_pipeline::ports::{Admission, CallerInfo};
+use only1mcp_services::{GatewayServices, model_path};
 
 use crate::body::{BodyError, BodyMemory, REQUEST_BYTES_MAX, discard};
 use crate::exchange::{Admitter, Exchange};
@@ -36,7 +35,7 @@ const SERVED: &str = "the gateway serves only POST /v1/chat/completions, /v1/res
 pub struct ModelProxy(Arc<Service>);
 
 pub(crate) struct Service {
-    pub(crate) gateway: GatewayHandle,
+    pub(crate) gateway: Arc<dyn GatewayServices>,
     pub(crate) admission: Arc<dyn Admitter>,
     pub(crate) freshness: Arc<dyn Freshness>,
     pub(crate) directory: Arc<dyn ModelDirectory>,
@@ -56,13 +55,16 @@ struct Source {
 }
 
 impl ModelProxy {
-    pub fn new(gateway: GatewayHandle, node: Arc<impl Admission + Freshness + ModelDirectory>) -> Self {
+    pub fn new(
+        gateway: Arc<dyn GatewayServices>,
+        node: Arc<impl Admission + Freshness + ModelDirectory>,
+    ) -> Self {
         Self::with_transport(gateway.clone(), node, Box::new(HttpTransport::new(gateway)))
     }
 
     /// Creates a proxy that reaches providers only through `transport`.
     pub fn with_transport(
-        gateway: GatewayHandle,
+        gateway: Arc<dyn GatewayServices>,
         node: Arc<impl Admission + Freshness + ModelDirectory>,
         transport: Box<dyn Transport>,
     ) -> Self {
@@ -119,13 +121,6 @@ impl Service {
         source: Source,
     ) -> Result<Response, Refusal> {
         let caller = self.gateway.authenticate(head, source.ip).await?;
-        // Older nodes could not read the record of this refusal.
-        if self.gateway.cluster().state().feature_level() < FEATURE_LEVEL_MODELS {
-            let why = format!(
-                "model APIs need feature level {FEATURE_LEVEL_MODELS}: ask an operator to finish the upgrade"
-            );
-            return Err(Refusal::because(Reason::UnsupportedRequest, &why));
-        }
         if let Err(reason) = self.gateway.check_caller(&caller) {
             return Err(self.refuse(&caller, NO_MODEL, reason).await);
         }
@@ -147,7 +142,7 @@ impl Service {
             return Box::pin(self.forward(&caller, head, body, source)).await;
         }
         // A refusal would end the conversation, because each later request repeats the text.
-        let body = without_credential(&head.headers, &body).map_or(body, Bytes::from);
+        let body = self.gateway.without_credential(&head.headers, &body).map_or(body, Bytes::from);
         Exchange::new(self.clone(), caller, endpoint, head).start(body).await
     }
 
@@ -188,10 +183,7 @@ impl Service {
         body: Bytes,
         source: Source,
     ) -> Result<Response, Refusal> {
-        let bytes_max = self.gateway.forwarded_bytes_max().unwrap_or(REQUEST_BYTES_MAX);
-        let fits = body.len() <= bytes_max;
-        let nodes =
-            if fits && !source.is_peer { self.gateway.other_nodes(&caller.tenant) } else { Vec::new() };
+        let nodes = if source.is_peer { Vec::new() } else { self.gateway.other_nodes(&caller.tenant) };
         for node in nodes {
             if let Some(response) =
                 self.gateway.forward(node, head, source.ip, body.clone()).await.transpose()?
@@ -203,21 +195,8 @@ impl Service {
         if self.gateway.runs_here(&caller.tenant) {
             return Err(self.refuse(caller, NO_MODEL, Reason::Draining).await);
         }
-        let (reason, why) = if fits {
-            (
-                Reason::Overloaded,
-                "none of the tenant's own nodes is available from here; retry, or call one directly"
-                    .to_owned(),
-            )
-        } else {
-            (
-                Reason::RequestTooLarge,
-                format!(
-                    "until the upgrade is finished, send bodies of over {bytes_max} bytes to one of the tenant's own nodes"
-                ),
-            )
-        };
-        Err(self.refuse_because(caller, NO_MODEL, reason, &why).await)
+        let why = "none of the tenant's own nodes is available from here; retry, or call one directly";
+        Err(self.refuse_because(caller, NO_MODEL, Reason::Overloaded, why).await)
     }
 
     /// Records and counts a refusal. INVARIANT: P3

@@ -6,9 +6,9 @@ use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::Upstream;
-use only1mcp_gateway::{Rejection, is_temporary};
 use only1mcp_model_wire::{ApiError, Dialect, Endpoint, ErrorKind, Recovery};
 use only1mcp_pipeline::ports::Refused;
+use only1mcp_services::Rejection;
 
 use crate::content::ContentError;
 use crate::headers::{self, CODE, SHOULD_RETRY};
@@ -91,7 +91,7 @@ fn kind_of(reason: Reason) -> ErrorKind {
         Reason::RequestTooLarge => ErrorKind::TooLarge,
         Reason::BudgetExceeded => ErrorKind::Budget,
         Reason::ConcurrencyExceeded => ErrorKind::RateLimit,
-        reason if is_temporary(reason) => ErrorKind::Unavailable,
+        reason if reason.is_temporary() => ErrorKind::Unavailable,
         _ => ErrorKind::Permission,
     }
 }

@@ -6,9 +6,9 @@
 
 use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::ids::CallId;
-use only1mcp_gateway::GatewayHandle;
 use only1mcp_model_wire::{ModelRequest, TokenUsage};
 use only1mcp_pipeline::ports::{CallerInfo, Identity};
+use only1mcp_services::GatewayServices;
 use subtle::ConstantTimeEq as _;
 
 use crate::ports::ModelDirectory;
@@ -25,7 +25,7 @@ const UNREPORTED_TOKENS: u64 = 16_384;
 const OTHER_MODEL_FACTOR: u64 = 4;
 
 pub(crate) struct ResponseIds<'a> {
-    gateway: &'a GatewayHandle,
+    gateway: &'a dyn GatewayServices,
     binding: String,
     /// Marks a size as this model's, because another may count the same content differently.
     model_mark: String,
@@ -88,7 +88,7 @@ impl Conversation {
 }
 
 impl<'a> ResponseIds<'a> {
-    pub(crate) fn new(gateway: &'a GatewayHandle, caller: &CallerInfo, target: &ModelTarget) -> Self {
+    pub(crate) fn new(gateway: &'a dyn GatewayServices, caller: &CallerInfo, target: &ModelTarget) -> Self {
         let model_mark = gateway.mac(MODEL_PURPOSE, target.model.provider_id()).unwrap_or_default() >> 96;
         Self { gateway, model_mark: format!("{model_mark:08x}"), binding: binding(gateway, caller, target) }
     }
@@ -141,7 +141,7 @@ impl<'a> ResponseIds<'a> {
 }
 
 /// Returns the signed text that names the owner of stored data: the principal, at this deployment.
-pub(crate) fn binding(gateway: &GatewayHandle, caller: &CallerInfo, target: &ModelTarget) -> String {
+pub(crate) fn binding(gateway: &dyn GatewayServices, caller: &CallerInfo, target: &ModelTarget) -> String {
     // The stored record, so that a rotated secret changes nothing.
     let provider = &target.upstream;
     let Identity { tenant, principal, .. } = &caller.identity;

@@ -6,8 +6,8 @@ use std::sync::OnceLock;
 use only1mcp_domain::agent_session::is_uuid;
 use only1mcp_domain::decide::ModelTarget;
 use only1mcp_domain::model::ModelPreset;
-use only1mcp_gateway::{ModelUsage, Span};
 use only1mcp_model_wire::{AnswerSummary, Endpoint, SseEvent, TokenUsage, UsageReader};
+use only1mcp_services::{Attributes, ModelUsage, Span, SpanKind};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -83,36 +83,29 @@ impl Exchange {
             _ => preset.name(),
         };
         let model = target.model.provider_id();
-        let mut texts = vec![
-            ("gen_ai.operation.name", operation),
-            ("gen_ai.provider.name", provider),
-            ("gen_ai.request.model", model),
-            ("only1mcp.tenant", self.caller.tenant.as_str()),
-            ("only1mcp.upstream", target.upstream.id.as_str()),
-            ("only1mcp.request_id", self.caller.request_id.as_str()),
-        ];
-        let optional = [
-            ("gen_ai.response.model", ended.usage.as_ref().and_then(|usage| usage.model.as_deref())),
-            ("gen_ai.response.id", summary.id.as_deref()),
+        let mut attributes = Attributes::default()
+            .text("gen_ai.operation.name", operation)
+            .text("gen_ai.provider.name", provider)
+            .text("gen_ai.request.model", model)
+            .text("only1mcp.tenant", self.caller.tenant.as_str())
+            .text("only1mcp.upstream", target.upstream.id.as_str())
+            .text("only1mcp.request_id", self.caller.request_id.as_str())
+            .text("gen_ai.response.model", ended.usage.as_ref().and_then(|usage| usage.model.as_deref()))
+            .text("gen_ai.response.id", summary.id.as_deref())
             // Any other text of the caller could name a person.
-            ("gen_ai.conversation.id", Some(self.caller.agent_session.as_str()).filter(|id| is_uuid(id))),
-        ];
-        texts.extend(optional.into_iter().filter_map(|(key, text)| Some((key, text?))));
-        let lists = [("gen_ai.response.finish_reasons", summary.finish_reasons.as_slice())];
-        let mut numbers = Vec::from_iter(output_limit.map(|limit| ("gen_ai.request.max_tokens", limit)));
+            .text("gen_ai.conversation.id", Some(self.caller.agent_session.as_str()).filter(|id| is_uuid(id)))
+            .number("gen_ai.request.max_tokens", output_limit)
+            .list("gen_ai.response.finish_reasons", &summary.finish_reasons);
         if let Some(usage) = ended.usage.as_ref().filter(|usage| !usage.estimated) {
-            numbers.extend([
-                ("gen_ai.usage.input_tokens", usage.input_total()),
-                ("gen_ai.usage.output_tokens", usage.output_total()),
-                ("gen_ai.usage.cache_read.input_tokens", usage.cache_read),
-                (
-                    "gen_ai.usage.cache_creation.input_tokens",
-                    usage.cache_write.saturating_add(usage.cache_write_1h),
-                ),
-                ("gen_ai.usage.reasoning.output_tokens", usage.reasoning),
-            ]);
+            let cache_write = usage.cache_write.saturating_add(usage.cache_write_1h);
+            attributes = attributes
+                .number("gen_ai.usage.input_tokens", usage.input_total())
+                .number("gen_ai.usage.output_tokens", usage.output_total())
+                .number("gen_ai.usage.cache_read.input_tokens", usage.cache_read)
+                .number("gen_ai.usage.cache_creation.input_tokens", cache_write)
+                .number("gen_ai.usage.reasoning.output_tokens", usage.reasoning);
         }
         let name = format!("{operation} {model}");
-        self.service.gateway.tracer().end_client_span(span, &name, &texts, &numbers, &lists, ended.outcome);
+        self.service.gateway.tracer().end(span, &name, SpanKind::Client, attributes, ended.outcome);
     }
 }

@@ -13,16 +13,16 @@ use http::StatusCode;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{Upstream, UpstreamTls};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_gateway::GatewayHandle;
 use only1mcp_outbound::{Attempt, Cause, Outbound, OutboundError};
 use only1mcp_pipeline::SendPermit;
+use only1mcp_services::GatewayServices;
 use parking_lot::Mutex;
 
 use crate::credentials::{Credentials, takes_tokens};
 use crate::ports::{ProviderRequest, SendError, SentCredential, Transport};
 
 pub(crate) struct HttpTransport {
-    gateway: GatewayHandle,
+    gateway: Arc<dyn GatewayServices>,
     clients: Mutex<BTreeMap<(TenantId, UpstreamId), Arc<Client>>>,
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn body_of(pieces: Vec<Bytes>) -> Body {
 }
 
 impl HttpTransport {
-    pub(crate) fn new(gateway: GatewayHandle) -> Self {
+    pub(crate) fn new(gateway: Arc<dyn GatewayServices>) -> Self {
         Self { gateway, clients: Mutex::default() }
     }
 
@@ -69,7 +69,7 @@ impl HttpTransport {
         rejected: Option<SentCredential>,
     ) -> Result<Response, SendError> {
         let client = self.client(provider)?;
-        let credential = client.credentials.add_to(&mut request, &self.gateway, provider, rejected).await?;
+        let credential = client.credentials.add_to(&mut request, &*self.gateway, provider, rejected).await?;
         let track = |attempt| {
             let has_not_run =
                 matches!(attempt, Attempt::Unsent | Attempt::Answered(StatusCode::UNAUTHORIZED));

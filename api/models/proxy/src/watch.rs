@@ -7,7 +7,6 @@ use only1mcp_domain::decide::{KeptArguments, Reason};
 use only1mcp_domain::model::PROVIDER_TOOL_PREFIX;
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_gateway::is_temporary;
 use only1mcp_model_wire::ErrorKind;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -155,7 +154,7 @@ impl Attempt<'_> {
             gateway.policy().may_read(caller, item, arguments, self.input.hints).is_some()
         };
         let tool_item = |tool| format!("{}__{PROVIDER_TOOL_PREFIX}{tool}", self.provider.id);
-        gateway.check_caller(caller).err().is_none_or(is_temporary)
+        gateway.check_caller(caller).err().is_none_or(Reason::is_temporary)
             && may_use(&self.target.item, self.input.arguments.as_ref().map(KeptArguments::to_arguments))
             && self.provider_tools.iter().all(|tool| may_use(&tool_item(tool), None))
     }

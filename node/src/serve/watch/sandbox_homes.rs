@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_gateway::Gateway;
+use only1mcp_gateway::{Gateway, GatewayServices as _};
 use only1mcp_ports::Processes;
 use only1mcp_sandbox::Layout;
 use tokio::task::spawn_blocking;

@@ -138,3 +138,21 @@ reasons! {
     InvalidRequest = 184, "invalid_request", "correct the request, and send it again";
     RequestTooLarge = 185, "request_too_large", "send a smaller request";
 }
+
+impl Reason {
+    /// Whether a refusal may pass by itself, as opposed to one for lack of permission.
+    pub fn is_temporary(self) -> bool {
+        matches!(
+            self,
+            Self::Stale
+                | Self::Draining
+                | Self::Overloaded
+                | Self::AuditUnavailable
+                | Self::DiskLow
+                | Self::BudgetUnavailable
+                | Self::ConcurrencyExceeded
+                | Self::ConnectionsExceeded
+                | Self::TenantKeyLocked
+        )
+    }
+}

@@ -16,7 +16,6 @@ mod target;
 pub(crate) use admit::Admitter;
 pub(crate) use host::PipelineHost;
 pub(crate) use idle_timeout::IdleTimeout;
-pub use receipt::push_receipt;
 pub(crate) use run::{Answered, Attempt, GatewayCall, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
 pub(crate) use target::{PURPOSE, TAGS, Target, WRAPPED};

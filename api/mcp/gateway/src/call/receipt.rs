@@ -1,6 +1,4 @@
-//! Writes a call's receipt into its result. No value in it needs an escape, so it is written without a serializer.
-
-use only1mcp_domain::model::SealMode;
+//! Writes a call's receipt into its result.
 
 use crate::json::RawObject;
 use crate::ports::Receipt;
@@ -11,41 +9,21 @@ const RECEIPT: &str = "only1mcp/receipt";
 pub(super) fn add_receipt(result: &mut RawObject, receipt: &Receipt) {
     let mut json = String::with_capacity(288);
     if let Some(mut meta) = result.object("_meta") {
-        push_receipt(&mut json, receipt);
+        receipt.push_json(&mut json);
         meta.set_json(RECEIPT, json.into());
         result.set("_meta", meta.to_raw());
     } else {
         json.extend(["{\"", RECEIPT, "\":"]);
-        push_receipt(&mut json, receipt);
+        receipt.push_json(&mut json);
         json.push('}');
         result.set_json("_meta", json.into());
-    }
-}
-
-/// Appends the receipt as a JSON object.
-pub fn push_receipt(json: &mut String, receipt: &Receipt) {
-    let mode = match receipt.mode {
-        SealMode::Journaled => "journaled",
-        SealMode::Sealed => "sealed",
-        SealMode::BeforeDispatch => "before_dispatch",
-        SealMode::Completion => "completion",
-    };
-    let mut digits = itoa::Buffer::new();
-    json.extend([r#"{"call":""#, &receipt.call.to_hex(), r#"","node":"#, digits.format(receipt.node.0)]);
-    json.extend([r#","epoch":"#, digits.format(receipt.epoch)]);
-    json.extend([r#","revision":"#, digits.format(receipt.revision.0), r#","mode":""#, mode]);
-    match receipt.audit {
-        Some((index, hash)) => {
-            json.extend([r#"","audit_index":"#, digits.format(index.0)]);
-            json.extend([r#","event_hash":""#, &hash.to_hex(), r#"","state":"sealed"}"#]);
-        }
-        None => json.push_str(r#"","state":"pending"}"#),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::ids::{AuditIndex, CallId, Digest, NodeId, Revision};
+    use only1mcp_domain::model::SealMode;
     use serde_json::{Value, json};
 
     use super::*;

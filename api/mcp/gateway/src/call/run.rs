@@ -138,14 +138,14 @@ pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
 }
 
 pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall) -> Answered {
-    let span = dispatcher.tracer.begin_span(&mut call.target.params);
+    let span = crate::trace::begin_span(&dispatcher.tracer, &mut call.target.params);
     let first = if call.client.round().is_some() { None } else { Some(attempt(dispatcher, call).await) };
     let answered = match first {
         Some(Attempt::Over(answered)) => answered,
         first => Box::pin(with_approval(dispatcher, call, first)).await,
     };
     if let Some(span) = span {
-        dispatcher.tracer.end_span(&span, call, answered.1);
+        crate::trace::end_span(&dispatcher.tracer, &span, call, answered.1);
     }
     answered
 }

@@ -18,7 +18,7 @@ use crate::http::headers::{
 };
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
-use crate::json::{RpcError, code, is_temporary};
+use crate::json::{RpcError, code};
 use crate::metrics::Metrics;
 use crate::ports::{Authentication, CallerInfo, ClusterView, Identity, Refused, TokenRefused};
 use crate::protocol::Version;
@@ -49,7 +49,7 @@ pub(crate) fn session_not_found() -> Answer {
 /// Returns the answer for a session that policy refuses, permanently or for the moment.
 pub(crate) fn session_refused(refused: &Refused) -> Answer {
     let status =
-        if is_temporary(refused.reason) { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::FORBIDDEN };
+        if refused.reason.is_temporary() { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::FORBIDDEN };
     error(status, &RpcError::refused(refused), None)
 }
 
@@ -83,7 +83,8 @@ impl Authenticator {
         let key = presented_key(headers);
         if let Some(token) = key.filter(|text| is_token(text)) {
             let tenant = self.named_tenant(incoming, authority.as_deref())?;
-            let path = if super::model_path(incoming.uri.path()).is_some() { "v1" } else { "mcp" };
+            let path =
+                if only1mcp_services::model_path(incoming.uri.path()).is_some() { "v1" } else { "mcp" };
             let identity = self.authenticate_token(tenant.as_ref(), path, token, incoming.source).await?;
             return self.caller(incoming, authority.as_deref(), identity, tenant);
         }
@@ -276,7 +277,7 @@ impl Frontend {
         }
         caller.session = Some(token.session);
         if let Err(refused) = self.session_control.check_session(caller) {
-            if !is_temporary(refused.reason) {
+            if !refused.reason.is_temporary() {
                 self.store.close_session(token.session, &EndReason::AuthorityLost);
             }
             return Err(session_refused(&refused));

@@ -56,7 +56,7 @@ pub(crate) fn credentials(headers: &HeaderMap) -> Vec<&str> {
 }
 
 /// Returns `body` without the request's key or token; `None` if it does not contain that.
-pub fn without_credential(headers: &HeaderMap, body: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn without_credential(headers: &HeaderMap, body: &[u8]) -> Option<Vec<u8>> {
     Redactor::of_token(presented_key(headers).filter(|key| key.len() <= body.len())?).redact(body)
 }
 

@@ -84,10 +84,7 @@ impl Frontend {
         self.store.copy_session(&opened);
         self.metrics.session_opened();
         self.session_control.session_opened(&caller, &asked.client_name, &asked.client_version, asked.agreed);
-        let result = asked.result(
-            &self.catalog.instructions(&caller, Some(&opened)).await,
-            self.cluster.supports_sessionless(),
-        );
+        let result = asked.result(&self.catalog.instructions(&caller, Some(&opened)).await);
         let mut answer = json(StatusCode::OK, response(&id.raw, result));
         if let Ok(value) = HeaderValue::from_str(&text) {
             answer.headers_mut().insert(SESSION, value);

@@ -28,7 +28,6 @@ mod stream;
 pub(crate) use delegated::{DelegatedRequest, Operation};
 pub(crate) use forward::handle_forwarded;
 pub(crate) use frontend::Frontend;
-pub use handle::{GatewayHandle, Rejection, model_path};
-pub use headers::without_credential;
+pub use handle::GatewayHandle;
 pub use proxy::DedicatedCluster;
 pub(crate) use routes::{answer, named_in, router};

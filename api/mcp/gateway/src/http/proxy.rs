@@ -125,7 +125,7 @@ impl Frontend {
         let permit = self.proxy_permits.acquire(tenant.clone()).ok_or_else(full)?;
         let mut onward = http::Request::new(match &mut incoming.body {
             // Too large to buffer for a caller that is not authenticated here.
-            IncomingBody::Streamed(body) if super::model_path(incoming.uri.path()).is_some() => {
+            IncomingBody::Streamed(body) if only1mcp_services::model_path(incoming.uri.path()).is_some() => {
                 std::mem::take(body)
             }
             _ => Body::from(self.body(&mut incoming).await?),

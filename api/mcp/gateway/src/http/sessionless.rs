@@ -39,7 +39,6 @@ impl Frontend {
                 && stated().is_some_and(|version| Version::parse(&version).is_none())
         };
         (is_named_in(incoming) || is_stated())
-            && self.cluster.supports_sessionless()
             && !self.cluster.state().catalog(&caller.tenant).is_some_and(|catalog| catalog.sessions_only)
     }
 

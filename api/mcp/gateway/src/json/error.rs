@@ -35,22 +35,6 @@ pub(crate) struct RpcError {
     pub(crate) data: Option<Value>,
 }
 
-/// Whether a refusal may pass by itself, as opposed to one for lack of permission.
-pub fn is_temporary(reason: Reason) -> bool {
-    matches!(
-        reason,
-        Reason::Stale
-            | Reason::Draining
-            | Reason::Overloaded
-            | Reason::AuditUnavailable
-            | Reason::DiskLow
-            | Reason::BudgetUnavailable
-            | Reason::ConcurrencyExceeded
-            | Reason::ConnectionsExceeded
-            | Reason::TenantKeyLocked
-    )
-}
-
 impl RpcError {
     pub(crate) fn new(code: i64, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), data: None }
@@ -75,7 +59,7 @@ impl RpcError {
             "decision": refused.decision.to_string(),
             "revision": refused.revision.0,
             "ask": ask,
-            "retry": is_temporary(refused.reason),
+            "retry": refused.reason.is_temporary(),
         });
         if let (Some((account, resets_at)), Some(data)) = (&refused.limit, data.as_object_mut()) {
             data.insert("limit".to_owned(), json!(account.limit.to_string()));

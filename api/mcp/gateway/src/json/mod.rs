@@ -13,7 +13,6 @@ mod send_state;
 mod surrogates;
 
 pub(crate) use depth::too_deep;
-pub use error::is_temporary;
 pub(crate) use error::{RpcError, code};
 pub(crate) use line::Line;
 pub(crate) use message::{

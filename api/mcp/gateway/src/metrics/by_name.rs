@@ -8,9 +8,10 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::inspection::Finding;
 use only1mcp_inspection::Cause;
+use only1mcp_services::{ModelCalls, ModelUsage, OUTCOMES};
 use tokio::time::Instant;
 
-use super::{LATENCY_BUCKETS_MS, ModelCalls, ModelUsage, OUTCOMES};
+use super::LATENCY_BUCKETS_MS;
 
 /// No id and no counted tool has this name.
 const OTHER: &str = "(other)";

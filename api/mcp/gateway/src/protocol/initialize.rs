@@ -45,17 +45,13 @@ impl InitializeRequest {
     }
 
     /// Older clients get extensions only if they have some, because they may reject members that they do not know.
-    pub(crate) fn result(&self, instructions: &str, has_tasks: bool) -> Box<RawValue> {
+    pub(crate) fn result(&self, instructions: &str) -> Box<RawValue> {
         let (mut capabilities, mut extensions) = (capabilities(), RawObject::default());
         if self.version == Version::LATEST {
             // The extension is specified for 2026-07-28, but servers declare it in `initialize` too.
             extensions.set(SKILLS, raw(&json!({"directoryRead": true})));
-            if has_tasks {
-                capabilities.set(
-                    "tasks",
-                    raw(&json!({"list": {}, "cancel": {}, "requests": {"tools": {"call": {}}}})),
-                );
-            }
+            capabilities
+                .set("tasks", raw(&json!({"list": {}, "cancel": {}, "requests": {"tools": {"call": {}}}})));
         }
         if apps::is_declared(&self.stated) {
             extensions.set(apps::EXTENSION, raw(&json!({"mimeTypes": [apps::MIME_TYPE]})));

@@ -1,6 +1,7 @@
 //! A request's trace context, which travels in `_meta` and in headers of the same names. Source: W3C Trace Context; SEP-414.
 
 use http::{HeaderMap, HeaderName};
+use only1mcp_services::parse_traceparent;
 
 use crate::json::{Message, RawObject, string};
 
@@ -8,24 +9,10 @@ pub(super) const PARENT: &str = "traceparent";
 const NAMES: [&str; 2] = [PARENT, "tracestate"];
 const TEXT_BYTES_MAX: usize = 512;
 
-/// Returns the trace, the parent's span and the flags.
-pub(super) fn parse(text: &str) -> Option<(u128, u64, u8)> {
-    let parts: Vec<&str> = text.splitn(5, '-').collect();
-    let is_hex = text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f' | b'-'));
-    let ["00", trace, span, flags] = *parts else { return None };
-    (is_hex && (trace.len(), span.len(), flags.len()) == (32, 16, 2)).then_some(())?;
-    let read = (
-        u128::from_str_radix(trace, 16).ok()?,
-        u64::from_str_radix(span, 16).ok()?,
-        u8::from_str_radix(flags, 16).ok()?,
-    );
-    (read.0 != 0 && read.1 != 0).then_some(read)
-}
-
 /// Gives a request the context of its headers, unless it has one.
 pub(crate) fn take_headers(headers: &HeaderMap, message: &mut Message) {
     let text = |name| headers.get(name)?.to_str().ok().filter(|text| text.len() <= TEXT_BYTES_MAX);
-    if text(PARENT).and_then(parse).is_some()
+    if text(PARENT).and_then(parse_traceparent).is_some()
         && let Some(mut params) = message.params().filter(|params| self::headers(params).is_empty())
     {
         NAMES
@@ -37,8 +24,9 @@ pub(crate) fn take_headers(headers: &HeaderMap, message: &mut Message) {
 }
 
 pub(crate) fn headers(params: &RawObject) -> HeaderMap {
-    let Some(meta) =
-        params.object("_meta").filter(|meta| meta.text(PARENT).as_deref().and_then(parse).is_some())
+    let Some(meta) = params
+        .object("_meta")
+        .filter(|meta| meta.text(PARENT).as_deref().and_then(parse_traceparent).is_some())
     else {
         return HeaderMap::new();
     };

@@ -4,5 +4,4 @@ mod context;
 mod spans;
 
 pub(crate) use context::{headers, take_headers};
-pub(crate) use spans::export;
-pub use spans::{Span, Tracer};
+pub(crate) use spans::{begin_span, end_span, export};

@@ -48,7 +48,7 @@ mod wire;
 
 pub(crate) use affinity::Affinity;
 pub(crate) use balance::ModelCircuits;
-pub use balance::{ModelCircuit, ModelFailure, ModelHealth, ModelStatus, ReplicaHealth};
+pub use balance::ReplicaHealth;
 pub(crate) use balance::{Replica, ReplicaId};
 pub(crate) use client::HttpClient;
 pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};

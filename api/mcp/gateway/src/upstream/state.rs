@@ -9,11 +9,12 @@ use std::sync::{Arc, OnceLock, Weak};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
 use only1mcp_inspection::Redactor;
+use only1mcp_services::{Circuit, ModelHealth};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::protocol::{ListKind, Listed};
-use crate::upstream::balance::{Circuit, ModelHealth, ReplicaHealth, Replicas};
+use crate::upstream::balance::{ReplicaHealth, Replicas};
 use crate::upstream::list_store::ListStore;
 use crate::upstream::metadata_cache::Audiences;
 use crate::upstream::spare::Spare;

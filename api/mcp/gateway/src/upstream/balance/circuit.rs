@@ -1,64 +1,13 @@
-//! The circuit breaker of an MCP upstream, or of one model of a provider.
+//! When the circuit breaker of an MCP upstream is open.
 
-use std::sync::atomic::AtomicU32;
-use std::sync::atomic::Ordering::Relaxed;
-
-use parking_lot::Mutex;
-use tokio::time::{Duration, Instant};
+use tokio::time::Duration;
 
 use crate::upstream::{UpstreamError, UpstreamState};
 
-/// Consecutive failed requests after which an upstream with one URL is checked, and a model is avoided.
-const CHECK_AFTER: u32 = 3;
 /// Consecutive failed requests that open the circuit while all replicas are out.
 const OPEN_AFTER: u32 = 5;
 /// An open circuit lets one call through this often, for servers that answer calls but no health checks.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(30);
-
-#[derive(Default)]
-pub(in crate::upstream) struct Circuit {
-    failures: AtomicU32,
-    next_trial: Mutex<Option<Instant>>,
-}
-
-impl Circuit {
-    pub(in crate::upstream) fn reset(&self) {
-        if self.failures.load(Relaxed) > 0 {
-            self.failures.store(0, Relaxed);
-            *self.next_trial.lock() = None;
-        }
-    }
-
-    /// Returns whether the failures are no longer taken for accidents.
-    pub(in crate::upstream) fn count_failure(&self) -> bool {
-        self.failures.fetch_add(1, Relaxed) >= CHECK_AFTER - 1
-    }
-
-    pub(super) fn failures(&self) -> u32 {
-        self.failures.load(Relaxed)
-    }
-
-    /// Lets no trial through for at least `pause`.
-    pub(super) fn pause(&self, pause: Duration) {
-        let mut next = self.next_trial.lock();
-        *next = (*next).max(Some(Instant::now() + pause));
-    }
-
-    pub(super) fn pause_left(&self) -> Duration {
-        self.next_trial.lock().map_or(Duration::ZERO, |next| next.saturating_duration_since(Instant::now()))
-    }
-
-    /// Returns whether a call may pass the open circuit. One does in each `interval`.
-    pub(super) fn take_trial(&self, interval: Duration) -> bool {
-        let (mut next, now) = (self.next_trial.lock(), Instant::now());
-        let next = next.get_or_insert(now + interval);
-        let is_due = now >= *next;
-        if is_due {
-            *next = now + interval;
-        }
-        is_due
-    }
-}
 
 impl UpstreamState {
     pub(crate) fn is_circuit_open(&self) -> bool {

@@ -5,13 +5,10 @@
 
 mod circuit;
 mod health_check;
-mod model;
 mod models;
 mod replica;
 mod replicas;
 
-pub(super) use circuit::Circuit;
-pub use model::{ModelCircuit, ModelFailure, ModelHealth, ModelStatus};
 pub(crate) use models::ModelCircuits;
 pub use replica::ReplicaHealth;
 pub(crate) use replica::{Replica, ReplicaId};

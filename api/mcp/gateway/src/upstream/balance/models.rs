@@ -7,9 +7,9 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_services::{ModelCircuit, ModelHealth, ModelStatus};
 use parking_lot::Mutex;
 
-use super::{ModelCircuit, ModelHealth, ModelStatus};
 use crate::ports::ClusterView;
 use crate::upstream::{Health, UpstreamHealth};
 

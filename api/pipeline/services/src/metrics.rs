@@ -1,6 +1,24 @@
-//! Counts the tokens of model calls, and their time to the first token.
+//! The labels of outcomes, and the counters of model calls.
 
 use std::time::Duration;
+
+use only1mcp_domain::activity::CallOutcome;
+
+/// Every outcome, with its name in metrics and spans.
+pub const OUTCOMES: [(CallOutcome, &str); 8] = [
+    (CallOutcome::Success, "success"),
+    (CallOutcome::ToolError, "tool_error"),
+    (CallOutcome::UpstreamError, "upstream_error"),
+    (CallOutcome::UpstreamFailed, "upstream_failed"),
+    (CallOutcome::TimedOut, "timed_out"),
+    (CallOutcome::Cancelled, "cancelled"),
+    (CallOutcome::Withheld, "withheld"),
+    (CallOutcome::Unknown, "unknown"),
+];
+
+pub(crate) fn outcome_name(outcome: CallOutcome) -> &'static str {
+    OUTCOMES.iter().find(|(known, _)| *known == outcome).map_or("unknown", |(_, name)| name)
+}
 
 /// They are disjoint.
 pub const TOKEN_TYPES: [&str; 5] = ["uncached_input", "cache_read", "cache_write", "output", "reasoning"];
@@ -27,7 +45,7 @@ pub struct ModelCalls {
 }
 
 impl ModelCalls {
-    pub(super) fn add(&mut self, usage: &ModelUsage) {
+    pub fn add(&mut self, usage: &ModelUsage) {
         for (total, tokens) in self.tokens.iter_mut().zip(usage.tokens) {
             *total = total.saturating_add(tokens);
         }

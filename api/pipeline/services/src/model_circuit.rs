@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 
-use super::Circuit;
+use crate::Circuit;
 
 /// The pause after a rate limit without `Retry-After`.
 const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(5);
@@ -148,7 +148,7 @@ impl ModelCircuit {
         matches!(kind, Some(ModelFailure::Silence | ModelFailure::Abandoned)) && !self.pause_left().is_zero()
     }
 
-    pub(super) fn report(self: &Arc<Self>, model: &str) -> ModelHealth {
+    pub fn report(self: &Arc<Self>, model: &str) -> ModelHealth {
         let (last, left) = (self.last.lock(), self.pause_left());
         let failure = last.failure.as_ref().filter(|failure| match failure.kind {
             ModelFailure::RateLimited => !left.is_zero(),

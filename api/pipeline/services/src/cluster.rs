@@ -28,10 +28,3 @@ pub trait ClusterView: Send + Sync + 'static {
     /// gateway ends the sessions, streams and requests that lost their authority by it. INVARIANT: P4
     fn effects(&self) -> tokio::sync::broadcast::Receiver<Effect>;
 }
-
-impl dyn ClusterView {
-    /// Whether every node supports tasks and requests without a session.
-    pub(crate) fn supports_sessionless(&self) -> bool {
-        self.state().feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_CATALOG
-    }
-}
