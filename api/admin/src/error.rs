@@ -117,10 +117,6 @@ pub enum AdminError {
         "the report did not finish in time; this node keeps the daily totals computed so far: allow more time"
     )]
     ReportUnfinished,
-    #[error(
-        "{feature} needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
-    )]
-    FeatureLevelLow { feature: &'static str, level: u32 },
     #[error("the period has more policy changes than one query can cover: ask for a shorter one")]
     PeriodTooLong,
     #[error("the policy of that time is not known: {detail}")]
@@ -133,10 +129,6 @@ pub enum AdminError {
     ChangesTooLarge { bytes: usize, max: usize },
     #[error("{detail}. Nothing was changed: confirm it, for example with `--allow-shorter-retention`")]
     RetentionShortened { detail: String },
-    #[error(
-        "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"
-    )]
-    TooOld,
     #[error(transparent)]
     Sql(#[from] SqlError),
     #[error(transparent)]
@@ -186,7 +178,6 @@ impl AdminError {
             Self::InRecord { error, .. } => return error.code(),
             Self::ChangesTooLarge { .. } => "CHANGES_TOO_LARGE",
             Self::RetentionShortened { .. } => "RETENTION_SHORTENED",
-            Self::TooOld | Self::FeatureLevelLow { .. } => "FEATURE_LEVEL_LOW",
             Self::NoCredentials => "NO_CREDENTIALS",
             Self::TokenRefused { .. } => "KEY_UNKNOWN",
             Self::AdminPortOnly => "ADMIN_PORT_ONLY",
@@ -250,8 +241,6 @@ impl AdminError {
             | Self::RecordOutside { .. }
             | Self::PastNotKept { .. }
             | Self::WrongRegion { .. }
-            | Self::TooOld
-            | Self::FeatureLevelLow { .. }
             | Self::ToolsUnavailable { .. }
             | Self::RetentionShortened { .. }
             | Self::TenantKey { .. } => Code::FailedPrecondition,
@@ -285,8 +274,6 @@ impl AdminError {
             | Self::PreviewOutdated
             | Self::RetentionShortened { .. }
             | Self::ChangesTooLarge { .. }
-            | Self::TooOld
-            | Self::FeatureLevelLow { .. }
             | Self::WrongRegion { .. }
             | Self::TenantKey { .. }
             | Self::Unauthenticated { .. }

@@ -2,11 +2,11 @@
 
 use std::fmt::Display;
 
+use only1mcp_domain::State;
 use only1mcp_domain::model::{
     Branding, CostTags, IsolationMode, Quota, ResourceQuotas, SealMode, Tenant, TenantStatus, TenantTier,
 };
 use only1mcp_domain::placement::TenantPlacement;
-use only1mcp_domain::{State, limits};
 
 pub(crate) fn tenant(state: &State, tenant: &Tenant) -> Vec<String> {
     let mut out = Settings::default();
@@ -62,9 +62,6 @@ impl Settings {
         match state.own_place(tenant) {
             None if tenant.status == TenantStatus::Closed => {
                 self.add("isolation_mode", mode, "the tenant is closed")
-            }
-            None if state.feature_level() < limits::FEATURE_LEVEL_LISTED => {
-                self.add("isolation_mode", mode, "not enforced yet: finish the cluster's upgrade");
             }
             None => self.add("isolation_mode", mode, &format!("not enforced yet: {missing}")),
             Some(TenantPlacement::Nodes(nodes)) if nodes.len() < wanted.len() => {

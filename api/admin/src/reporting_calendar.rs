@@ -1,12 +1,9 @@
 //! A tenant's reporting zone and fiscal year.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::Tenant;
 use only1mcp_reports::{PeriodError, ReportingCalendar};
 
 use crate::error::AdminError;
-use crate::ports::View;
-use crate::wire;
 
 pub(crate) fn of(tenant: &Tenant) -> Result<ReportingCalendar, AdminError> {
     let zone = tenant.reporting_zone.as_deref().unwrap_or_default();
@@ -17,14 +14,8 @@ pub(crate) fn of(tenant: &Tenant) -> Result<ReportingCalendar, AdminError> {
 }
 
 /// An empty value removes a setting.
-pub(crate) fn complete(tenant: &mut Tenant, view: &View) -> Result<(), AdminError> {
+pub(crate) fn complete(tenant: &mut Tenant) -> Result<(), AdminError> {
     tenant.reporting_zone.take_if(|zone| zone.is_empty());
     tenant.fiscal_year_start.take_if(|month| *month == 0);
-    if tenant.reporting_zone.is_some() {
-        wire::check_level("reporting_zone", FEATURE_LEVEL_COST_BASIS, view)?;
-    }
-    if tenant.fiscal_year_start.is_some() {
-        wire::check_level("fiscal_year_start", FEATURE_LEVEL_COST_BASIS, view)?;
-    }
     of(tenant).map(drop)
 }

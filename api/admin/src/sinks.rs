@@ -6,7 +6,6 @@ use only1mcp_cluster::Resend;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, RecordId};
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::{AnyRecord, RecordName, SingletonJob, Sink, SinkType};
 use only1mcp_proto::{admin as pb, model as m};
 use tokio::time::timeout_at;
@@ -127,20 +126,17 @@ pub(crate) async fn test_sink(
     }
     let ((sink, _), port) = (find(core, call, &message.tenant, &message.sink).await?, &core.ports.sinks);
     let _permit = core.sink_checks.try_acquire().map_err(|_| AdminError::Overloaded)?;
-    let level = core.read(call, None, &sink.tenant).await?.state.feature_level();
     let tried =
         timeout_at(call.deadline, port.test(&sink)).await.unwrap_or_else(|_| Err(TIMED_OUT.to_owned()));
-    if level >= FEATURE_LEVEL_COST_BASIS {
-        let result = JobProgress {
-            job: sink.job(),
-            fence: SingletonJob::TEST_FENCE,
-            cursor: AuditIndex(0),
-            attempts: u32::from(tried.is_err()),
-            last_error: String::new(),
-        };
-        if let Err(error) = crate::controls::job::propose(core, Command::AdvanceJob(result)).await {
-            tracing::info!(job = %sink.job(), %error, "the result of a sink's test was not recorded");
-        }
+    let result = JobProgress {
+        job: sink.job(),
+        fence: SingletonJob::TEST_FENCE,
+        cursor: AuditIndex(0),
+        attempts: u32::from(tried.is_err()),
+        last_error: String::new(),
+    };
+    if let Err(error) = crate::controls::job::propose(core, Command::AdvanceJob(result)).await {
+        tracing::info!(job = %sink.job(), %error, "the result of a sink's test was not recorded");
     }
     Ok(pb::TestSinkResponse {
         problem: tried.err().unwrap_or_default(),

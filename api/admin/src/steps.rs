@@ -23,7 +23,7 @@ impl Core {
         self.authorize_command(call, view, &command)?;
         let id = self.random_id();
         let entry = &Entry {
-            actor: self.actor_of_entry(call, view),
+            actor: self.actor_in_context(call, view),
             command_id: Some(id),
             request_digest: Sha3::digest(id.0),
             ..Entry::of_node(self.ports.cluster.node(), TimestampMs(self.ports.host.now_ms()), command)

@@ -5,7 +5,6 @@ use std::ops::Bound;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, Purge, ResourceQuotas, Tenant, TenantStatus, TenantTier};
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
@@ -156,10 +155,7 @@ pub(crate) async fn purge_tenant(
     message: pb::PurgeTenantRequest,
 ) -> Result<pb::PurgeTenantResponse, AdminError> {
     let tenant = wire::id("tenant", &message.tenant)?;
-    let write = core.write(call, &message, TenantId::system(), |_, view| {
-        wire::check_level("purge", limits::FEATURE_LEVEL_AUTHORITY, view)?;
-        Ok(Command::PurgeTenant { tenant })
-    });
+    let write = core.write(call, &message, TenantId::system(), |_, _| Ok(Command::PurgeTenant { tenant }));
     Ok(pb::PurgeTenantResponse { result: write.await? })
 }
 

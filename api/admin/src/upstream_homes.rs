@@ -41,9 +41,6 @@ pub(crate) async fn delete(
         owner,
         node,
     };
-    let write = core.write(call, &message, tenant, |_, view| {
-        wire::check_level("deleting home directories", limits::FEATURE_LEVEL_TRANSPARENCY, view)?;
-        Ok(Command::DeleteHomes(Box::new(homes)))
-    });
+    let write = core.write(call, &message, tenant, |_, _| Ok(Command::DeleteHomes(Box::new(homes))));
     Ok(pb::DeleteHomesResponse { result: write.await? })
 }

@@ -1,6 +1,6 @@
 //! The limits of an upstream whose request names none.
 
-use only1mcp_domain::limits::{CALL_TIMEOUT_MS_MAX, EARLIER_CALL_TIMEOUT_MS_MAX, FEATURE_LEVEL_HANDLING};
+use only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX;
 use only1mcp_domain::model::Upstream;
 use only1mcp_domain::time::HOUR_MS;
 use only1mcp_proto::model as m;
@@ -10,7 +10,7 @@ const CONCURRENCY_DEFAULT: u32 = 4_096;
 
 /// A stored upstream keeps its timeout. A new MCP server gets the longest timeout, so that its clients decide how long
 /// they wait, as they do without a gateway.
-pub(crate) fn fill(request: &mut m::Upstream, stored: Option<&Upstream>, feature_level: u32) {
+pub(crate) fn fill(request: &mut m::Upstream, stored: Option<&Upstream>) {
     if request.concurrency_max == 0 {
         request.concurrency_max = CONCURRENCY_DEFAULT;
     }
@@ -24,7 +24,6 @@ pub(crate) fn fill(request: &mut m::Upstream, stored: Option<&Upstream>, feature
         }
         Some(stored) => stored.call_timeout_ms.max(silence_ms).max(HOUR_MS),
         None if request.models.is_some() => silence_ms.max(HOUR_MS),
-        None if feature_level < FEATURE_LEVEL_HANDLING => EARLIER_CALL_TIMEOUT_MS_MAX,
         None => CALL_TIMEOUT_MS_MAX,
     };
 }

@@ -144,7 +144,7 @@ pub(crate) async fn list_upstreams(
     let nodes = if asks_nodes { core.ports.gateway.health_by_node(&tenant).await } else { Vec::new() };
     let search = message.search.to_lowercase();
     let mut filters = vec![tenant.as_str()];
-    // The tokens of an unfiltered list stay valid on nodes of older versions.
+    // Nodes of 0.36 must compute the same digest.
     if !search.is_empty() || message.needing_attention {
         filters.extend([search.as_str(), if message.needing_attention { "attention" } else { "" }]);
     }
@@ -213,10 +213,8 @@ pub(crate) async fn reset_upstream(
 ) -> Result<pb::ResetUpstreamResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let upstream = wire::id("upstream", &message.upstream)?;
-    let write = core.write(call, &message, tenant.clone(), |_, view| {
-        wire::check_level("resetting an upstream", limits::FEATURE_LEVEL_INFRASTRUCTURE, view)?;
-        Ok(Command::ResetUpstream { tenant, upstream })
-    });
+    let write =
+        core.write(call, &message, tenant.clone(), |_, _| Ok(Command::ResetUpstream { tenant, upstream }));
     Ok(pb::ResetUpstreamResponse { result: write.await? })
 }
 

@@ -17,7 +17,7 @@ use crate::error::AdminError;
 use crate::patterns;
 use crate::ports::View;
 
-/// Keeps from the log what older versions do not know, while the feature level admits them.
+/// Keeps from the log what nodes of the previous release do not know, until the upgrade is finished.
 pub(crate) fn check_level(field: &str, level: u32, view: &View) -> Result<(), AdminError> {
     if view.state.feature_level() >= level {
         return Ok(());
@@ -102,7 +102,7 @@ pub(crate) fn check_record(record: &AnyRecord, view: &View) -> Result<(), AdminE
     conditions_of(record).map_or(Ok(()), patterns::check_conditions)
 }
 
-/// Checks that all nodes know the constraints, and that their time zone exists. The proposer does this, because `apply` has
+/// Checks that the regular expressions compile, and that the time zone exists. The proposer does this, because `apply` has
 /// no zone tables: they differ between hosts and over time.
 pub(crate) fn check_constraints(
     field: &str,
@@ -110,11 +110,7 @@ pub(crate) fn check_constraints(
     view: &View,
     zones: &dyn Zones,
 ) -> Result<(), AdminError> {
-    if constraints.allowed_servers.is_some() {
-        check_level("allowed_servers", only1mcp_domain::limits::FEATURE_LEVEL_CATALOG, view)?;
-    }
     if let Some(calls) = &constraints.calls {
-        check_level("calls", calls.since_level(), view)?;
         patterns::check_conditions(calls)?;
     }
     let Some(window) = &constraints.time_window else { return Ok(()) };

@@ -159,7 +159,7 @@ impl Core {
             return self.finish(call, &draft, self.read_info(&view).unwrap_or_default().log_index).await;
         }
         let entry = Entry {
-            actor: self.actor_of_entry(call, &view),
+            actor: self.actor_in_context(call, &view),
             command_id: Some(draft.command_id),
             request_digest: draft.request_digest,
             observed_at: TimestampMs(self.ports.host.now_ms()),

@@ -36,7 +36,6 @@ pub struct Access {
     pub exp: u64,
     /// The log index from which nodes know the login.
     pub idx: u64,
-    /// Feature level 31.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub act: Option<Actor>,
 }

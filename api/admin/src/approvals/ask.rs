@@ -4,9 +4,9 @@ use only1mcp_apply::{check_usable, offer_for};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{Reason, Request};
 use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{CommandId, RecordId, RoleId, TenantId};
 use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob, Permission};
-use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
 use super::describe;
@@ -145,7 +145,6 @@ impl AccessRequest<'_> {
                     "must be your own: you can request access only for yourself, in your own tenant",
                 ));
             }
-            wire::check_level("approval", limits::FEATURE_LEVEL_POLICY, view)?;
             let (wanted, reason) = (self.wanted.clone(), self.reason.trim().to_owned());
             let for_ms = self.offered_ms(&visibility)?;
             // Of offers that overlap, `apply` takes one, and with it its approvers. So that one must be open.

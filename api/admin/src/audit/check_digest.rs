@@ -90,6 +90,6 @@ pub(crate) fn is_digest_of(
 ) -> bool {
     let personal = core.ports.personal.digest_key(state, tenant, principal);
     let keys = personal.into_iter().chain(DigestKey::of_cluster(state, tenant, principal));
-    // Events from before feature level 18 have the plain digest.
+    // Events of old releases have the plain digest.
     keys.map(|key| key.keyed(what, plain)).chain([plain]).any(|digest| digest.to_string() == recorded)
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{ChainedEvent, Expired, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_domain::model::{AppliedDrop, JobId, RetentionDays};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
@@ -95,11 +94,6 @@ pub(crate) async fn set(
         let mut days = view.state.retention.days;
         for (name, wanted) in &message.days {
             if name == RetentionDays::COSTS {
-                // Below this level `apply` ignores the setting, as older versions do.
-                if view.state.feature_level() < FEATURE_LEVEL_GROWTH {
-                    let feature = "a retention for cost records";
-                    return Err(AdminError::FeatureLevelLow { feature, level: FEATURE_LEVEL_GROWTH });
-                }
                 days.costs = *wanted;
                 continue;
             }
@@ -160,14 +154,10 @@ pub(crate) async fn plan(
             break;
         }
     }
-    let costs_due_before = view.state.costs_due_before();
     Ok(pb::PlanRetentionResponse {
         read: core.read_info(&view),
         segments,
         next_index,
-        costs_due_before_ms: costs_due_before.unwrap_or_default().0,
-        costs_held: costs_due_before.is_some()
-            && view.state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY
-            && !view.state.persons_under_legal_hold().is_empty(),
+        costs_due_before_ms: view.state.costs_due_before().unwrap_or_default().0,
     })
 }

@@ -35,7 +35,7 @@ pub(crate) async fn list(
     let closed = if message.include_closed { "closed" } else { "" };
     let percent = message.budget_percent_min.to_string();
     let mut filters = vec![tenant.as_str(), message.limit.as_str(), message.subject.as_str(), closed];
-    // Without the newer filter, tokens stay valid on nodes of older versions.
+    // Nodes of 0.36 must compute the same digest.
     filters.extend((message.budget_percent_min > 0).then_some(percent.as_str()));
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let view = &list.view;

@@ -2,7 +2,6 @@
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_RECOVERY;
 use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -10,7 +9,6 @@ use only1mcp_proto::admin as pb;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::ports::View;
 
 /// Enough for a person to read a clock and type a command.
 const DIFFERENCE_MS_MAX: u64 = 5 * 60_000;
@@ -20,8 +18,8 @@ pub(crate) async fn confirm(
     call: &AdminCall,
     message: pb::ConfirmClockRequest,
 ) -> Result<pb::ConfirmClockResponse, AdminError> {
-    let write = core.write(call, &message, TenantId::system(), |_, view| {
-        let until = checked_time(core, view, message.time_ms)?;
+    let write = core.write(call, &message, TenantId::system(), |_, _| {
+        let until = checked_time(core, message.time_ms)?;
         Ok(Command::AdjustClock(ClockAdjustment::Confirm { until }))
     });
     Ok(pb::ConfirmClockResponse { result: write.await? })
@@ -32,22 +30,16 @@ pub(crate) async fn repair(
     call: &AdminCall,
     message: pb::RepairClockRequest,
 ) -> Result<pb::RepairClockResponse, AdminError> {
-    let write = core.write(call, &message, TenantId::system(), |_, view| {
-        checked_time(core, view, message.time_ms)?;
+    let write = core.write(call, &message, TenantId::system(), |_, _| {
+        checked_time(core, message.time_ms)?;
         Ok(Command::AdjustClock(ClockAdjustment::Repair))
     });
     Ok(pb::RepairClockResponse { result: write.await? })
 }
 
 /// Returns this host's time.
-/// Errors: it is not the caller's, or the feature level is too low.
-fn checked_time(core: &Core, view: &View, time_ms: u64) -> Result<TimestampMs, AdminError> {
-    if view.state.feature_level() < FEATURE_LEVEL_RECOVERY {
-        return Err(AdminError::FeatureLevelLow {
-            feature: "adjusting log time",
-            level: FEATURE_LEVEL_RECOVERY,
-        });
-    }
+/// Errors: it is not the caller's.
+fn checked_time(core: &Core, time_ms: u64) -> Result<TimestampMs, AdminError> {
     let host_ms = core.ports.host.now_ms();
     if host_ms.abs_diff(time_ms) > DIFFERENCE_MS_MAX {
         let minutes = host_ms.abs_diff(time_ms) / 60_000;

@@ -7,7 +7,6 @@ use only1mcp_domain::command::{Command, CorrectCost};
 use only1mcp_domain::cost::{AdjustmentKind, CorrectCosts, CostCharge, CostKind, CostRecord};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ledger::AccountKey;
-use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_proto::admin as pb;
@@ -62,10 +61,8 @@ async fn attempt(
     let is_uncharged =
         record.usd_charges().next().is_none() && record.amount().is_ok_and(|amount| amount.0 > 0);
     // A tenant's refund leaves these charges as they are, so it cannot be stated by its charges either.
-    let has_operator_limit = view.state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY
-        && record.charges.iter().any(|charge| charge.account.limit.is_set_by_operators());
-    if view.state.feature_level() >= FEATURE_LEVEL_COST_BASIS
-        && record.kind != CostKind::Correction
+    let has_operator_limit = record.charges.iter().any(|charge| charge.account.limit.is_set_by_operators());
+    if record.kind != CostKind::Correction
         && (is_uncharged || has_operator_limit || place.index < view.state.batch_corrected_before(&tenant))
     {
         let earlier = Box::pin(Corrections::read(&history, (place.at, place.at.plus_ms(1)))).await?;

@@ -218,10 +218,7 @@ pub(super) fn check_past(field: &str, moment: TimestampMs, present: &View) -> Re
 
 fn not_kept(why: HistoryUnavailable) -> AdminError {
     let detail = match why {
-        HistoryUnavailable::NotBegun => format!(
-            "it is kept from feature level {} on; once every node has this version, run `ctl cluster upgrade finish`",
-            limits::FEATURE_LEVEL_POLICY
-        ),
+        HistoryUnavailable::NotBegun => "no earlier policy is kept yet".to_owned(),
         HistoryUnavailable::Before(since) => {
             format!("it is known from {} on; the audit trail has the changes before that", time_text(since.0))
         }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Framework, Permission};
 use only1mcp_packs::{Contents, Manifest, PACK_FORMAT, PackFile, scope_gaps};
 use only1mcp_proto::admin as pb;
@@ -48,10 +47,6 @@ pub(crate) async fn export(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(&call, None).await?;
     authorize(&core, &call, &view, &tenant)?;
-    let level = limits::FEATURE_LEVEL_COMPLIANCE;
-    if view.state.feature_level() < level {
-        return Err(AdminError::FeatureLevelLow { feature: "an evidence pack", level });
-    }
     let record = view.state.tenants.get(&tenant).ok_or_else(|| AdminError::not_found("tenant", &tenant))?;
     let calendar = crate::reporting_calendar::of(&record.value)?;
     let framework = standard_named(&view.state, &tenant, &message.framework)?;

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::ids::{CommandId, PrincipalId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::Permission;
 use only1mcp_files::references::request_message;
 use only1mcp_proto::model as m;
@@ -223,7 +222,7 @@ impl Visitor for Resolver<'_> {
         let Some(tenant) = self.tenant_for(&principal.tenant, &principal.id).filter(|_| is_person) else {
             return;
         };
-        if self.view.state.feature_level() < limits::FEATURE_LEVEL_INTEROP || !self.may_look_up(&tenant) {
+        if !self.may_look_up(&tenant) {
             return;
         }
         let address = principal.id.clone();

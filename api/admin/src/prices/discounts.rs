@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{DiscountId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_TRANSPARENCY, TIERS_MAX};
+use only1mcp_domain::limits::TIERS_MAX;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::price::{
     CacheDiscount, CommitmentDiscount, Discount, DiscountKind, PriceSubject, Validity, VolumeDiscount,
@@ -77,9 +77,6 @@ pub(crate) async fn put(
         ));
     }
     let write = core.write(call, &message, tenant, |draft, view| {
-        if discount.validity.until.is_some() || !discount.provider.is_empty() {
-            wire::check_level("a discount with an end or a provider", FEATURE_LEVEL_TRANSPARENCY, view)?;
-        }
         let discount = Box::new(Arc::unwrap_or_clone(history::starting(discount, valid_from, view)));
         Ok(Command::Record(RecordCommand::PutDiscount { discount, if_revision: draft.if_revision }))
     });

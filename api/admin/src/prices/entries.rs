@@ -4,10 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::PriceId;
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, FEATURE_LEVEL_TRANSPARENCY, PRICE_LINES_MAX,
-    PRICE_VARIANTS_MAX,
-};
+use only1mcp_domain::limits::{PRICE_LINES_MAX, PRICE_VARIANTS_MAX};
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{
     Dated as _, Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode, TokenLimits, Validity,
@@ -103,12 +100,6 @@ pub(crate) async fn put(
     );
     warnings.extend(lost.flatten());
     let write = core.write(call, &message, tenant, |draft, view| {
-        if price.needs_models_level() {
-            wire::check_level("price", FEATURE_LEVEL_MODELS, view)?;
-        }
-        if price.validity.until.is_some() {
-            wire::check_level("price.valid_until", FEATURE_LEVEL_TRANSPARENCY, view)?;
-        }
         Ok(put_command(price, valid_from, message.imported, draft.if_revision, view))
     });
     Ok(pb::PutPriceResponse { result: values::warn(write.await?, warnings) })
@@ -116,11 +107,10 @@ pub(crate) async fn put(
 
 /// An exported price stays an imported one, unless somebody has edited it.
 pub(crate) fn with_import_mark(price: PriceEntry, is_marked: bool, state: &State) -> Arc<PriceEntry> {
-    let (price, has_marks) = (Arc::new(price), state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
+    let price = Arc::new(price);
     let stored = state.prices.get(&(price.tenant.clone(), price.id.clone()));
-    let imported = has_marks
-        && is_marked
-        && stored.is_none_or(|old| old.value.is_imported() && old.value.has_terms_of(&price));
+    let imported =
+        is_marked && stored.is_none_or(|old| old.value.is_imported() && old.value.has_terms_of(&price));
     Arc::new(PriceEntry { imported, ..Arc::unwrap_or_clone(price) })
 }
 
@@ -153,10 +143,9 @@ pub(super) fn put_command(
     if_revision: Option<u64>,
     view: &View,
 ) -> Command {
-    let level = view.state.feature_level();
-    let price = PriceEntry { imported: is_import && level >= FEATURE_LEVEL_TRANSPARENCY, ..price };
+    let price = PriceEntry { imported: is_import, ..price };
     let price = Box::new(Arc::unwrap_or_clone(history::starting(Arc::new(price), from_ms, view)));
-    Command::Record(if is_import && level >= FEATURE_LEVEL_COST_BASIS {
+    Command::Record(if is_import {
         RecordCommand::ImportPrice { price, if_revision }
     } else {
         RecordCommand::PutPrice { price, if_revision }

@@ -1,7 +1,6 @@
 //! The dates of prices and discounts: in writes, and as the status that lists show.
 
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_domain::model::AnyRecord;
 use only1mcp_domain::price::{Dated, Validity, version_at};
 use only1mcp_domain::state::State;
@@ -10,14 +9,9 @@ use only1mcp_text::time::time_text;
 
 use crate::ports::View;
 
-fn has_history(state: &State) -> bool {
-    state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY
-}
-
 /// Returns the record with the requested start, or else from now on.
 pub(crate) fn starting<T: Dated>(record: T, requested_ms: Option<u64>, view: &View) -> T {
-    let is_dated = has_history(&view.state).then_some(requested_ms.is_some());
-    let validity = Validity { is_dated, ..record.validity() };
+    let validity = Validity { is_dated: Some(requested_ms.is_some()), ..record.validity() };
     record.with(record.id(), requested_ms.map_or(view.now, TimestampMs), validity).unwrap_or(record)
 }
 
@@ -36,10 +30,9 @@ pub(crate) fn starting_in_file<T: Dated>(record: T, requested_ms: Option<u64>, v
     if let Some(stored) = stored.filter(|_| is_repeated) {
         return stored.clone();
     }
-    let kept = stored
-        .filter(|old| requested_ms.is_none() && (!has_history(&view.state) || old.has_terms_of(&record)));
+    let kept = stored.filter(|old| requested_ms.is_none() && old.has_terms_of(&record));
     let kept = kept.and_then(|old| {
-        let is_dated = has_history(&view.state).then_some(old.validity().is_dated == Some(true));
+        let is_dated = Some(old.validity().is_dated == Some(true));
         record.with(record.id(), old.valid_from(), Validity { is_dated, ..record.validity() })
     });
     kept.unwrap_or_else(|| starting(record, requested_ms, view))
@@ -64,7 +57,7 @@ pub(super) fn later_versions<T: Dated>(
             Some(format!("{version} was set without a date, and is replaced"))
         }
     };
-    versions().filter(|one| one.valid_from() > from && has_history(&view.state)).filter_map(note).collect()
+    versions().filter(|one| one.valid_from() > from).filter_map(note).collect()
 }
 
 /// Says which version of an id will be left after its deletion.

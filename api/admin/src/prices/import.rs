@@ -56,7 +56,7 @@ pub(crate) async fn import(
             (repeating(|| newest(&core)).await?, message.valid_from_ms, tenant.clone());
         let planning = spawn_blocking(move || {
             let mut map = price_map::parse(&text, &owner, from_ms.map_or(view.now, TimestampMs))?;
-            import_plan::select(&mut map, only.as_ref(), &message.models, view.state.feature_level());
+            import_plan::select(&mut map, only.as_ref(), &message.models);
             Ok(import_plan::plan(&view.state, &owner, &map, from_ms))
         });
         let planned: Result<_, price_map::PriceMapError> = planning.await.map_err(|_| AdminError::Stopped)?;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use only1mcp_client::price_map::{FileName, Imported, PriceMap};
 use only1mcp_domain::ids::{PriceId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_MODELS, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{Dated as _, PriceEntry, PriceSubject, version_at};
 use only1mcp_domain::state::State;
@@ -25,8 +24,8 @@ pub(super) struct Writes {
     pub(super) prices: Vec<(Arc<PriceEntry>, Option<u64>)>,
 }
 
-/// Leaves the models that the request selects, in a form that the cluster can store.
-pub(super) fn select(map: &mut PriceMap, only: Option<&Glob>, models: &[String], level: u32) {
+/// Leaves the models that the request selects.
+pub(super) fn select(map: &mut PriceMap, only: Option<&Glob>, models: &[String]) {
     if let Some(only) = only {
         let is_named = |name: &FileName| only.matches(&name.model) || only.matches(&name.full());
         map.entries.retain(|one| is_named(&one.name));
@@ -44,13 +43,6 @@ pub(super) fn select(map: &mut PriceMap, only: Option<&Glob>, models: &[String],
         let wanted: BTreeSet<&PriceId> = found.map(|price| &price.id).collect();
         map.entries.retain(|one| wanted.contains(&one.entry.id));
         map.skipped.retain(|skipped| map.entries.iter().any(|one| one.name == skipped.name));
-    }
-    if level < FEATURE_LEVEL_TRANSPARENCY {
-        // A scheduled price would replace the present one.
-        map.entries.iter_mut().for_each(|one| one.scheduled.clear());
-    }
-    if level < FEATURE_LEVEL_MODELS {
-        map.keep_base_prices();
     }
 }
 

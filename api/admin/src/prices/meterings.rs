@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_MODELS, POINTERS_MAX};
+use only1mcp_domain::limits::POINTERS_MAX;
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{Amounts, Meter, Metering, UsageSource};
 use only1mcp_domain::state::Versioned;
@@ -69,13 +69,7 @@ pub(crate) async fn put(
     message: pb::PutMeteringRequest,
 ) -> Result<pb::PutMeteringResponse, AdminError> {
     let metering = from_wire(call, message.metering.clone())?;
-    let write = core.write(call, &message, metering.tenant.clone(), |draft, view| {
-        if metering.needs_models_level() {
-            wire::check_level("metering", FEATURE_LEVEL_MODELS, view)?;
-        }
-        if !metering.other_models.is_empty() {
-            wire::check_level("metering.other_models", FEATURE_LEVEL_COST_BASIS, view)?;
-        }
+    let write = core.write(call, &message, metering.tenant.clone(), |draft, _| {
         Ok(Command::Record(RecordCommand::PutMetering {
             metering: Box::new(metering),
             if_revision: draft.if_revision,

@@ -74,17 +74,11 @@ pub(crate) async fn create(
     let (mut new_key, warning) = (None, disabled_warning(core, &tenant, &principal));
     let owner = principal.clone();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        if token.is_some() {
-            wire::check_level("token", limits::FEATURE_LEVEL_TOKENS, view)?;
-        }
         let (id, text, mac) = generate_key(draft, view, &bytes)?;
         // A key that tokens prove has no secret, so nobody learns what its hash was made from.
         let text = if token.is_none() { text } else { String::new() };
         let after = |ms: u64| (ms != 0).then(|| draft.now.plus_ms(ms));
         let renewable_until = after(message.renewable_for_ms);
-        if renewable_until.is_some() {
-            wire::check_level("renewable_for_ms", limits::FEATURE_LEVEL_AUTHORITY, view)?;
-        }
         let expires_at = after(message.ttl_ms).into_iter().chain(renewable_until).min();
         new_key = Some(NewKey { id: id.clone(), text, expires_at });
         Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
@@ -232,7 +226,7 @@ pub(crate) async fn list(
     let narrowed =
         format!("{:?} {:?} {key_id} {}", message.statuses, message.logins, message.expires_before_ms);
     let mut filters = vec![tenant.as_str(), &message.principal];
-    // Without the newer filters, tokens stay valid on nodes of older versions.
+    // Nodes of 0.36 must compute the same digest.
     if !message.statuses.is_empty()
         || message.logins.is_some()
         || !key_id.is_empty()

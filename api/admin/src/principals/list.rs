@@ -51,7 +51,7 @@ pub(crate) async fn list(
     let flags = format!("{} {:?} {}", message.kind, message.enabled, message.by_name);
     let texts = [message.search.as_str(), &message.role, &message.group];
     let mut filters = vec![tenant.as_str()];
-    // The tokens of an unfiltered list stay valid on nodes of older versions.
+    // Nodes of 0.36 must compute the same digest.
     if texts != [""; 3] || message.kind != 0 || message.enabled.is_some() || message.by_name {
         filters.extend(texts.into_iter().chain([flags.as_str()]));
     }

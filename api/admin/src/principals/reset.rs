@@ -3,10 +3,10 @@
 use only1mcp_apply::check_address_change;
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::Command;
+use only1mcp_domain::hex;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Permission, Protocol, Reset, Sender};
 use only1mcp_domain::secret;
-use only1mcp_domain::{hex, limits};
 use only1mcp_proto::admin as pb;
 
 use super::keys::disabled_warning;
@@ -30,7 +30,6 @@ pub(crate) async fn reset(
     let (factors, text) = (message.factors, hex::encode(&core.random::<32>()));
     let (mut link, mut is_unseen, mut not_by_mail) = (String::new(), false, None);
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        wire::check_level("credential", limits::FEATURE_LEVEL_PEOPLE, view)?;
         if factors && !may_take_factors(call, view, &tenant) {
             let problem =
                 "can be reset only by a caller who logged in with a second factor: run `ctl login`, or ask an operator";
@@ -39,15 +38,14 @@ pub(crate) async fn reset(
         let state = &*view.state;
         let person = state.principals.get(&(tenant.clone(), principal.clone()));
         let email = person.map(|person| open_principal(core, state, &person.value).email).unwrap_or_default();
-        let is_bound = message.invite && state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
-        let address = if is_bound { state.login_name(&tenant, &email) } else { String::new() };
+        let address = if message.invite { state.login_name(&tenant, &email) } else { String::new() };
         // The holder of the link enrolls the second factor, and must not gain privileges that their own key lacks.
         let gives_factor = message.invite && state.is_asked_second_factor(&tenant, &principal) && !may_take_factors(call, view, &tenant);
         let may_see_link = || {
             check_address_change(state, &core.actor_in_context(call, view), &tenant, &principal).is_ok()
                 && (!gives_factor || core.decide(call, view, &tenant, &Permission::GlobalAdmin).is_allow())
         };
-        if is_bound && !factors && !may_see_link() {
+        if message.invite && !factors && !may_see_link() {
             if email.is_empty() || state.sender(&tenant, Sender::MAIL).is_none() {
                 not_by_mail = Some("that needs their email address and a mail sender");
             } else if !state.credential(&tenant, &principal).is_confirmed(&address) {

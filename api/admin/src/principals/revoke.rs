@@ -55,7 +55,6 @@ pub(crate) async fn revoke(
             }
             return Ok(command);
         }
-        wire::check_level("leaked", limits::FEATURE_LEVEL_TRANSPARENCY, view)?;
         if since > draft.now {
             return Err(AdminError::invalid("since_ms", "is in the future"));
         }

@@ -2,7 +2,6 @@
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, RunAs};
 use only1mcp_proto::admin as pb;
 
@@ -23,7 +22,6 @@ pub(crate) async fn run_as(
     let (by, reason) = (&call.identity, message.reason.trim());
     let mut answer = pb::RunAsResponse::default();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        wire::check_level("run_as", limits::FEATURE_LEVEL_PEOPLE, view)?;
         let (id, text, mac) = generate_key(draft, view, &core.random())?;
         let expires_at = draft.now.plus_ms(message.ttl_ms);
         (answer.key_id, answer.key, answer.expires_at_ms) = (id.to_string(), text, expires_at.0);

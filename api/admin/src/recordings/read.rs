@@ -1,13 +1,13 @@
 //! Reads the recordings of one call.
 
 use only1mcp_cluster::{Opened, RecordedText, RecordingSearch};
+use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{Digested, EventOutcome};
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{CallId, Digest, PrincipalId, TenantId};
 use only1mcp_domain::model::{CallPart, REST_OF_STREAM, SlotPart};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{State, limits};
 use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
 
@@ -28,10 +28,6 @@ pub(crate) async fn read(
 ) -> Result<pb::ReadRecordingResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
-    let level = limits::FEATURE_LEVEL_PROTECTION;
-    if view.state.feature_level() < level {
-        return Err(AdminError::FeatureLevelLow { feature: "reading recordings", level });
-    }
     let id = CallId::parse_hex(&message.call).ok_or_else(|| {
         AdminError::invalid("call", "is not the id of a call, which has 32 hexadecimal digits")
     })?;

@@ -96,9 +96,6 @@ pub(crate) async fn apply(
         let Plan { unchanged, warnings, .. } = plan;
         return Ok(pb::ApplyResponse { unchanged, warnings, ..Default::default() });
     }
-    if request.view.state.feature_level() < limits::FEATURE_LEVEL_RECORDS {
-        return Err(AdminError::TooOld);
-    }
     let dry_run = request.dry_run(&mut plan).await?;
     request.check_rules(&plan, &dry_run.state).await?;
     let differences = request.differences(&plan, &dry_run.state);
@@ -161,9 +158,6 @@ pub(crate) async fn applied_to_copy(
     let authorize = !plan.needed.iter().any(|needed| needed.forbidden);
     let (mut state, mut left) = (request.view.state.clone(), plan.needed.into_iter().peekable());
     while left.peek().is_some() {
-        if state.feature_level() < limits::FEATURE_LEVEL_RECORDS {
-            return Err(AdminError::TooOld);
-        }
         let part = Plan { needed: left.by_ref().take(limits::CHANGES_MAX).collect(), ..Plan::default() };
         let mut entry = request.entry(&part);
         let sealing = timeout_at(request.call.deadline, request.core.ports.personal.seal_entry(&mut entry));
@@ -230,14 +224,7 @@ impl Applier {
         let mut plan = Plan::default();
         let mut named: BTreeMap<RecordName, u32> = BTreeMap::new();
         let mut groups = Vec::new();
-        let is_supported = view.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
-        if !is_supported && !message.optional_records.is_empty() {
-            let level = limits::FEATURE_LEVEL_ANALYTICS;
-            plan.warnings
-                .push(format!("report schedules are skipped until the cluster has feature level {level}"));
-        }
-        let optional = message.optional_records.iter().filter(|_| is_supported);
-        let all: Vec<&pb::WantedRecord> = message.records.iter().chain(optional).collect();
+        let all: Vec<&pb::WantedRecord> = message.records.iter().chain(&message.optional_records).collect();
         check_tenants(call, all.iter().map(|wanted| wanted.record.as_ref())).map_err(
             |(position, error)| {
                 let record = all.get(position).and_then(|wanted| wanted.record.clone()).unwrap_or_default();
@@ -550,7 +537,7 @@ impl Applier {
         let list = list.map(|write| RecordChange { write, signature: None }).collect();
         let changes = Changes { source: self.source.clone(), take_over: self.message.take_over, list };
         Entry {
-            actor: self.core.actor_of_entry(&self.call, &self.view),
+            actor: self.core.actor_in_context(&self.call, &self.view),
             command_id: Some(self.draft.command_id),
             request_digest: self.draft.request_digest,
             observed_at: TimestampMs(self.core.ports.host.now_ms()),

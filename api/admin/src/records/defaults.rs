@@ -2,7 +2,6 @@
 //! and the typed RPCs both go through here.
 
 use only1mcp_apply::header_values;
-use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::{
     AnyRecord, Budget, Constraints, DenyRule, Grant, HomeMode, Principal, Role, SessionMode, Tenant,
     ToolRestriction, Transport, Upstream, Webhook,
@@ -86,13 +85,8 @@ impl Complete for Tenant {
         (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
         self.status = stored.map_or(self.status, |old| old.status);
         // Counting can refuse calls, so it is on by default only in a new tenant.
-        let level = only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
-        match (self.count_tokens, stored) {
-            (Some(_), _) => wire::check_level("tenant.count_tokens", level, context.view)?,
-            (None, Some(_)) => {}
-            (None, None) => self.count_tokens = (context.view.state.feature_level() >= level).then_some(true),
-        }
-        crate::reporting_calendar::complete(self, context.view)?;
+        self.count_tokens = self.count_tokens.or(stored.is_none().then_some(true));
+        crate::reporting_calendar::complete(self)?;
         context.check_constraints("tenant.constraints", &self.constraints)
     }
 }
@@ -114,12 +108,12 @@ impl Complete for Upstream {
         // A process that was registered without a sandbox may depend on that, so only the operator turns it on.
         let is_process = |upstream: &Self| matches!(upstream.transport, Transport::Stdio { .. });
         let is_exempt = stored.is_some_and(|old| is_process(old) && old.handling.sandbox.is_none());
-        if is_process(self) && !is_exempt && context.view.state.feature_level() >= FEATURE_LEVEL_PROTECTION {
+        if is_process(self) && !is_exempt {
             self.handling.sandbox.get_or_insert_default();
         }
         self.keep_reset_of(stored);
         self.keep_declaration_times(stored, 0);
-        complete_home(self, stored, context.view.state.feature_level())?;
+        complete_home(self, stored)?;
         super::upstream_tls::complete(self)?;
         // Checked here, because `apply` cannot read encrypted headers.
         header_values(self).map_err(AdminError::Rejected)
@@ -127,12 +121,11 @@ impl Complete for Upstream {
 }
 
 /// Another kind of home directory would look like lost data, so only an explicit setting changes it.
-fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>, level: u32) -> Result<(), AdminError> {
+fn complete_home(upstream: &mut Upstream, stored: Option<&Upstream>) -> Result<(), AdminError> {
     let is_one_process = upstream.session_mode == SessionMode::SharedStateless;
     let Some(sandbox) = upstream.handling.sandbox.as_deref_mut() else { return Ok(()) };
     let implied = match stored.and_then(|old| old.handling.sandbox.as_deref()) {
         Some(_) => None,
-        None if level < FEATURE_LEVEL_TRANSPARENCY => None,
         None if is_one_process => Some(HomeMode::PerNode),
         None => Some(HomeMode::Private),
     };
@@ -188,8 +181,6 @@ impl Complete for Budget {
             return Err(unknown());
         }
         if self.earlier.is_some() {
-            let level = only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
-            crate::wire::check_level("budget.count_earlier", level, context.view)?;
             let period = zones.period(&self.zone, self.period, now).ok_or_else(unknown)?;
             let requested = only1mcp_domain::ledger::EarlierUsage::requested(period);
             self.earlier = stored.and_then(|old| old.earlier).or(Some(requested));

@@ -138,10 +138,6 @@ impl RecordContext<'_> {
             let why = format!("{name:?} is not a detector; use one of {}", Detector::names());
             return Err(AdminError::invalid("inspection_rule", why));
         }
-        if let AnyRecord::InspectionRule(rule) = &record {
-            let levels = rule.detectors.iter().filter_map(|name| Detector::since_level(name));
-            wire::check_level("detectors", levels.max().unwrap_or(0), self.view)?;
-        }
         if let AnyRecord::StatementPolicy(policy) = &record {
             crate::statements::check_policy(policy, &*self.core.ports.zones, self.view)?;
         }
@@ -189,7 +185,7 @@ impl RecordContext<'_> {
     pub(crate) fn upstream(&self, mut message: m::Upstream) -> Result<Upstream, AdminError> {
         let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
-        crate::upstream_limits::fill(&mut message, stored, self.view.state.feature_level());
+        crate::upstream_limits::fill(&mut message, stored);
         let personal = &self.core.ports.personal;
         let readable = stored.and_then(|stored| personal.upstream(&self.view.state, stored));
         // Others read more of it redacted, and can only compare it.

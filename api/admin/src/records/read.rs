@@ -86,7 +86,7 @@ pub(crate) async fn list(
     core.authorize_need(call, &view, &tenant, &needed_to_read(&message.kind))?;
     let search = Search::parse(&message.search)?;
     let filters = [tenant.as_str(), &message.kind, &message.search];
-    // Without a search, the digest is that of older nodes, so their page tokens stay valid.
+    // Nodes of 0.36 must compute the same digest.
     let filters = filters.get(..if message.search.is_empty() { 2 } else { 3 }).unwrap_or_default();
     let newest = view.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, filters)?;
@@ -135,15 +135,11 @@ pub(crate) async fn delete(
             let key: ApiKeyId = wire::id("name", &name.name)?;
             return revocation(call, view, find_key(view, &name.tenant, &key)?, None);
         }
-        // Older nodes would record the deletion of a kind that they do not know differently.
-        let level = first_level_of(&name.kind).filter(|level| *level >= limits::FEATURE_LEVEL_ANALYTICS);
-        wire::check_level(&name.kind, level.unwrap_or(0), view)?;
+        // Nodes of the previous release would record the deletion of a kind that they do not know differently.
+        wire::check_level(&name.kind, first_level_of(&name.kind).unwrap_or(0), view)?;
         let RecordName { kind, tenant, name } = name;
         let write = RecordWrite::Delete { kind, tenant, name, if_revision: draft.if_revision };
         core.authorize_required(call, view, required_for_change(&view.state, &write)?)?;
-        if view.state.feature_level() < limits::FEATURE_LEVEL_RECORDS {
-            return Err(AdminError::TooOld);
-        }
         let list = vec![RecordChange { write, signature: None }];
         Ok(Command::Change(Changes { source: None, take_over: false, list }))
     });

@@ -2,7 +2,6 @@
 
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::{AnyRecord, Framework, RetentionDays, RetentionPolicy};
 use only1mcp_domain::state::State;
 
@@ -52,7 +51,7 @@ fn is_shorter(from_days: u32, to_days: u32) -> bool {
 pub(super) fn sink_shortening(state: &State, record: &AnyRecord) -> Option<String> {
     let AnyRecord::Sink(sink) = record else { return None };
     let (from, to) = (state.sink(&sink.tenant, sink.id.as_str())?.value.retention_days, sink.retention_days);
-    (is_shorter(from, to) && state.feature_level() >= FEATURE_LEVEL_COMPLIANCE).then(|| {
+    is_shorter(from, to).then(|| {
         format!(
             "sink {}: its retention is shortened to {to} days, so older events are deleted there",
             sink.id

@@ -7,7 +7,6 @@ use only1mcp_apply::required_for_change;
 use only1mcp_domain::State;
 use only1mcp_domain::command::RecordWrite;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_INFRASTRUCTURE;
 use only1mcp_domain::model::{AnyRecord, Permission, Upstream};
 use only1mcp_domain::secret_reference::{HasSecrets, Template, is_stored_reference};
 use only1mcp_proto::{admin as pb, log, model as m};
@@ -49,8 +48,9 @@ impl RecordContext<'_> {
         let kept = secrets_of(stored.and_then(|stored| with_kept_secrets(&record, stored)));
         let mut new = secrets_of(Some(record.clone()));
         new.retain(|field, text| is_stored_reference(text) && kept.get(field) != Some(&*text));
-        let Some(first) = new.keys().next() else { return Ok(()) };
-        wire::check_level(&format!("{first} (a secret reference)"), FEATURE_LEVEL_INFRASTRUCTURE, view)?;
+        if new.is_empty() {
+            return Ok(());
+        }
         let tenant = record.name().tenant;
         // The same request may create the tenant, which only operators may.
         let exists = view.state.tenants.contains_key(&tenant);

@@ -1,12 +1,11 @@
-//! Fills in the settings of a sink whose default changed with feature level 18. An existing sink keeps what it has, because
-//! its receiver is set up for that.
+//! Fills in the defaults of a sink. An existing sink keeps what it has, because its receiver is set up for that.
 
+use only1mcp_domain::State;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Sink, SinkType};
-use only1mcp_domain::{State, limits};
 use only1mcp_proto::model as m;
 
-/// Selects newline framing once the cluster supports it. This value is never stored.
+/// Selects newline framing, except over UDP. This value is never stored.
 const AUTO_NEWLINE: &str = "auto_newline";
 
 pub(super) fn fill(sink: &mut m::Sink, state: &State) {
@@ -14,12 +13,11 @@ pub(super) fn fill(sink: &mut m::Sink, state: &State) {
     let key = TenantId::new(&sink.tenant).ok().zip(RecordId::new(&sink.id).ok());
     let stored = key.and_then(|key| state.plain.sinks.get(&key)).map(|stored| &stored.value);
     let stored = stored.filter(|stored| stored.kind() == kind);
-    let is_supported = state.feature_level() >= limits::FEATURE_LEVEL_INTEROP;
     if kind == SinkType::Syslog && ["", AUTO_NEWLINE].contains(&sink.framing.as_str()) {
-        sink.framing = if is_supported { framing(sink, stored) } else { "" }.to_owned();
+        sink.framing = framing(sink, stored).to_owned();
     }
     // Notices are read by people, who need names.
-    if is_supported && !kind.takes_trail() && sink.personal.is_empty() {
+    if !kind.takes_trail() && sink.personal.is_empty() {
         sink.personal = stored.map_or("clear", |stored| &stored.personal).to_owned();
     }
 }

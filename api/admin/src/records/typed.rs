@@ -1,7 +1,6 @@
 //! Adapters from the typed RPCs of a kind, such as `Prices/GetPrice`, to its records.
 //!
-//! A typed write proposes the kind's own command and not `Command::Change`, because it must also work at feature levels
-//! that predate that command.
+//! A typed write proposes the kind's own command, and not `Command::Change`.
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::TenantId;

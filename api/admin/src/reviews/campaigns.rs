@@ -83,13 +83,11 @@ pub(crate) async fn list(
 }
 
 fn command(
-    view: &View,
     (tenant, id): (&TenantId, &RecordId),
     step: ReviewStep,
     grants: Vec<GrantId>,
     reason: &str,
 ) -> Result<Command, AdminError> {
-    wire::check_level("access_review", limits::FEATURE_LEVEL_COMPLIANCE, view)?;
     if grants.len() > limits::REVIEW_DECISIONS_MAX {
         let problem = format!("has more than {} entries", limits::REVIEW_DECISIONS_MAX);
         return Err(AdminError::invalid("grants", problem));
@@ -111,8 +109,8 @@ pub(crate) async fn start(
 ) -> Result<pb::StartCampaignResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let review: RecordId = wire::id("review", &message.review)?;
-    let write = core.write(call, &message, tenant.clone(), |_, view| {
-        command(view, (&tenant, &review), ReviewStep::Start, Vec::new(), "")
+    let write = core.write(call, &message, tenant.clone(), |_, _| {
+        command((&tenant, &review), ReviewStep::Start, Vec::new(), "")
     });
     let result = write.await?;
     // The write stands even if this read fails, so the response then lacks only the campaign.
@@ -134,8 +132,8 @@ pub(crate) async fn close(
 ) -> Result<pb::CloseCampaignResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let id: RecordId = wire::id("campaign", &message.campaign)?;
-    let write = core.write(call, &message, tenant.clone(), |_, view| {
-        command(view, (&tenant, &id), ReviewStep::End, Vec::new(), &message.reason)
+    let write = core.write(call, &message, tenant.clone(), |_, _| {
+        command((&tenant, &id), ReviewStep::End, Vec::new(), &message.reason)
     });
     Ok(pb::CloseCampaignResponse { result: write.await? })
 }
@@ -159,7 +157,7 @@ pub(crate) async fn decide(
         if step == ReviewStep::Revoke {
             managed.extend(grants.iter().filter_map(|grant| managed_item(view, &tenant, grant)));
         }
-        command(view, (&tenant, &id), step, grants, &message.reason)
+        command((&tenant, &id), step, grants, &message.reason)
     });
     let result = write.await?;
     Ok(pb::DecideGrantsResponse { result, managed })

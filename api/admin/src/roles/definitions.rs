@@ -110,7 +110,7 @@ pub(crate) async fn list(
     let view = core.read(call, message.consistency, &tenant).await?;
     let search = Search::parse(&message.search)?;
     let mut filters = vec![tenant.as_str()];
-    // The tokens of an unfiltered list stay valid on nodes of older versions.
+    // Nodes of 0.36 must compute the same digest.
     if !message.search.is_empty() || message.skip_generated {
         filters.extend([message.search.as_str(), if message.skip_generated { "defined" } else { "" }]);
     }

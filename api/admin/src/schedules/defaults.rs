@@ -1,14 +1,12 @@
 //! Completes a schedule, and makes the checks that need time zone tables or the API's dimensions.
 
 use only1mcp_domain::ids::SYSTEM_TENANT;
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::{Frequency, ReportKind, Schedule};
 use only1mcp_reports::{Calendar, dimensions};
 
 use crate::call::Identity;
 use crate::error::AdminError;
 use crate::ports::View;
-use crate::wire;
 
 pub(crate) fn complete(
     mut schedule: Schedule,
@@ -30,7 +28,7 @@ pub(crate) fn complete(
             (_, None) => zone.clone(),
         };
     }
-    // Older clients leave it out, which must not move the periods.
+    // Leaving it out must not move the periods.
     if schedule.fiscal_year_start == 0
         && matches!(schedule.frequency(), Frequency::Quarterly | Frequency::Yearly)
     {
@@ -53,13 +51,5 @@ pub(crate) fn complete(
     Calendar::of(&schedule).map_err(|problem| AdminError::invalid("zone", problem))?;
     super::tables::selected(&schedule)?;
     dimensions(&schedule.by).map_err(|problem| AdminError::invalid("by", problem))?;
-    // An older node could not run these.
-    for (field, names, newer) in
-        [("by", &schedule.by, "basis"), ("tables", &schedule.tables, "delivered_tokens")]
-    {
-        if names.iter().any(|name| name.eq_ignore_ascii_case(newer)) {
-            wire::check_level(&format!("{field}.{newer}"), FEATURE_LEVEL_COST_BASIS, view)?;
-        }
-    }
     Ok(schedule)
 }

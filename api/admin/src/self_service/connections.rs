@@ -6,7 +6,6 @@ use std::sync::Arc;
 use only1mcp_cluster::{Opened, UpstreamBinding};
 use only1mcp_domain::State;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits::FEATURE_LEVEL_CONSOLE;
 use only1mcp_domain::model::{Confidential, Flow, SlotPart, TokenChange, TokenStep};
 use only1mcp_domain::query::holdings::Holdings;
 use only1mcp_proto::admin as pb;
@@ -73,7 +72,6 @@ pub(crate) async fn disconnect(
     let Identity { tenant, principal, .. } = &call.identity;
     let upstream = wire::id("upstream", &message.upstream)?;
     let write = core.write(call, &message, tenant.clone(), |_, view| {
-        wire::check_level("upstream", FEATURE_LEVEL_CONSOLE, view)?;
         let stored = view.state.upstream_login(tenant, principal, &upstream);
         let stored = stored.ok_or_else(|| AdminError::not_found_in("upstream_login", (tenant, &upstream)))?;
         Ok(Command::KeepTokens(Box::new(TokenChange {

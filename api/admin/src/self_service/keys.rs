@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::ApiKeyId;
-use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, LABEL_BYTES_MAX, OWN_KEY_MS_MIN};
+use only1mcp_domain::limits::{LABEL_BYTES_MAX, OWN_KEY_MS_MIN};
 use only1mcp_domain::model::{ApiKey, Glob};
 use only1mcp_domain::query::keys::{OwnKeyRefusal, OwnKeyTerms};
 use only1mcp_domain::standing::CallerId;
@@ -84,7 +84,6 @@ pub(crate) async fn create(
     let bytes = core.random::<32>();
     let mut answer = pb::CreateKeyResponse::default();
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        wire::check_level("self_service", FEATURE_LEVEL_CONSOLE, view)?;
         // Without terms, `apply` refuses the command and records that.
         let latest =
             terms(call, view).map_or(draft.now.plus_ms(OWN_KEY_MS_MIN), |terms| terms.expires_at_max);

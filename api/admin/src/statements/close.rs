@@ -3,7 +3,6 @@
 use only1mcp_chargeback::{ChargebackError, Closing, Month, Progress, Purpose, Statement, Tally, Terms};
 use only1mcp_domain::command::{Actor, Command, Entry};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
 use only1mcp_domain::model::ClosedMonth;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
@@ -30,9 +29,6 @@ pub(crate) async fn newest(core: &Core) -> Result<View, AdminError> {
 
 /// Checks that the tenant can have statements.
 pub(super) fn check_available(state: &State, tenant: &TenantId) -> Result<(), AdminError> {
-    if state.feature_level() < FEATURE_LEVEL_ANALYTICS {
-        return Err(AdminError::FeatureLevelLow { feature: "chargeback", level: FEATURE_LEVEL_ANALYTICS });
-    }
     if state.tenants.contains_key(tenant) { Ok(()) } else { Err(AdminError::not_found("tenant", tenant)) }
 }
 

@@ -3,17 +3,12 @@
 use std::sync::Arc;
 
 use only1mcp_chargeback::{ChargebackError, Statement};
-use only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
 use only1mcp_domain::model::StatementPolicy;
 use only1mcp_domain::time::Zones;
 use only1mcp_statements::{Document, PROOF_EXTENSION, StatementFormat, Template};
 
 use crate::error::AdminError;
 use crate::ports::View;
-use crate::wire;
-
-/// Older nodes cannot parse a template with these, so they could not render its month.
-const NEWER_PLACEHOLDERS: [&str; 2] = ["billing_account", "unpriced_caveat"];
 
 pub(super) struct File {
     pub(super) name: String,
@@ -41,11 +36,7 @@ pub(crate) fn check_policy(
     if !policy.zone.is_empty() && zones.local(&policy.zone, view.now).is_none() {
         return Err(AdminError::invalid("zone", format!("{:?} is not a known time zone", policy.zone)));
     }
-    let template = parse_template(&policy.template)?;
-    match NEWER_PLACEHOLDERS.into_iter().find(|name| !policy.template.is_empty() && template.uses(name)) {
-        Some(name) => wire::check_level(&format!("template.{name}"), FEATURE_LEVEL_COST_BASIS, view),
-        None => Ok(()),
-    }
+    parse_template(&policy.template).map(drop)
 }
 
 /// `text`: the stored form. Without an audit index the documents are drafts.

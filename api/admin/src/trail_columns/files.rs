@@ -14,7 +14,7 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::ports::Ports;
 
 pub(super) const KIND: &str = "audit_columns";
-/// No cost totals have it. Older versions take these files for totals of a deleted tenant, and remove them.
+/// No cost totals have it.  
 const PREFIX: [u8; 5] = [0xff; 5];
 
 /// A closed segment of the audit trail.

@@ -51,21 +51,12 @@ pub(crate) fn from_wire(
     })
 }
 
-/// Returns how long replaced secrets keep signing. Older versions do not know this field, so it must not reach the log
-/// while the cluster's feature level admits them.
-fn overlap_ms(view: &View, requested: Option<u64>, replaces: bool) -> Result<Option<u64>, AdminError> {
-    let is_supported = view.state.feature_level() >= limits::FEATURE_LEVEL_STANDARD_WEBHOOKS;
-    match requested {
-        Some(ms) if ms > limits::WEBHOOK_OVERLAP_MS_MAX => {
-            Err(AdminError::invalid("overlap_ms", format!("at most {}", limits::WEBHOOK_OVERLAP_MS_MAX)))
-        }
-        Some(ms) if ms > 0 && !is_supported => Err(AdminError::invalid(
-            "overlap_ms",
-            "needs feature level 8: once every node has this version, run `ctl cluster upgrade finish`",
-        )),
-        requested if is_supported => Ok(requested.or(replaces.then_some(limits::WEBHOOK_OVERLAP_MS_DEFAULT))),
-        _ => Ok(None),
+/// Returns how long replaced secrets keep signing.
+fn overlap_ms(requested: Option<u64>, replaces: bool) -> Result<Option<u64>, AdminError> {
+    if requested.is_some_and(|ms| ms > limits::WEBHOOK_OVERLAP_MS_MAX) {
+        return Err(AdminError::invalid("overlap_ms", format!("at most {}", limits::WEBHOOK_OVERLAP_MS_MAX)));
     }
+    Ok(requested.or(replaces.then_some(limits::WEBHOOK_OVERLAP_MS_DEFAULT)))
 }
 
 pub(crate) async fn put(
@@ -85,7 +76,7 @@ pub(crate) async fn put(
                 secret_text = secret::format_webhook_secret(&webhook.key);
             }
             let replaces = exists && message.new_secret;
-            let overlap_ms = overlap_ms(view, message.overlap_ms, replaces)?;
+            let overlap_ms = overlap_ms(message.overlap_ms, replaces)?;
             old_secret_ends_ms = replaces.then(|| draft.now.plus_ms(overlap_ms.unwrap_or(0)).0);
             restore_url(&mut webhook, view)?;
             let webhook = context.complete(webhook)?;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{JobId, SingletonJob};
 
 use crate::attempt::REQUEST_TIMEOUT;
@@ -35,9 +34,8 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     let mut load: BTreeMap<NodeId, usize> = alive.iter().map(|node| (*node, 0)).collect();
     let mut unassigned = Vec::new();
     let (retention, controls, new_job) = (JobId::Retention, JobId::Controls, SingletonJob::unassigned());
-    let level = state.feature_level();
-    // No request creates the retention job. It exists from the feature level at which every node supports it.
-    if level >= limits::FEATURE_LEVEL_RETENTION && !state.singleton_jobs.contains_key(&retention) {
+    // No request creates the retention job.
+    if !state.singleton_jobs.contains_key(&retention) {
         unassigned.push((&retention, &new_job));
     }
     if !state.plain.frameworks.is_empty() && !state.singleton_jobs.contains_key(&controls) {

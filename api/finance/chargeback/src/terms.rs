@@ -16,7 +16,8 @@ use crate::statement::is_default;
 
 const TITLE: &str = "Chargeback statement";
 
-/// Everything that the statements of a month depend on, apart from its cost records.
+/// Everything that the statements of a month depend on, apart from its cost records. Terms that an old release stored
+/// lack some fields, and their statements are still computed and rendered without them.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Terms {
     pub tenant: String,
@@ -25,8 +26,8 @@ pub struct Terms {
     /// The period in which the cost records were posted. The end is exclusive.
     pub starts_at_ms: u64,
     pub ends_at_ms: u64,
-    /// The first and the last day of that period in the zone, from feature level 30. They are stored, so that a document
-    /// does not depend on its verifier's time zone database.
+    /// The first and the last day of that period in the zone. They are stored, so that a document does not depend on its
+    /// verifier's time zone database.
     #[serde(default, skip_serializing_if = "is_default")]
     pub days: Option<[String; 2]>,
     pub issued_at_ms: u64,
@@ -45,21 +46,19 @@ pub struct Terms {
     /// Empty for the built-in template.
     #[serde(default, skip_serializing_if = "is_default")]
     pub template_sha3_256: String,
-    /// Whether allowances that a restore or a recovery counted as spent are left out. Older versions billed them, and a
-    /// closing that one of them began is finished in the same way.
+    /// Whether allowances that a restore or a recovery counted as spent are left out.
     #[serde(default, skip_serializing_if = "is_default")]
     pub waives_recovery: bool,
-    /// The id of the tenant's billing account. Empty below feature level 30, because older nodes would not render it.
+    /// The id of the tenant's billing account.
     #[serde(default, skip_serializing_if = "is_default")]
     pub billing_account: String,
-    /// Whether the statements divide their costs by basis. They do once every node can compute and render that.
+    /// Whether the statements divide their costs by basis.
     #[serde(default, skip_serializing_if = "is_default")]
     pub shows_basis: bool,
-    /// Whether `estimated_calls` includes calls with estimated usage. Below feature level 33 it has only held ones.
+    /// Whether `estimated_calls` includes calls with estimated usage, and not only held ones.
     #[serde(default, skip_serializing_if = "is_default")]
     pub counts_estimates: bool,
-    /// Corrections of the month's calls that were posted after it are included up to this audit index. 0 below feature
-    /// level 36.
+    /// Corrections of the month's calls that were posted after it are included up to this audit index.
     #[serde(default, skip_serializing_if = "is_default")]
     pub corrections_through: u64,
 }
@@ -93,12 +92,6 @@ pub fn next_open_month(state: &State, tenant: &TenantId) -> Option<Month> {
     Some(oldest_complete.max(month.next().next()))
 }
 
-fn billing_account(state: &State, tenant: &TenantId) -> String {
-    let is_supported = state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS;
-    let record = state.tenants.get(tenant).filter(|_| is_supported);
-    record.map(|record| record.value.billing_account.id.clone()).unwrap_or_default()
-}
-
 fn setting<'a>(
     policy: Option<&'a StatementPolicy>,
     field: fn(&StatementPolicy) -> &String,
@@ -124,15 +117,15 @@ impl Terms {
         };
         let markup = Exact::parse(setting(policy, |policy| &policy.markup_percent, "0"));
         let days = calendar(zone)?.days(TimeRange { from_ms: start.0, to_ms: end.0 });
-        let name = state.tenants.get(tenant).map_or(tenant.as_str(), |record| &record.value.name);
+        let record = state.tenants.get(tenant).map(|record| &record.value);
+        let name = record.map_or(tenant.as_str(), |record| &record.name);
         Ok(Self {
             tenant: tenant.to_string(),
             month: month.to_string(),
             zone: zone.to_owned(),
             starts_at_ms: start.0,
             ends_at_ms: end.0,
-            days: (state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS)
-                .then_some(days),
+            days: Some(days),
             issued_at_ms: state.log_time.0,
             issued_on: date(state.log_time, zone)?.to_string(),
             currency: currency.to_owned(),
@@ -144,15 +137,10 @@ impl Terms {
             note: setting(policy, |policy| &policy.note, "").trim().to_owned(),
             template_sha3_256: Self::digest_of(setting(policy, |policy| &policy.template, "")),
             waives_recovery: true,
-            billing_account: billing_account(state, tenant),
-            shows_basis: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS,
-            counts_estimates: state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS,
-            corrections_through: match state.feature_level()
-                >= only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY
-            {
-                true => state.chain.index.0,
-                false => 0,
-            },
+            billing_account: record.map(|record| record.billing_account.id.clone()).unwrap_or_default(),
+            shows_basis: true,
+            counts_estimates: true,
+            corrections_through: state.chain.index.0,
         })
     }
 

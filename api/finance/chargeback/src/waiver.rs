@@ -1,7 +1,7 @@
 //! Finds the cost records that no statement bills: the allowances that a restore or a recovery counted as spent.
 //!
 //! They keep budgets safe (P1), but no call stands behind them. Their kinds are also those of a node's restart and
-//! removal, so they are recognized by their audit event. That works for records of every feature level.
+//! removal, so they are recognized by their audit event. That works for records of every release.
 
 use only1mcp_domain::cost::{CostKind, CostRecord};
 use only1mcp_domain::ids::AuditIndex;

@@ -77,17 +77,15 @@ impl Difference<'_> {
         ]
     }
 
-    /// Returns the amount of a balance by meter and currency, once all nodes can store that.
+    /// Returns the amount of a balance by meter and currency.
     fn parts(&self, balance: &Balance) -> Vec<PricedLine> {
-        let cost = self
-            .record
+        self.record
             .cost
             .as_deref()
-            .filter(|_| self.state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY);
-        cost.map(|cost| {
-            scaled_parts(balance.prices.as_ref().map_or(&cost.lines, |of| &of.lines), balance.amount)
-        })
-        .unwrap_or_default()
+            .map(|cost| {
+                scaled_parts(balance.prices.as_ref().map_or(&cost.lines, |of| &of.lines), balance.amount)
+            })
+            .unwrap_or_default()
     }
 
     /// Returns the budgets that cover the call while it has this owner, each with its subject.

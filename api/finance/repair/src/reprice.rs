@@ -125,7 +125,7 @@ impl<'a, S: RepairSource> Repricer<'a, S> {
     }
 
     /// Whether a price or discount of the call now begins after it and has no predecessor. Setting one again did that
-    /// below feature level 36, and does not mean that the call was charged wrongly.
+    /// before release 0.36, and does not mean that the call was charged wrongly.
     fn was_overwritten(&self, current: &Prices, new: &Prices, at: TimestampMs) -> bool {
         let owners = || [self.tenant.clone(), TenantId::system()].into_iter();
         let price = |id: &PriceId| {

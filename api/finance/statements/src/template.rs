@@ -27,11 +27,6 @@ impl Template {
         Ok(Self { own: if source.is_empty() { built_in.clone() } else { parse(source)? }, built_in })
     }
 
-    /// Whether it has a placeholder or section of this name.
-    pub fn uses(&self, name: &str) -> bool {
-        uses(&self.own, name)
-    }
-
     /// A closed month's template cannot be changed, so a page that grows too large uses the built-in one instead of failing.
     pub(crate) fn render(&self, view: &View) -> String {
         let page = |nodes| {
@@ -40,14 +35,6 @@ impl Template {
         };
         page(&self.own).or_else(|| page(&self.built_in)).unwrap_or_default()
     }
-}
-
-fn uses(nodes: &[Node], wanted: &str) -> bool {
-    nodes.iter().any(|node| match node {
-        Node::Literal(_) => false,
-        Node::Value(name) => name == wanted,
-        Node::Each(name, content) | Node::If(name, _, content) => name == wanted || uses(content, wanted),
-    })
 }
 
 /// Returns `None` as soon as the page is too large.

@@ -151,9 +151,8 @@ impl PendingLogin<'_> {
     /// Ends all logins here, and then the one at the provider if it has an address for that.
     pub(crate) async fn log_out(&self) -> Result<Answer, StepError> {
         let Self { flow, site, request, .. } = self;
-        if site.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION {
-            flow.store.end_sessions(&self.key, request).await.map_err(|_| StepError::Unavailable)?;
-        }
+
+        flow.store.end_sessions(&self.key, request).await.map_err(|_| StepError::Unavailable)?;
         for key in self.other_logins().into_iter().chain([&self.key]) {
             flow.store.end(key, request).await.map_err(|_| StepError::Unavailable)?;
         }

@@ -6,7 +6,7 @@ use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::cost::matches_group;
 use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
-use only1mcp_domain::limits::{LABEL_BYTES_MAX, long_list_max};
+use only1mcp_domain::limits::LABEL_BYTES_MAX;
 use only1mcp_domain::model::{ApiKey, Glob, Login, NewLogin, Principal, Protocol, Provider};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
@@ -114,10 +114,10 @@ impl LoginStore {
             renewals: 0,
             renewed_at: now,
             provider_token: cipher.and_then(|cipher| session.seal(&cipher)).unwrap_or_default(),
-            waits: has_browser && state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE,
+            waits: has_browser,
             idle_ms: 0,
             roles: attempt.roles.clone(),
-            agent: attempt.agent.clone().filter(|_| state.records_agents()),
+            agent: attempt.agent.clone(),
         };
         let key = ApiKey {
             id: id.clone(),
@@ -171,9 +171,7 @@ impl LoginStore {
             }
             // The directory has given the account name of a deleted user to a new one.
             (Some(known), Some(provisioned))
-                if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
-                    && state.is_deleted_by(provider, &known)
-                    && !state.is_deleted_by(provider, &provisioned) =>
+                if state.is_deleted_by(provider, &known) && !state.is_deleted_by(provider, &provisioned) =>
             {
                 Some(provisioned)
             }
@@ -197,8 +195,7 @@ impl LoginStore {
             known => known,
         };
         if let Some(id) = known {
-            let may_change = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
-            let changed = self.person(state, &provider.tenant, &id).filter(|_| may_change).and_then(|old| {
+            let changed = self.person(state, &provider.tenant, &id).and_then(|old| {
                 let mut new = people::described(old.clone(), provider, person);
                 self.keep_address_unique(state, provider, &old, &mut new);
                 (new != old).then_some(Principal { updated_at: now, ..new })
@@ -287,7 +284,7 @@ pub(crate) fn recorded_groups(state: &State, provider: &Provider, groups: &[Stri
     patterns.retain(|text| text.contains('*') && *text != "*");
     others.retain(|name| name.len() <= LABEL_BYTES_MAX);
     others.sort_by_cached_key(|name| !patterns.iter().any(|pattern| matches_group(pattern, name)));
-    others.truncate(long_list_max(state.feature_level()).saturating_sub(known.len()));
+    others.truncate(limits::LONG_LIST_MAX.saturating_sub(known.len()));
     known.append(&mut others);
     known.into_iter().cloned().collect()
 }

@@ -68,11 +68,6 @@ impl TokenIssuer {
             invalid(&format!("the run is refused ({}): {}", reason.code(), reason.ask()))
         })?;
         let view = self.port.policy();
-        if view.state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY {
-            return Err(invalid(
-                "runs need the newest feature level: an operator runs `ctl cluster upgrade finish`",
-            ));
-        }
         let (key, token) = new_run(&view, &parent, request)?;
         let id = key.id.clone();
         let command = Command::Record(RecordCommand::CreateApiKey(key));

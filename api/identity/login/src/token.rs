@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_PEOPLE};
+use only1mcp_domain::limits::FEATURE_LEVEL_DEFAULTS;
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Renewal};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_identity::{
@@ -221,13 +221,7 @@ impl TokenIssuer {
         let refused = matches!(asked, Some(Err(())));
         let (groups, provider_token) = match asked {
             Some(Ok(response)) => response,
-            Some(Err(())) if site.state.feature_level() >= FEATURE_LEVEL_PEOPLE => (None, Vec::new()),
-            Some(Err(())) => {
-                let unavailable =
-                    |_| RenewalError::Unavailable("no majority of the cluster answers".to_owned());
-                self.store.end(key, request).await.map_err(unavailable)?;
-                return Err(RenewalError::Ended);
-            }
+            Some(Err(())) => (None, Vec::new()),
             // The gateway's own people have no groups, so what `*` gives now is all there is to know.
             None => {
                 ((provider.protocol() == Protocol::Password).then(Vec::new), login.provider_token.clone())
@@ -293,11 +287,7 @@ impl TokenIssuer {
             iat,
             exp: iat + left / 1_000,
             idx: index,
-            act: key
-                .agent()
-                .or(agent.as_ref())
-                .filter(|_| site.state.records_agents())
-                .map(|agent| Actor { sub: agent.to_string() }),
+            act: key.agent().or(agent.as_ref()).map(|agent| Actor { sub: agent.to_string() }),
         };
         let access = self.own.sign(&site.state, &site.tenant.id, &access, site.now);
         access.map(|access| (access, left / 1_000)).ok_or_else(|| later("no token can be signed"))
@@ -310,7 +300,7 @@ impl TokenIssuer {
         resource: String,
         next: Refresh,
     ) -> Result<Answer, Answer> {
-        // A login from before feature level 31 has no agent of its own.
+        // A login of an old release has no agent of its own.
         let agent = Some(registered_agent(&next.client_id));
         let (access, seconds) = self.sign(site, key, resource, next.index, agent)?;
         let refresh = site.cipher.seal(Purpose::Refresh, &next);

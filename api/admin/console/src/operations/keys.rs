@@ -130,7 +130,7 @@ fn personal(ctx: &Context, erasure: &pb::GetErasureResponse) -> Card {
     let card = Card::new("Personal data keys")
         .note("Each person's data has a key of its own. Erasing the person destroys it.");
     if erasure.generation == 0 {
-        return card.body(html! { p.muted { "Personal data is not encrypted yet. That begins once the cluster's upgrade is finished." } });
+        return card.body(html! { p.muted { "Personal data is not encrypted yet." } });
     }
     let erased = html! {
         (format::count(erasure.erased))

@@ -82,7 +82,6 @@ const LABELS: &[(&str, &str)] = &[
 
 /// A sentence with one of these is for users of the API only.
 const API_NOTES: &[&str] = &[
-    "feature level",
     "Feature level",
     "Pico-USD",
     "Never shown",
@@ -169,7 +168,7 @@ mod tests {
         assert_eq!(label("concurrency_max"), "Maximum concurrency");
         assert_eq!(label("mfa_required"), "MFA required");
         let text = |comment| hint(comment).into_string();
-        assert_eq!(text("Each call needs approval. Needs feature level 9."), "Each call needs approval.");
+        assert_eq!(text("Each call needs approval. Feature level 37."), "Each call needs approval.");
         assert_eq!(text("In flight; 0: 64."), "In flight; empty: 64.");
         assert_eq!(text("Absent: `<a>`."), "Empty: <code>&lt;a&gt;</code>.");
     }

@@ -51,20 +51,17 @@ pub(super) async fn show(ctx: &Context) -> Outcome {
             .next(&next_page_token),
     );
     let sinks = Box::pin(notify::sinks(ctx)).await?;
-    let mut page = Page::new("Alerts")
+    Page::new("Alerts")
         .description(
             "Alerts watch the audit trail and notify sinks. Replay one over the past before you enable it.",
         )
         .action(ctx.advanced("alert", ""))
         .add(unheard(ctx, &alerts, &sinks))
         .add(firing)
-        .add(Card::new("Alerts").flush(ctx.list(alert_table(ctx, &alerts, &sinks)).nouns("alert", "alerts")));
-    // The kind exists from the same feature level as the watches.
-    if ctx.kinds.iter().any(|kind| kind.name == "decoy") {
-        let decoys = ctx.advanced("decoy", "");
-        page = page.add(Card::new("Intrusion watches").action(decoys).flush(watch_table(ctx)));
-    }
-    page.add(ctl_command(&["alert", "list", "--tenant", &ctx.tenant])).reply()
+        .add(Card::new("Alerts").flush(ctx.list(alert_table(ctx, &alerts, &sinks)).nouns("alert", "alerts")))
+        .add(Card::new("Intrusion watches").action(ctx.advanced("decoy", "")).flush(watch_table(ctx)))
+        .add(ctl_command(&["alert", "list", "--tenant", &ctx.tenant]))
+        .reply()
 }
 
 /// Returns a page of instances, and the token of the next one. Those of `first_use` alerts are only their memory.

@@ -7,7 +7,6 @@ use only1mcp_domain::cost::AdjustmentKind;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::limits::{FEATURE_LEVEL_COST_BASIS, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -45,12 +44,6 @@ pub(crate) async fn repair(
     core.authorize(&call, &view, &scope.tenant)?;
     // A preview shows as much as a report.
     core.authorize_need(&call, &view, &scope.tenant, &RequiredAuthority::InTenant(Permission::CostView))?;
-    if view.state.feature_level() < FEATURE_LEVEL_COST_BASIS {
-        return Err(AdminError::FeatureLevelLow {
-            feature: "repairing costs",
-            level: FEATURE_LEVEL_COST_BASIS,
-        });
-    }
     if !view.state.tenants.contains_key(&scope.tenant) {
         return Err(AdminError::not_found("tenant", &scope.tenant));
     }
@@ -61,10 +54,7 @@ pub(crate) async fn repair(
         pb::CostRepair::Refund => AdjustmentKind::Refund,
         pb::CostRepair::Reprice => AdjustmentKind::Reprice,
         pb::CostRepair::Restore => AdjustmentKind::Restore,
-        pb::CostRepair::Reassign => {
-            crate::wire::check_level("reassigning costs", FEATURE_LEVEL_TRANSPARENCY, &view)?;
-            AdjustmentKind::Reassign
-        }
+        pb::CostRepair::Reassign => AdjustmentKind::Reassign,
     };
     super::owner::check(&message)?;
     if message.post && message.reason.trim().is_empty() {

@@ -8,7 +8,7 @@ use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, Approval, ApprovalStatus, ApprovalSubject};
-use only1mcp_domain::{State, erasable, limits};
+use only1mcp_domain::{State, limits};
 
 use super::rule;
 use super::tracker::InstanceTracker;
@@ -99,16 +99,7 @@ impl<'a> ApprovalFields<'a> {
     }
 
     fn instance(&self, alert: &Alert, index: u64) -> AlertInstance {
-        AlertInstance {
-            count: 1,
-            ..rule::instance_at_level(
-                self.state.feature_level(),
-                alert,
-                &|name| self.field(name),
-                index,
-                self.at_ms,
-            )
-        }
+        AlertInstance { count: 1, ..rule::instance(alert, &|name| self.field(name), index, self.at_ms) }
     }
 }
 
@@ -177,7 +168,7 @@ pub(super) fn observe(
         }
         _ => return,
     };
-    let (level, alert) = (state.feature_level(), &tracker.alert);
+    let alert = &tracker.alert;
     let standard = rule::with_defaults(Alert { title: String::new(), ..alert.clone() }).title;
     // A first notification that is still due keeps its title.
     if let Some(instance) = tracker.open.get_mut(&subject)
@@ -188,8 +179,8 @@ pub(super) fn observe(
             true => rule::plain(&format!("{outcome}: {}, {}", asked.asker, asked.item)),
             false => format!("{outcome}: {}", instance.title),
         };
-        erasable::cut(level, &title, limits::LABEL_BYTES_MAX).clone_into(&mut instance.title);
+        rule::cut(&title, limits::LABEL_BYTES_MAX).clone_into(&mut instance.title);
         instance.text = instance.text.replacen(" waits until ", " was due by ", 1);
     }
-    tracker.conclude(level, &subject, &sentence);
+    tracker.conclude(&subject, &sentence);
 }

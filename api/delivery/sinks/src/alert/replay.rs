@@ -42,11 +42,7 @@ pub(crate) async fn replay(
 ) -> Result<Replayed, String> {
     let (port, until) = (&*shared.port, Instant::now() + time_max);
     let state = port.state();
-    let tracker = InstanceTracker::new(
-        Alert { created_at_ms: from_ms, ..alert.clone() },
-        Vec::new(),
-        state.feature_level(),
-    );
+    let tracker = InstanceTracker::new(Alert { created_at_ms: from_ms, ..alert.clone() }, Vec::new());
     let mut intrusions = IntrusionWatch::new(&tracker.alert, Vec::new());
     let selection = Selection::of_alert(alert);
     let mut replay =

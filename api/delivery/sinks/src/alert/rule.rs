@@ -127,42 +127,37 @@ pub(super) fn plain(value: &str) -> String {
     value.replace(char::is_control, " ")
 }
 
-/// Tenants never share an alert instance.
-pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
-    subject_at_level(0, alert, fields)
+/// Cuts a text to `bytes_max`. Erasable texts do not count, and are never split.
+pub(super) fn cut(text: &str, bytes_max: usize) -> &str {
+    erasable::cut(limits::FEATURE_LEVEL_MAX, text, bytes_max)
 }
 
-fn subject_at_level(level: u32, alert: &Alert, fields: Fields<'_>) -> String {
+/// Tenants never share an alert instance.
+pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
+    let mut subject = whole_subject(alert, fields);
+    subject.truncate(subject.floor_char_boundary(limits::EVENT_TEXT_BYTES_MAX));
+    subject
+}
+
+fn whole_subject(alert: &Alert, fields: Fields<'_>) -> String {
     let values: Vec<_> =
         std::iter::once("tenant").chain(alert.group_by.iter().map(String::as_str)).map(fields).collect();
-    erasable::cut(level, plain(&values.join(" ")).trim_end(), limits::EVENT_TEXT_BYTES_MAX).to_owned()
+    plain(&values.join(" ")).trim_end().to_owned()
 }
 
 /// `{count}` is substituted when a notification is sent.
 pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> AlertInstance {
-    instance_at_level(0, alert, fields, index, at_ms)
-}
-
-/// Like [`instance`], with the room that the feature level has for erasable text.
-pub(super) fn instance_at_level(
-    level: u32,
-    alert: &Alert,
-    fields: Fields<'_>,
-    index: u64,
-    at_ms: u64,
-) -> AlertInstance {
     let subject = subject(alert, fields);
     let value = |name: &str| match name {
         "count" => None,
         "alert" => Some(alert.id.to_string()),
         "index" => Some(index.to_string()),
-        "subject" => Some(subject_at_level(level, alert, fields)),
+        "subject" => Some(cut(&whole_subject(alert, fields), limits::EVENT_TEXT_BYTES_MAX).to_owned()),
         "time" => Some(time(at_ms)),
-        _ => Some(plain(erasable::cut(level, &fields(name), limits::ALERT_TEXT_BYTES_MAX))),
+        _ => Some(plain(cut(&fields(name), limits::ALERT_TEXT_BYTES_MAX))),
     };
     let filled = |template, bytes_max| {
-        or(erasable::cut(level, &fill_template(template, value), bytes_max).trim(), alert.id.as_str())
-            .to_owned()
+        or(cut(&fill_template(template, value), bytes_max).trim(), alert.id.as_str()).to_owned()
     };
     AlertInstance {
         title: filled(&alert.title, limits::LABEL_BYTES_MAX),

@@ -20,7 +20,6 @@ const RECENT_MAX: usize = 100_000;
 pub(super) struct InstanceTracker {
     pub(super) alert: Alert,
     pub(super) open: BTreeMap<String, AlertInstance>,
-    /// Depends on the feature level.
     pub(super) instances_max: usize,
     /// Instances that differ from their replicated copy.
     pub(super) changed: BTreeSet<String>,
@@ -34,8 +33,8 @@ pub(super) struct InstanceTracker {
 }
 
 impl InstanceTracker {
-    pub(super) fn new(alert: Alert, stored: Vec<&AlertInstance>, feature_level: u32) -> Self {
-        let instances_max = alert.instances_max(feature_level);
+    pub(super) fn new(alert: Alert, stored: Vec<&AlertInstance>) -> Self {
+        let instances_max = alert.instances_max(limits::FEATURE_LEVEL_MAX);
         let raised_ms = stored
             .iter()
             .filter(|instance| instance.notices > 0)
@@ -97,43 +96,26 @@ impl InstanceTracker {
                 .begin(AlertInstance { is_silent: true, ..AlertInstance::new(&self.alert, &subject, at_ms) }),
             None if sum >= self.alert.threshold.into() => self.begin(AlertInstance {
                 count: sum,
-                ..self.instance(shared, &subject, &|name| event.field(name), index, at_ms)
+                ..self.instance(&subject, &|name| event.field(name), index, at_ms)
             }),
             None => {}
         }
     }
 
     /// The title and the text keep the erasable texts for which `subject` has pseudonyms.
-    fn instance(
-        &self,
-        shared: &Shared,
-        subject: &str,
-        fields: Fields<'_>,
-        index: u64,
-        at_ms: u64,
-    ) -> AlertInstance {
-        let level = shared.port.state().feature_level();
-        let AlertInstance { title, text, .. } =
-            rule::instance_at_level(level, &self.alert, fields, index, at_ms);
+    fn instance(&self, subject: &str, fields: Fields<'_>, index: u64, at_ms: u64) -> AlertInstance {
+        let AlertInstance { title, text, .. } = rule::instance(&self.alert, fields, index, at_ms);
         AlertInstance { title, text, ..AlertInstance::new(&self.alert, subject, at_ms) }
     }
 
     /// Records a sign of intrusion. The first one of a subject fires its instance.
-    pub(super) fn signal(
-        &mut self,
-        shared: &Shared,
-        subject: String,
-        fields: Fields<'_>,
-        index: u64,
-        at_ms: u64,
-    ) {
+    pub(super) fn signal(&mut self, subject: String, fields: Fields<'_>, index: u64, at_ms: u64) {
         match self.open.get_mut(&subject) {
             Some(instance) => {
                 (instance.count, instance.last_at_ms) = (instance.count.saturating_add(1), at_ms);
                 self.changed.insert(subject);
             }
-            None => self
-                .begin(AlertInstance { count: 1, ..self.instance(shared, &subject, fields, index, at_ms) }),
+            None => self.begin(AlertInstance { count: 1, ..self.instance(&subject, fields, index, at_ms) }),
         }
     }
 
@@ -163,11 +145,10 @@ impl InstanceTracker {
     }
 
     /// Puts the outcome at the start of an instance's remaining notifications.
-    pub(super) fn conclude(&mut self, level: u32, subject: &str, outcome: &str) {
+    pub(super) fn conclude(&mut self, subject: &str, outcome: &str) {
         let Some(instance) = self.open.get_mut(subject) else { return };
         let text = format!("{}\n{}", rule::plain(outcome).trim_end(), instance.text);
-        only1mcp_domain::erasable::cut(level, &text, limits::ALERT_TEXT_BYTES_MAX)
-            .clone_into(&mut instance.text);
+        rule::cut(&text, limits::ALERT_TEXT_BYTES_MAX).clone_into(&mut instance.text);
         self.changed.insert(subject.to_owned());
     }
 

@@ -52,7 +52,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
         let Some(cursor) = state.singleton_jobs.get(&alert.job()).map(|job| job.cursor.0) else { return };
         let (selection, tracker) = (
             Selection::of_alert(&alert),
-            InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert), state.feature_level()),
+            InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert)),
         );
         let intrusions = IntrusionWatch::new(&tracker.alert, state.baselines_of(&alert));
         drop(state);
@@ -83,7 +83,6 @@ impl Watcher<'_> {
         loop {
             let state = port.state();
             let (head, now, is_fresh) = (state.chain.index.0, state.log_time, port.is_fresh());
-            self.tracker.instances_max = alert.instances_max(state.feature_level());
             if is_fresh && alert.watch().is_of_approvals() {
                 self.look_at_approvals(&state).await?;
             }

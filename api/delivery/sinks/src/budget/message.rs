@@ -4,7 +4,6 @@
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent};
 use only1mcp_domain::ledger::Level;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, Webhook, WebhookEvent};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_index::{Probe, Selector};
@@ -32,10 +31,8 @@ pub(crate) fn request(
     now_ms: u64,
 ) -> Option<Outgoing> {
     let (kind, level) = classify(event)?;
-    // Depends on the cluster's feature level, so that a message keeps its id when another node retries it. An index
-    // alone is not unique: it is reused after a restore and in other clusters.
-    let by_hash = state.feature_level() >= limits::FEATURE_LEVEL_STANDARD_WEBHOOKS;
-    let id = if by_hash { sealed.hash.to_string() } else { sealed.index.to_string() };
+    // An index is not unique: it is reused after a restore and in other clusters.
+    let id = sealed.hash.to_string();
     Some(signed(
         &webhook.url,
         webhook.signing_keys(state.log_time),

@@ -63,10 +63,6 @@ impl Worker {
     /// Then the delivery is repeated, as after any failure.
     pub(super) async fn disable(&self, why: &str) -> Result<(), JobLost> {
         let JobId::Webhook { tenant, webhook } = self.id.clone() else { return Ok(()) };
-        // Older versions do not know the command.
-        if self.shared.port.state().feature_level() < limits::FEATURE_LEVEL_STANDARD_WEBHOOKS {
-            return Ok(());
-        }
         let (fence, revision) = (self.fence, self.revision);
         let command = Command::DisableWebhook { tenant, webhook, fence, revision, why: shorten(why) };
         match self.shared.port.propose(command).await {

@@ -22,13 +22,10 @@ impl ApprovalDecision {
         field: impl Fn(&str) -> &'f str,
         is_unreadable: bool,
     ) -> Result<Self, (&'static str, &'static str)> {
-        // The page of an earlier version sends `reason`, `standing_ms` and `refuse`.
-        let either =
-            |name: &str, earlier: &str| if field(name).is_empty() { field(earlier) } else { field(name) };
-        let comment = one_line(either("comment", "reason"));
-        match (field("decision"), either("duration", "standing_ms").parse()) {
+        let comment = one_line(field("comment"));
+        match (field("decision"), field("duration").parse()) {
             _ if comment.is_empty() => Err(("comment", "Say why you approve or reject this.")),
-            ("reject" | "refuse", _) => Ok(Self { approves: false, comment, standing_ms: 0 }),
+            ("reject", _) => Ok(Self { approves: false, comment, standing_ms: 0 }),
             ("approve", _) if is_unreadable => {
                 Err(("comment", "You cannot approve arguments that you cannot see."))
             }

@@ -89,19 +89,17 @@ impl ScimStore<'_> {
     }
 
     /// Returns the record that a new user has already: it has logged in, or was given roles under its mail address.
-    /// From feature level 25 a deleted user never returns, because any of its names may now be somebody else's.
+    /// A deleted user never returns, because any of its names may now be somebody else's.
     fn known(&self, state: &State, user: &User) -> Option<PrincipalId> {
         let (provider, address) = (&self.provider, user.email());
         let is_free =
             |id: &PrincipalId| !state.plain.scim_users.contains_key(&(provider.tenant.clone(), id.into()));
-        let may_return = state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY;
-        let returns = |id: &PrincipalId| may_return && state.is_deleted_by(provider, id);
         let is_present = |id: &PrincipalId| {
             let record = state.principals.get(&(provider.tenant.clone(), id.clone()));
             // As at a first login, every provider at which the person has an account must be trusted for the address.
             let mut accounts = state.accounts_of(&provider.tenant, id);
             (state.has_logged_in_at(provider, id) || accounts.all(|(at, _)| people::is_trusted(at, address)))
-                && (may_return || record.is_some_and(|one| one.value.enabled))
+                && record.is_some_and(|one| one.value.enabled)
         };
         let links = self.links_named(state, user);
         let mut came = links.iter().filter_map(|link| state.linked_person(&provider.tenant, link).cloned());
@@ -110,13 +108,9 @@ impl ScimStore<'_> {
                 && is_free(id)
                 && (state.can_be_adopted(&provider.tenant, id) || is_present(id))
         };
-        scim_named(state, provider, "externalId", user.external_id())
-            .into_iter()
-            .find(returns)
-            .or_else(|| came.find(|id| is_free(id) || returns(id)))
-            .or_else(|| {
-                self.store.holders(state, provider, address).into_iter().map(|one| one.id).find(may_be)
-            })
+        came.find(is_free).or_else(|| {
+            self.store.holders(state, provider, address).into_iter().map(|one| one.id).find(may_be)
+        })
     }
 
     /// Refuses a new person beside one whom no directory manages. Its own users are the directory's business.
@@ -245,10 +239,10 @@ impl Store for ScimStore<'_> {
                 [("userName", user.user_name()), ("externalId", user.external_id()), ("email", user.email())];
             let names = names.into_iter().filter(|(_, name)| !name.is_empty());
             let names = names.map(|(attribute, name)| scim_name(&state, &self.provider, attribute, name));
-            let link = self.links_named(&state, &user).into_iter().find(|link| {
-                state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
-                    && state.linked_person(&person.tenant, link) == Some(&person.id)
-            });
+            let link = self
+                .links_named(&state, &user)
+                .into_iter()
+                .find(|link| state.linked_person(&person.tenant, link) == Some(&person.id));
             let names = names.chain(link.map(|link| link.to_string())).collect();
             let (id, profile) = (
                 person.id.to_string(),

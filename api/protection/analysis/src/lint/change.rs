@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::limits::FEATURE_LEVEL_INTEROP;
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::{Alert, AnyRecord, PrincipalKind, Quota, RecordName};
 
@@ -117,9 +116,7 @@ impl Lint<'_> {
                 "it is disabled, so nobody can log in with it. To use it, set `enabled` to true"
             }
             AnyRecord::Principal(one)
-                if one.kind == PrincipalKind::Person
-                    && one.id.as_str().contains('@')
-                    && self.state.feature_level() >= FEATURE_LEVEL_INTEROP =>
+                if one.kind == PrincipalKind::Person && one.id.as_str().contains('@') =>
             {
                 "this email address becomes the person's permanent ID, which stays in the audit trail after an erasure. For a \
                  generated ID, add the person by their own address, before any budget names it"

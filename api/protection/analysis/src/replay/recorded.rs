@@ -56,7 +56,7 @@ pub(super) struct RecordedCall<'e> {
     /// `None` if it cannot be opened.
     pub(super) ip: Option<IpAddr>,
     pub(super) agent: Option<AgentId>,
-    /// Events from before feature level 31 name no agent, and only a key with a secret certainly had none.
+    /// Events of old releases name no agent, and only a key with a secret certainly had none.
     pub(super) is_agent_known: bool,
     pub(super) outcome: Outcome,
     /// Further refusals of the same caller and reason. The event does not say of which items.

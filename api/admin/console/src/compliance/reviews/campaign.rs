@@ -207,8 +207,7 @@ pub(super) async fn decide(ctx: &Context) -> Outcome {
 
 /// Returns the confirmation.
 async fn send_decision(ctx: &Context) -> Result<String, ConsoleError> {
-    // During a rolling upgrade, the form may come from a node that calls the field `grant`.
-    let selected = ctx.form.iter().filter(|(name, _)| [SELECTED_FIELD, "grant"].contains(name));
+    let selected = ctx.form.iter().filter(|(name, _)| *name == SELECTED_FIELD);
     let grants: Vec<String> = selected.map(|(_, id)| id.to_owned()).collect();
     let (verdict, verb) = match ctx.form.get("decision") {
         "keep" if !grants.is_empty() => (Verdict::Keep, "kept"),

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use only1mcp_domain::audit::{AuditEvent, EventActor};
 use only1mcp_domain::ids::ApiKeyId;
+use only1mcp_domain::limits;
 use only1mcp_domain::time::{DAY_MS, HOUR_MS, MINUTE_MS};
-use only1mcp_domain::{erasable, limits};
 
-use crate::alert::rule::plain;
+use crate::alert::rule::{cut, plain};
 
 pub(in crate::alert) struct Signal {
     /// Who caused it. The event of a call's completion does not say.
@@ -19,14 +19,9 @@ pub(in crate::alert) struct Signal {
 
 impl Signal {
     pub(super) fn new(actor: &EventActor, item: &str, evidence: &str) -> Self {
-        Self { actor: actor.clone(), item: item.to_owned(), evidence: plain(evidence) }
-    }
-
-    /// Cuts the evidence to what a revocation may have at the feature level.
-    pub(super) fn bounded(mut self, level: u32) -> Self {
-        let level = if level >= limits::FEATURE_LEVEL_DELEGATION { level } else { 0 };
-        self.evidence.truncate(erasable::cut(level, &self.evidence, limits::EVENT_TEXT_BYTES_MAX).len());
-        self
+        // A revocation has no room for more.
+        let evidence = cut(&plain(evidence), limits::EVENT_TEXT_BYTES_MAX).to_owned();
+        Self { actor: actor.clone(), item: item.to_owned(), evidence }
     }
 
     pub(super) fn of(event: &AuditEvent, evidence: &str) -> Self {

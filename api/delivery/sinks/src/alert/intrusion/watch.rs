@@ -138,9 +138,7 @@ impl IntrusionWatch {
             Rule::NewNetwork(networks) => networks.observe(alert, baselines, (state, personal), item),
             Rule::ResultVolume(calls) => calls.observe(alert, baselines, item),
         };
-        signal
-            .filter(|_| event.log_time.0 >= alert.created_at_ms)
-            .map(|signal| signal.bounded(state.feature_level()))
+        signal.filter(|_| event.log_time.0 >= alert.created_at_ms)
     }
 
     /// Returns the number of events whose address this node could not decrypt since the last call.

@@ -74,9 +74,9 @@ impl Watcher<'_> {
         });
         if revokes {
             // An instance that fires already says that the key is valid.
-            self.tracker.conclude(self.shared.port.state().feature_level(), &subject, response);
+            self.tracker.conclude(&subject, response);
         }
-        self.tracker.signal(self.shared, subject, &fields, item.sealed.index.0, item.event.log_time.0);
+        self.tracker.signal(subject, &fields, item.sealed.index.0, item.event.log_time.0);
     }
 
     /// Forgets the baselines of keys and principals that are gone, once an hour.
