@@ -2,6 +2,7 @@
 
 use clap::Args;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::plain_record;
 use serde_json::json;
 
 use crate::client::session::Session;
@@ -62,5 +63,27 @@ impl Session {
     ) -> anyhow::Result<()> {
         let result = self.send(request).await?.result();
         self.report_write(&format!("{kind} {id} is {done}"), result, json!({kind: id}))
+    }
+
+    /// Stores a record of a kind without a service of its own, and prints a sentence such as "tool label web is set".
+    pub(super) async fn set_record(
+        &self,
+        (kind, id): (&str, &str),
+        record: plain_record::Kind,
+        options: Option<pb::WriteOptions>,
+    ) -> anyhow::Result<()> {
+        let noun = kind.replace('_', " ");
+        match crate::records::put(self, record, options).await? {
+            None => self.printer.done(&format!("{noun} {id} is unchanged"), &json!({kind: id})),
+            result => self.report_write(&format!("{noun} {id} is set"), result, json!({kind: id})),
+        }
+    }
+
+    /// Deletes a record of a kind without a service of its own.
+    pub(super) async fn delete_record(&self, kind: &str, args: DeleteArgs) -> anyhow::Result<()> {
+        let DeleteArgs { record: RecordArgs { id, tenant }, write } = args;
+        let name = Some(pb::RecordName { kind: kind.to_owned(), tenant, name: id.clone() });
+        let result = self.send(pb::DeleteRecordRequest { options: write.options(), name }).await?.result;
+        self.report_write(&format!("{} {id} is deleted", kind.replace('_', " ")), result, json!({kind: id}))
     }
 }

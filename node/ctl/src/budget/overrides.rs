@@ -11,7 +11,7 @@ use crate::client::session::Session;
 use crate::client::write::{ClearArgs, ConditionalArgs};
 use crate::conventions::verbs::create_only;
 use crate::parse::{future_time, time_text};
-use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use crate::record::{DeleteArgs, TenantArgs};
 
 const KIND: &str = "budget_override";
 
@@ -59,12 +59,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::List(TenantArgs { tenant }) => list(session, tenant).await,
-        Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
-            let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
-            let result =
-                session.send(pb::DeleteRecordRequest { options: write.options(), name }).await?.result;
-            session.report_write(&format!("budget override {id} is deleted"), result, json!({KIND: id}))
-        }
+        Command::Delete(args) => session.delete_record(KIND, args).await,
     }
 }
 

@@ -104,14 +104,9 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         issuer,
         expires_at_ms: expires,
     };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::EvidenceDocument(document)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let request = pb::ApplyRequest {
-        options: write.options(),
-        records: vec![pb::WantedRecord { record, ..Default::default() }],
-        ..Default::default()
-    };
-    match session.send(request).await?.result {
+    match crate::records::put(session, m::plain_record::Kind::EvidenceDocument(document), write.options())
+        .await?
+    {
         None => session.printer.done(&format!("evidence {id} is unchanged"), &done),
         result => session.report_write(&format!("evidence {id} is attached"), result, done),
     }

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
-use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use crate::record::{DeleteArgs, TenantArgs};
 use crate::records::roster;
 
 const KIND: &str = "attribution";
@@ -73,16 +73,8 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::Import(args) => Box::pin(roster::import(session, Roster::Attributions, args)).await,
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
-        Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
-            let request = pb::DeleteRecordRequest { options: write.options(), name: name(&tenant, &id) };
-            let result = session.send(request).await?.result;
-            session.report_write(&format!("attribution {id} is deleted"), result, json!({KIND: id}))
-        }
+        Command::Delete(args) => session.delete_record(KIND, args).await,
     }
-}
-
-fn name(tenant: &str, id: &str) -> Option<pb::RecordName> {
-    Some(pb::RecordName { kind: KIND.to_owned(), tenant: tenant.to_owned(), name: id.to_owned() })
 }
 
 fn attribution(known: pb::KnownRecord) -> Option<m::Attribution> {
@@ -93,8 +85,8 @@ fn attribution(known: pb::KnownRecord) -> Option<m::Attribution> {
 
 /// Returns the stored attribution, or an empty one.
 async fn stored(session: &Session, args: &SetArgs) -> anyhow::Result<m::Attribution> {
-    let request =
-        pb::GetRecordRequest { consistency: session.consistency(), name: name(&args.tenant, &args.id) };
+    let name = pb::RecordName { kind: KIND.to_owned(), tenant: args.tenant.clone(), name: args.id.clone() };
+    let request = pb::GetRecordRequest { consistency: session.consistency(), name: Some(name) };
     match session.call_once(request).await {
         Ok(found) => Ok(found.record.and_then(attribution).unwrap_or_default()),
         Err(status) if status.code() == tonic::Code::NotFound => Ok(m::Attribution::default()),
@@ -113,11 +105,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         team_attribute: args.team_attribute.unwrap_or(old.team_attribute),
         group: old.group,
     };
-    let id = args.id;
-    match crate::records::put(session, m::plain_record::Kind::Attribution(new), args.write.options()).await? {
-        None => session.printer.done(&format!("attribution {id} is unchanged"), &json!({KIND: id})),
-        result => session.report_write(&format!("attribution {id} is set"), result, json!({KIND: id})),
-    }
+    session.set_record((KIND, &args.id), m::plain_record::Kind::Attribution(new), args.write.options()).await
 }
 
 async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {

@@ -3,16 +3,15 @@
 use clap::{Args, Subcommand};
 use only1mcp_domain::limits;
 use only1mcp_files::values::duration;
-use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::json;
 
-use super::command::{LABELS, SOURCES, plain_record, record_name};
+use super::command::{LABELS, SOURCES, plain_record};
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::conventions::verbs::create_only;
 use crate::parse::duration_text;
-use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use crate::record::{DeleteArgs, TenantArgs};
 
 const KIND: &str = "tool_label";
 
@@ -59,12 +58,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::Create(args) | Command::Set(args) => set(session, args).await,
         Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
-        Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
-            let request =
-                pb::DeleteRecordRequest { options: write.options(), name: record_name(KIND, &tenant, &id) };
-            let result = session.send(request).await?.result;
-            session.report_write(&format!("tool label {id} is deleted"), result, json!({KIND: id}))
-        }
+        Command::Delete(args) => session.delete_record(KIND, args).await,
     }
 }
 
@@ -73,17 +67,7 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     let exposure_ms = exposure.unwrap_or_default();
     let label =
         m::ToolLabel { tenant, id: id.clone(), tools, except_tools, labels, exposure_ms, description };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::ToolLabel(label)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let request = pb::ApplyRequest {
-        options: write.options(),
-        records: vec![pb::WantedRecord { record, ..Default::default() }],
-        ..Default::default()
-    };
-    match session.send(request).await?.result {
-        None => session.printer.done(&format!("tool label {id} is unchanged"), &json!({KIND: id})),
-        result => session.report_write(&format!("tool label {id} is set"), result, json!({KIND: id})),
-    }
+    session.set_record((KIND, &id), m::plain_record::Kind::ToolLabel(label), write.options()).await
 }
 
 async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {

@@ -55,7 +55,7 @@ pub(crate) async fn run(connection: &Connection, output: Output, command: Comman
         Command::Try(args) => Box::pin(trial::run(connection, output, *args)).await,
         Command::Create(args) | Command::Set(args) => Box::pin(rules::set(&open().await?, *args)).await,
         Command::List(TenantArgs { tenant }) => Box::pin(rules::list(&open().await?, &tenant)).await,
-        Command::Delete(args) => Box::pin(rules::delete(&open().await?, args)).await,
+        Command::Delete(args) => Box::pin(open().await?.delete_record(rules::KIND, args)).await,
         Command::Exemption(command) => Box::pin(exemptions::run(&open().await?, command)).await,
         Command::Findings(args) => Box::pin(findings::run(&open().await?, *args)).await,
     }

@@ -1,18 +1,16 @@
-//! `ctl inspection create`, `set`, `list` and `delete`.
+//! `ctl inspection create`, `set` and `list`.
 
 use clap::Args;
 use only1mcp_client::inspection::{checks_of, decode_rule, places_of};
 use only1mcp_domain::model::InspectionRule;
-use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::json;
 
 use super::command::{ACTIONS, PLACES};
 use crate::client::session::Session;
 use crate::client::write::{ClearArgs, ConditionalArgs};
-use crate::record::{DeleteArgs, RecordArgs};
 
-const KIND: &str = "inspection_rule";
+pub(super) const KIND: &str = "inspection_rule";
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
@@ -93,18 +91,8 @@ pub(super) async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> 
         allow_placeholders: args.allow_placeholders,
         ..Default::default()
     };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::InspectionRule(rule)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let request = pb::ApplyRequest {
-        options: args.clear.added_to(args.write.options()),
-        records: vec![pb::WantedRecord { record, ..Default::default() }],
-        ..Default::default()
-    };
-    let response = session.send(request).await?;
-    match response.result {
-        None => session.printer.done(&format!("inspection rule {id} is unchanged"), &json!({KIND: id})),
-        result => session.report_write(&format!("inspection rule {id} is set"), result, json!({KIND: id})),
-    }
+    let options = args.clear.added_to(args.write.options());
+    session.set_record((KIND, &id), m::plain_record::Kind::InspectionRule(rule), options).await
 }
 
 /// Returns the tenant's rules, in the order in which they run.
@@ -143,12 +131,4 @@ pub(super) async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> 
         ("EXCEPT", "except_roles"),
     ];
     session.printer.list(&columns, fetch(session, tenant).await?.iter().map(row).collect())
-}
-
-pub(super) async fn delete(session: &Session, args: DeleteArgs) -> anyhow::Result<()> {
-    let DeleteArgs { record: RecordArgs { id, tenant }, write } = args;
-    let name = Some(pb::RecordName { kind: KIND.to_owned(), tenant, name: id.clone() });
-    let request = pb::DeleteRecordRequest { options: write.options(), name };
-    let result = session.send(request).await?.result;
-    session.report_write(&format!("inspection rule {id} is deleted"), result, json!({KIND: id}))
 }

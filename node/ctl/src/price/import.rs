@@ -130,10 +130,7 @@ async fn schedule(session: &Session, args: ImportArgs, refresh: Refresh) -> anyh
         params: params.collect(),
         ..Default::default()
     };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Schedule(schedule)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, ..Default::default() }];
-    session.send(pb::ApplyRequest { records, ..Default::default() }).await?;
+    crate::records::put(session, m::plain_record::Kind::Schedule(schedule), None).await?;
     eprintln!("the schedule {SCHEDULE_ID} repeats this {frequency}");
     Ok(())
 }

@@ -95,11 +95,7 @@ pub(super) async fn run(session: &Session, args: ConfigureArgs) -> anyhow::Resul
     if policy == stored {
         return session.printer.record(&shown);
     }
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::StatementPolicy(policy)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, ..Default::default() }];
-    let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
-    match session.send(request).await?.result {
+    match records::put(session, m::plain_record::Kind::StatementPolicy(policy), args.write.options()).await? {
         None => session.printer.record(&shown),
         result => {
             session.report_write("the settings apply to months that are closed from now on", result, shown)
