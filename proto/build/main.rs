@@ -2,8 +2,8 @@
 
 mod markers;
 mod rust_names;
-mod schema;
 mod services;
+mod write_paths;
 
 use std::path::PathBuf;
 
@@ -86,9 +86,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 || !at.leading_detached_comments.is_empty()
         });
     }
-    let descriptors = embedded.encode_to_vec();
-    let constants = schema::constants(&set, &descriptors);
-    std::fs::write(out.join("descriptors.bin"), descriptors)?;
+    std::fs::write(out.join("descriptors.bin"), embedded.encode_to_vec())?;
+    let constants = write_paths::constant(&set);
     rust_names::rename(&mut set);
     let tonic = tonic_prost_build::configure().service_generator();
     let services = services::Services { tonic, constants, rpc_names: Vec::new() };

@@ -6,8 +6,6 @@
 # They refuse or mask only what is almost certainly a live secret or an attack, and observe the rest. They never change or
 # refuse a prompt or a model's output. `--set strict` prints rules that enforce more, and also stop some ordinary work.
 #
-# They need feature level 36. An older cluster refuses this file because of its detectors, and accepts the strict set.
-#
 # A pattern refuses a value that is an attack as a whole, and not a file or a test that quotes one. Patterns stop careless
 # attacks, not determined ones. To limit what a tool can reach, use conditions on its arguments.
 inspection_rules:

@@ -213,11 +213,11 @@ pub(crate) async fn tenant_address(connection: &Connection, output: Output) -> a
     Ok(format!("{}/t/{tenant}", known_address(connection, &session, &args).await?.trim_end_matches('/')))
 }
 
-/// `None` for what the caller may not read, or an older cluster does not have.
+/// `None` for what the caller may not read.
 fn readable<T>(answer: Result<T, Status>) -> Result<Option<T>, Status> {
     match answer {
         Err(status) if error::code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => Err(status),
-        Err(status) if matches!(status.code(), Code::PermissionDenied | Code::InvalidArgument) => Ok(None),
+        Err(status) if status.code() == Code::PermissionDenied => Ok(None),
         answer => answer.map(Some),
     }
 }

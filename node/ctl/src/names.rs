@@ -20,7 +20,7 @@ pub(super) fn unknown(name: &str) -> anyhow::Error {
 }
 
 impl Session {
-    /// `None` if the caller may not see names, or the node is too old to return them.
+    /// `None` if the caller may not see names.
     async fn names(
         &self,
         tenant: &str,

@@ -12,7 +12,6 @@ use only1mcp_domain::hex;
 use only1mcp_storage::atomic_file;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::audit::progress::{read_state, remove_state, write_state};
@@ -50,23 +49,6 @@ pub(crate) fn destination(path: &Path) -> anyhow::Result<PathBuf> {
     Ok(directory.canonicalize().with_context(cannot_write)?.join(name))
 }
 
-/// Returns the [`destination`], and renames an interrupted export of an earlier version. Those named the files without
-/// the extension of `path`, so only the first of the state's `arguments` says which file they are for.
-fn destination_with_progress(path: &Path) -> anyhow::Result<PathBuf> {
-    let destination = destination(path)?;
-    let stem = path.with_extension("");
-    let state: Option<Value> =
-        std::fs::read(state_path(&stem)).ok().and_then(|text| serde_json::from_slice(&text).ok());
-    let owner = state.as_ref().and_then(|state| state.pointer("/arguments/0")?.as_str());
-    if owner.is_some_and(|owner| path.ends_with(owner)) && !state_path(&destination).exists() {
-        for name in [partial_path, state_path].into_iter().filter(|name| name(&stem).exists()) {
-            atomic_file::rename(&name(&stem), &name(&destination))
-                .with_context(|| format!("cannot rename {}", name(&stem).display()))?;
-        }
-    }
-    Ok(destination)
-}
-
 /// The error for an interrupted export to `path` that does not fit this run.
 pub(crate) fn refuse_resume(path: &Path, why: &str) -> anyhow::Error {
     let state = state_path(destination(path).as_deref().unwrap_or(path));
@@ -78,7 +60,7 @@ pub(crate) fn refuse_resume(path: &Path, why: &str) -> anyhow::Error {
 
 /// Returns the state of an interrupted export to `path`; `None` if there is none.
 pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<S>> {
-    let text = read_state(&state_path(&destination_with_progress(path)?))?;
+    let text = read_state(&state_path(&destination(path)?))?;
     let state = text.filter(|text| !text.is_empty()).map(|text| serde_json::from_str(&text)).transpose();
     state.map_err(|_| refuse_resume(path, "it is not the state of such an export"))
 }
@@ -86,7 +68,7 @@ pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Op
 impl PartialFile {
     /// Begins a new file, in place of an interrupted one. It gets the permissions of the file that it will replace.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
-        let path = destination_with_progress(path)?;
+        let path = destination(path)?;
         if !state_path(&path).exists() {
             ensure!(
                 partial_path(&path).symlink_metadata().is_err(),
@@ -106,8 +88,8 @@ impl PartialFile {
     }
 
     /// Opens the file of an interrupted export, and discards what follows its first `bytes`.
-    /// `checksum` is the [`Self::checksum`] of those; the states of earlier versions have none.
-    pub(crate) fn reopen(path: &Path, bytes: u64, checksum: Option<&str>) -> anyhow::Result<Self> {
+    /// `checksum` is the [`Self::checksum`] of those.
+    pub(crate) fn reopen(path: &Path, bytes: u64, checksum: &str) -> anyhow::Result<Self> {
         let path = destination(path)?;
         if std::fs::metadata(partial_path(&path)).map_or(0, |file| file.len()) < bytes {
             return Err(refuse_resume(&path, "the partial file is missing or too short"));
@@ -116,7 +98,7 @@ impl PartialFile {
         locked
             .hash_beginning(bytes)
             .with_context(|| format!("cannot read {}", partial_path(&locked.path).display()))?;
-        if checksum.is_some_and(|saved| saved != locked.checksum()) {
+        if checksum != locked.checksum() {
             return Err(refuse_resume(&locked.path, "the partial file was changed or damaged"));
         }
         locked.truncated(bytes)
@@ -250,10 +232,11 @@ mod tests {
         let mut interrupted = PartialFile::create(&jsonl).unwrap();
         interrupted.append(b"first").unwrap();
         interrupted.save(&1).unwrap();
+        let checksum = interrupted.checksum();
         drop((interrupted, PartialFile::create(&other).unwrap()));
         export(&csv, "csv");
         assert_eq!(saved_state::<u32>(&jsonl).unwrap(), Some(1));
-        PartialFile::reopen(&jsonl, 5, None).unwrap().finish().unwrap();
+        PartialFile::reopen(&jsonl, 5, &checksum).unwrap().finish().unwrap();
         let texts = [csv, jsonl, other].map(|path| std::fs::read_to_string(path).unwrap());
         assert_eq!(texts, ["csv", "first", "other"]);
     }
@@ -277,7 +260,7 @@ mod tests {
         std::fs::hard_link(&target, partial_path(&hard)).unwrap();
         for path in [soft, hard] {
             write_state(&state_path(&path), "1").unwrap();
-            for opened in [PartialFile::create(&path), PartialFile::reopen(&path, 1, None)] {
+            for opened in [PartialFile::create(&path), PartialFile::reopen(&path, 1, "")] {
                 assert!(opened.err().unwrap().to_string().starts_with("cannot write"));
             }
         }
@@ -302,20 +285,6 @@ mod tests {
     }
 
     #[test]
-    fn export_that_an_earlier_version_began_is_continued() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = |name: &str| directory.path().join(name);
-        let state = serde_json::json!({"arguments": ["a.jsonl", "acme"], "bytes": 5});
-        std::fs::write(path("a.partial"), "first, torn").unwrap();
-        std::fs::write(path("a.partial.state"), state.to_string()).unwrap();
-        assert_eq!(saved_state::<Value>(&path("a.csv")).unwrap(), None);
-        assert_eq!(saved_state::<Value>(&path("a.jsonl")).unwrap(), Some(state));
-        PartialFile::reopen(&path("a.jsonl"), 5, None).unwrap().finish().unwrap();
-        assert_eq!(std::fs::read_to_string(path("a.jsonl")).unwrap(), "first");
-        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
-    }
-
-    #[test]
     fn private_file_stays_private_while_and_after_it_is_replaced() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("audit.jsonl");
@@ -335,7 +304,7 @@ mod tests {
         let mut first = PartialFile::create(&path).unwrap();
         first.append(b"a\n").unwrap();
         first.save(&1).unwrap();
-        for second in [PartialFile::create(&path), PartialFile::reopen(&path, 0, None)] {
+        for second in [PartialFile::create(&path), PartialFile::reopen(&path, 0, "")] {
             assert!(second.err().unwrap().to_string().starts_with("another export"));
         }
         assert_eq!(saved_state::<u32>(&path).unwrap(), Some(1));

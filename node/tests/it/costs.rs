@@ -1,6 +1,8 @@
 //! Costs of calls on a real cluster. They follow the prices that an operator set, are charged exactly, and are reported
 //! alike by every node.
 
+use aws_lc_rs::digest::{SHA256, digest};
+use only1mcp_domain::hex;
 use only1mcp_domain::money::PicoUsd;
 use serde_json::{Value, json};
 
@@ -111,9 +113,11 @@ async fn extended_interrupted_export_resumes() {
     let damaged = cluster.try_ctl(2, &cluster.root_key(), &export).await.unwrap_err();
     assert!(damaged.contains("changed or damaged") && damaged.contains("CANNOT_RESUME"), "{damaged}");
 
-    // The state of an earlier version has no checksum, so the mark shows that no line is written again.
+    // With a checksum that fits, the mark shows that no line is written again.
     let mut saved: serde_json::Value = serde_json::from_slice(&std::fs::read(&state).unwrap()).unwrap();
-    saved.as_object_mut().unwrap().remove("checksum").unwrap();
+    let bytes = usize::try_from(saved["bytes"].as_u64().unwrap()).unwrap();
+    saved["checksum"] =
+        json!(hex::encode(digest(&SHA256, &std::fs::read(&partial).unwrap()[..bytes]).as_ref()));
     std::fs::write(&state, saved.to_string()).unwrap();
     assert_eq!(cluster.ctl(2, &export).await, summary);
     assert!(std::fs::read_to_string(&file).unwrap() == marked(&complete));

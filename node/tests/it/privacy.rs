@@ -1,13 +1,6 @@
 //! Follows `deploy/manual/security/personal-data.md` on a real node: exports, a customer's access report, and both reports.
 
-use axum::Router;
-use axum::extract::Request;
-use only1mcp_ctl::Connection;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
-use tonic::Status;
-use tonic::body::Body;
-use tower::ServiceExt as _;
 
 use crate::cluster::{Cluster, eventually};
 use crate::console::browser::{Browser, header};
@@ -51,7 +44,6 @@ async fn extended_requests_of_data_subjects_and_privacy_reports() {
     let mut steps = Steps::default();
     step!(steps, administrator_exports_everything(&cluster));
     step!(steps, auditor_is_told_what_is_left_out(&cluster, &id));
-    step!(steps, older_node_exports_the_released_fields(&cluster));
     step!(steps, person_downloads_only_their_own_data(&cluster, &key));
     step!(steps, access_report_names_who_looked_up_a_customer(&cluster, &id));
     step!(steps, reports_are_files_and_pages(&cluster));
@@ -101,47 +93,6 @@ async fn auditor_is_told_what_is_left_out(cluster: &Cluster, id: &str) {
         in_acme(cluster, reads).await.unwrap().to_string().contains(&format!("subject={id}"))
     })
     .await;
-}
-
-/// Starts a proxy that forwards the admin API of the node with this key, except the RPCs of exports. Returns its URL.
-async fn node_without_exports(cluster: &Cluster, key: &str) -> String {
-    let endpoint = format!("https://127.0.0.1:{}", cluster.http_port(1) + 2);
-    let api = Connection::with_key(&endpoint, &cluster.path("pki/ca.pem"), key).api().await.unwrap();
-    let forward = move |request: Request| {
-        let api = api.clone();
-        async move {
-            if request.uri().path().contains("/Export") {
-                return Status::unimplemented("").into_http::<Body>();
-            }
-            api.oneshot(request.map(Body::new)).await.unwrap_or_else(Status::into_http)
-        }
-    };
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(async move { axum::serve(listener, Router::new().fallback(forward)).await });
-    url
-}
-
-async fn older_node_exports_the_released_fields(cluster: &Cluster) {
-    let [json, html] = ["basic.json", "basic.html"].map(|name| cluster.path(name).display().to_string());
-    for (key, recordings) in [(cluster.root_key(), 1), (cluster.key("auditor"), 0)] {
-        let url = node_without_exports(cluster, &key).await;
-        let command =
-            format!("--endpoint {url} subject export {ADDRESS} --tenant acme --file {json} --html {html}");
-        let summary = cluster.try_ctl(1, &key, &command.split(' ').collect::<Vec<_>>()).await.unwrap();
-        assert!(summary["recordings"] == recordings && summary.to_string().contains("too old"), "{summary}");
-        let all: Value = serde_json::from_str(&read(cluster, "basic.json")).unwrap();
-        assert_eq!(all["principal"]["email"], ADDRESS);
-        assert_eq!(all["recordings_omitted"] == 1, recordings == 0, "{all}");
-        let events = all["events"].as_array().unwrap();
-        assert_eq!(events[0]["event"]["resource"]["kind"], "principal");
-        assert!(events.iter().any(|event| event["action"] == "tools/call"), "{all}");
-        assert!(events.windows(2).all(|pair| pair[0]["index"].as_u64() < pair[1]["index"].as_u64()), "{all}");
-        assert_eq!(read(cluster, "basic.html").contains("C-1001"), recordings == 1);
-
-        let own = ["--endpoint", &url, "subject", "export", "--me", "--file", &json];
-        assert!(cluster.try_ctl(1, &key, &own).await.unwrap_err().contains("too old"));
-    }
 }
 
 async fn person_downloads_only_their_own_data(cluster: &Cluster, key: &str) {

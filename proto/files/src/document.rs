@@ -27,8 +27,6 @@ pub struct DesiredRecord {
     pub at: Position,
     /// Only create it: an existing one stays as it is.
     pub only_if_missing: bool,
-    /// The server skips it while its feature level is too low. Such records come last in a document.
-    pub is_optional: bool,
     /// The stops, conditions and limits that the file removes.
     pub clear: Vec<String>,
     /// The fields that the file omits, and whose defaults are only for a new record.
@@ -37,15 +35,7 @@ pub struct DesiredRecord {
 
 impl DesiredRecord {
     pub fn new(record: pb::Record, file: Arc<str>, at: Position) -> Self {
-        Self {
-            record,
-            file,
-            at,
-            only_if_missing: false,
-            is_optional: false,
-            clear: Vec::new(),
-            keep: Vec::new(),
-        }
+        Self { record, file, at, only_if_missing: false, clear: Vec::new(), keep: Vec::new() }
     }
 
     /// Returns the tenant and the id, if the record is a sink.
@@ -115,8 +105,7 @@ impl Document {
             _ => {}
         }
         // A directory can have thousands of files, and few of them affect the records of others.
-        let needs_normalizing = self.records.last().is_some_and(|last| last.is_optional)
-            || other.records.iter().any(|wanted| wanted.sink_name().is_some());
+        let needs_normalizing = other.records.iter().any(|wanted| wanted.sink_name().is_some());
         self.records.extend(other.records);
         self.cases.extend(other.cases);
         self.remarks.extend(other.remarks);
@@ -127,10 +116,8 @@ impl Document {
         Ok(())
     }
 
-    /// Moves optional records to the end, so that positions agree with the request. Drops placeholders for sinks that are
-    /// described elsewhere.
+    /// Drops placeholders for sinks that are described elsewhere.
     pub(crate) fn normalize(&mut self) {
-        self.records.sort_by_key(|wanted| wanted.is_optional);
         let described = self.records.iter().filter(|wanted| !wanted.only_if_missing);
         let mut known: BTreeSet<_> = described.filter_map(DesiredRecord::sink_name).collect();
         self.records.retain(|wanted| {
@@ -160,8 +147,7 @@ impl Document {
         };
         pb::ApplyRequest {
             source: self.source.clone().unwrap_or_default(),
-            records: self.records.iter().filter(|one| !one.is_optional).map(wanted).collect(),
-            optional_records: self.records.iter().filter(|one| one.is_optional).map(wanted).collect(),
+            records: self.records.iter().map(wanted).collect(),
             ..Default::default()
         }
     }

@@ -15,7 +15,7 @@ pub(crate) fn apptio(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str) {
     let mut schedule = schedule(reader, &mut sink);
     schedule.set("focus_version", "1.1");
     schedule.set("layout", "cloudability");
-    reader.optionally(|reader| keep(reader, ("apptio", "apptio-focus"), Some(sink), schedule, tenant));
+    keep(reader, ("apptio", "apptio-focus"), Some(sink), schedule, tenant);
 }
 
 pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str) {
@@ -39,7 +39,7 @@ pub(crate) fn cloudhealth(reader: &mut Reader<'_>, mut sink: Draft, tenant: &str
         reader.remark(sink.at, remark);
     }
     let sink = sink.has("url").then_some(sink);
-    reader.optionally(|reader| keep(reader, ("cloudhealth", "cloudhealth"), sink, schedule, tenant));
+    keep(reader, ("cloudhealth", "cloudhealth"), sink, schedule, tenant);
 }
 
 /// Moves the fields that belong to the schedule out of the sink. Apptio replaces a month by its latest file.

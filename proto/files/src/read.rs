@@ -236,13 +236,6 @@ impl<'r> Reader<'r> {
         }
     }
 
-    /// Marks the records that `read` keeps as optional.
-    pub(crate) fn optionally(&mut self, read: impl FnOnce(&mut Self)) {
-        let before = self.out.records.len();
-        read(self);
-        self.out.records.iter_mut().skip(before).for_each(|record| record.is_optional = true);
-    }
-
     fn document(&mut self, document: &Node, tenant: &str) {
         let Value::Map(entries) = &document.value else {
             let problem = format!("is {}; a file holds groups of records, such as `roles:`", document.what());

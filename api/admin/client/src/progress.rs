@@ -11,8 +11,7 @@ use crate::AdminClient;
 pub const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 impl AdminClient {
-    /// Returns the progress of the request that has `id` in its header `x-progress-id`. `None` if it makes none, or if the
-    /// node does not say, as older versions do not.
+    /// Returns the progress of the request that has `id` in its header `x-progress-id`. `None` if it makes none.
     pub async fn progress(&self, id: &str) -> Option<pb::ReadProgress> {
         let response =
             timeout(self.timeout, self.call_once(pb::GetProgressRequest { id: id.to_owned() })).await;

@@ -11,6 +11,9 @@ use tonic::body::Body;
 use tonic::codegen::{self, Bytes, Service, StdError};
 use tower::ServiceExt as _;
 
+/// Holds the newest feature level that the node supports, in every response of its admin API.
+pub const LEVEL_HEADER: &str = "x-feature-level-max";
+
 type ResponseFuture = BoxFuture<'static, Result<Response<Body>, Status>>;
 
 /// Carries gRPC requests to the admin services: over the network, or to a router in the same process.

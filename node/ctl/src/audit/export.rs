@@ -21,7 +21,7 @@ use super::progress::Progress;
 use crate::client::session::Session;
 use crate::partial_file::refuse_resume;
 
-/// A batch ends with a resume token. Older nodes send none, so it also ends at this size.
+/// A batch ends with a resume token, or at this size.
 const BATCH_RECORDS_MAX: usize = 1_024;
 const BATCHES_IN_FLIGHT_MAX: usize = 4;
 
@@ -52,7 +52,7 @@ pub(crate) async fn export_to_file(
     let mut file = match point {
         None => ExportFile::create(path, &asked, &header_line(&header)?, header.start_index)?,
         Some(point) if header.resumed_after == point.written.last_index => ExportFile::reopen(path, point)?,
-        Some(_) => return Err(refuse_resume(path, "this node is too old: ask an upgraded one")),
+        Some(_) => return Err(refuse_resume(path, "the node continues at another event")),
     };
     let progress = Progress::new("exporting", file.written.last_index, header.end_index);
     let trailer = match receive(&mut stream, &mut file, progress).await {

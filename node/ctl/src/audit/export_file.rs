@@ -36,7 +36,7 @@ pub(super) struct ResumePoint {
     arguments: (String, String, u64, u64),
     token: String,
     pub(super) written: Written,
-    checksum: Option<String>,
+    checksum: String,
 }
 
 impl ResumePoint {
@@ -81,7 +81,7 @@ impl ExportFile {
             arguments: arguments(path, request),
             token: String::new(),
             written: written.clone(),
-            checksum: None,
+            checksum: String::new(),
         };
         let mut created = Self { file, written, point };
         created.write(format!("{header}\n").as_bytes())?;
@@ -90,7 +90,7 @@ impl ExportFile {
 
     /// Opens the partial file, and discards what was written after `point`.
     pub(super) fn reopen(path: &Path, point: ResumePoint) -> anyhow::Result<Self> {
-        let file = PartialFile::reopen(path, point.written.bytes, point.checksum.as_deref())?;
+        let file = PartialFile::reopen(path, point.written.bytes, &point.checksum)?;
         Ok(Self { file, written: point.written.clone(), point })
     }
 
@@ -107,7 +107,7 @@ impl ExportFile {
         self.written.last_index = self.written.last_index.max(lines.last_index);
         if !lines.token.is_empty() {
             (self.point.token, self.point.written) = (hex::encode(&lines.token), self.written.clone());
-            self.point.checksum = Some(self.file.checksum());
+            self.point.checksum = self.file.checksum();
         }
         Ok(())
     }

@@ -171,9 +171,7 @@ async fn plan(session: &Session) -> anyhow::Result<()> {
         from_index = page.next_index;
         if from_index == 0 {
             if page.costs_due_before_ms > 0 {
-                let fate =
-                    if page.costs_held { "are due, but a legal hold keeps them" } else { "would expire" };
-                eprintln!("cost records from before {} {fate}", time_text(page.costs_due_before_ms));
+                eprintln!("cost records from before {} would expire", time_text(page.costs_due_before_ms));
             }
             break;
         }

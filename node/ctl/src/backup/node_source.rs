@@ -113,11 +113,6 @@ impl Source for NodeSource {
             let mut parts = self.session.send(request).await?;
             let first = parts.message().await?.and_then(|part| part.header);
             let header = first.ok_or_else(|| anyhow::anyhow!("the backup begins without a header"))?;
-            anyhow::ensure!(
-                header.recordings.is_some() || !self.includes_recordings,
-                "node {} cannot send recordings: upgrade it, or omit --recordings (FEATURE_LEVEL_LOW)",
-                header.node
-            );
             let ids = header.recordings.iter().flat_map(|files| &files.ids);
             let ids =
                 ids.map(|id| <[u8; 32]>::try_from(id.as_ref()).map(Digest)).collect::<Result<_, _>>()?;

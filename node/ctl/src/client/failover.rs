@@ -21,7 +21,7 @@ use tonic_types::StatusExt as _;
 use tower::ServiceExt as _;
 
 use super::session::Connection;
-use super::write_check::{self, WriteCheck};
+use super::version_check::{Release, is_write, refusal};
 
 #[derive(Clone)]
 pub struct Nodes(Arc<FailoverState>);
@@ -38,7 +38,8 @@ struct Node {
     /// The arguments of the command, with this node as the only endpoint.
     connection: Connection,
     channel: Mutex<Option<Channel>>,
-    write_check: WriteCheck,
+    /// `None` before the node's first response, and after a failure: it may restart with another version.
+    release: parking_lot::Mutex<Option<Release>>,
 }
 
 impl Node {
@@ -52,6 +53,14 @@ impl Node {
         Ok(opened)
     }
 
+    async fn release(&self, channel: &Channel) -> Result<Release, Status> {
+        let known = *self.release.lock();
+        match known {
+            Some(release) => Ok(release),
+            None => Box::pin(Release::ask(channel.clone(), self.connection.request_timeout())).await,
+        }
+    }
+
     fn endpoint(&self) -> String {
         self.connection.endpoints().concat()
     }
@@ -63,7 +72,7 @@ impl Nodes {
         let node = |endpoint: String| Node {
             connection: Connection { endpoint: vec![endpoint], ..connection.clone() },
             channel: Mutex::default(),
-            write_check: WriteCheck::default(),
+            release: Default::default(),
         };
         let nodes: Vec<Node> = connection.endpoints().into_iter().map(node).collect();
         let shared = FailoverState { nodes, current: AtomicUsize::new(0), last_write: Default::default() };
@@ -118,8 +127,8 @@ impl Nodes {
         Err(first_failure.unwrap_or_else(|| "no endpoint was given".into()))
     }
 
-    /// Sends a request to one node, unless it is a write with a setting that this node would drop. A refusal is a
-    /// response. Errors: the node does not answer.
+    /// Sends a request to one node. A write is checked against the node's release first. Every request is checked against
+    /// its response, because a channel reconnects silently. A refusal is a response. Errors: the node does not answer.
     async fn send_to(
         &self,
         node: &Node,
@@ -127,46 +136,34 @@ impl Nodes {
         head: &Parts,
         body: &Bytes,
     ) -> Result<Response<Body>, StdError> {
-        let (check, timeout) = (&node.write_check, node.connection.request_timeout());
-        let refusal = |dropped: &[String], was_sent| {
-            write_check::refusal(&node.endpoint(), dropped, was_sent).into_http()
-        };
-        if write_check::is_write(head) {
-            let dropped = match check.dropped_settings(&channel, (head, body), timeout).await {
-                Ok(dropped) => dropped,
-                Err(failure) => return node_error(&failure).map(Status::into_http).ok_or(failure),
+        let (endpoint, path) = (node.endpoint(), head.uri.path());
+        if is_write(path) {
+            let release = match node.release(&channel).await {
+                Ok(release) => release,
+                // The node's own refusal, as by a network rule.
+                Err(status) if status.get_error_details().error_info().is_some() => {
+                    return Ok(status.into_http());
+                }
+                Err(status) => return Err(status.into()),
             };
             let mut last_write = self.0.last_write.lock();
-            if !dropped.is_empty() {
-                return Ok(refusal(&dropped, *last_write == body));
+            if let Some(objection) = release.objection(&endpoint, path, body) {
+                return Ok(refusal(objection, *last_write == body).into_http());
             }
             *last_write = body.clone();
         }
-        let answered = super::progress::send(channel.clone(), assemble(head, body)).await;
-        let has_changed = check.observe(answered.as_ref().ok().map(Response::headers));
-        let response = answered?;
-        // A channel reconnects silently, so another version than the one that was checked may have made the change.
-        if has_changed && write_check::is_write(head) && Status::from_header_map(response.headers()).is_none()
-        {
-            let dropped = check.dropped_settings(&channel, (head, body), timeout).await?;
-            if !dropped.is_empty() {
-                return Ok(refusal(&dropped, true));
-            }
+        let answered = super::progress::send(channel, assemble(head, body)).await;
+        let release = answered.as_ref().ok().and_then(Release::of_response);
+        *node.release.lock() = release;
+        match release.and_then(|release| release.objection(&endpoint, path, body)) {
+            Some(objection) => Ok(refusal(objection, is_write(path)).into_http()),
+            None => answered,
         }
-        Ok(response)
     }
 }
 
 fn assemble(head: &Parts, body: &Bytes) -> Request<Body> {
     Request::from_parts(head.clone(), Body::new(Full::new(body.clone())))
-}
-
-/// Returns the error if it is a node's own, such as a refusal of the credentials.
-fn node_error(failure: &StdError) -> Option<Status> {
-    failure
-        .downcast_ref::<Status>()
-        .filter(|status| status.get_error_details().error_info().is_some())
-        .cloned()
 }
 
 /// Returns the text of an error and its causes.

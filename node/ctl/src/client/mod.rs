@@ -6,6 +6,6 @@ pub(crate) mod outbound;
 mod progress;
 mod public;
 pub(crate) mod session;
+mod version_check;
 pub(crate) mod write;
-mod write_check;
 pub(crate) mod wrong_port;

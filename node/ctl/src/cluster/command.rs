@@ -129,9 +129,6 @@ pub(crate) struct SetArgs {
     /// How long a call waits for a stale node to catch up before it is refused.
     #[arg(long, value_parser = duration_or_ms)]
     stale_wait_ms_max: Option<u64>,
-    /// Prefer `ctl cluster upgrade finish`, which sets this.
-    #[arg(long)]
-    feature_level: Option<u32>,
     /// How long a member must have kept up before it becomes a voter, or the leader by preference.
     #[arg(long, value_parser = duration_or_ms)]
     stable_ms: Option<u64>,
@@ -347,7 +344,7 @@ async fn set_settings(session: &Session, args: SetArgs) -> anyhow::Result<()> {
     macro_rules! take {
         ($($field:ident)*) => {$(if let Some(value) = args.$field { settings.$field = value; })*};
     }
-    take! { heartbeat_ms election_ms_min election_ms_max staleness_ms_max stale_wait_ms_max feature_level cluster_name stable_ms leader_region leader_zone }
+    take! { heartbeat_ms election_ms_min election_ms_max staleness_ms_max stale_wait_ms_max cluster_name stable_ms leader_region leader_zone }
     let options = args.write.options_or(present.revision);
     let request = pb::SetSettingsRequest { options, settings: Some(settings) };
     session.report_write("the settings are changed", session.send(request).await?.result, json!({}))

@@ -37,9 +37,9 @@ impl Policy {
         }
         match path.rsplit(' ').next().unwrap_or_default() {
             "check" | "connect" | "data-access" | "diff" | "explain" | "export" | "findings" | "forecast"
-            | "frameworks" | "get" | "groups" | "health" | "impact" | "investigate" | "list" | "observed"
-            | "offers" | "pending" | "preview" | "processing" | "query" | "replay" | "report" | "show"
-            | "sql" | "status" | "story" | "tools" | "traffic" | "try" | "undeclared" | "wait" | "watch"
+            | "frameworks" | "get" | "health" | "impact" | "investigate" | "list" | "observed" | "offers"
+            | "pending" | "preview" | "processing" | "query" | "replay" | "report" | "show" | "sql"
+            | "status" | "story" | "tools" | "traffic" | "try" | "undeclared" | "wait" | "watch"
             | "what-can" | "who-can" => Self::Use,
             "apply" => Self::Fallback,
             // These check files, which may name another tenant.

@@ -22,11 +22,6 @@ pub(crate) fn fields(shares: Option<&[pb::CostShare]>) -> impl Iterator<Item = (
     })
 }
 
-/// Returns the shares of a total, unless they are missing because its node is older.
-pub(crate) fn known<'a>(total: &str, shares: &'a [pb::CostShare]) -> Option<&'a [pb::CostShare]> {
-    (total == "0" || !shares.is_empty()).then_some(shares)
-}
-
 /// Adds those of [`fields`] that the record lacks.
 pub(crate) fn added_to(mut record: Value, shares: Option<&[pb::CostShare]>) -> Value {
     if let Some(record) = record.as_object_mut() {

@@ -150,10 +150,6 @@ pub(super) struct ScopeArgs {
 }
 
 impl ScopeArgs {
-    pub(super) fn is_everything(&self) -> bool {
-        self.filter.is_empty() && !self.mine
-    }
-
     /// Points somebody who may not see all costs to their own.
     pub(super) fn explain(&self, status: Status) -> Status {
         let needs = match crate::error::code(&status).as_str() {

@@ -119,7 +119,7 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         Some(shares) => Some(shares),
         None => Box::pin(export.shares_of_report(period.range, records, &cost)).await,
     };
-    let shares = shares.as_deref().and_then(|shares| basis::known(&cost, shares));
+    let shares = shares.as_deref();
     let note = match shares.map(Shares) {
         Some(shares) if shares.is_all_reported() => String::new(),
         Some(shares) => format!("; basis: {}", shares.sentence()),
@@ -218,15 +218,11 @@ impl Export<'_> {
         let request = audit::without_deadline(asked);
         let parts = self.session.call_once(request).await;
         let mut parts = parts.map_err(|status| scope.explain(status))?;
-        let Some(Part::Header(Header { expired_before_ms, supports_filter, .. })) =
+        let Some(Part::Header(Header { expired_before_ms, .. })) =
             parts.message().await?.and_then(|part| part.part)
         else {
             bail!("the export begins without a header");
         };
-        ensure!(
-            supports_filter || scope.is_everything(),
-            "this node is too old for --where and --mine; upgrade it or use another"
-        );
         ensure!(
             start.records == 0 || expired_before_ms == 0,
             "records that the file lacks have expired meanwhile; export again without --resume (CANNOT_RESUME)"

@@ -26,7 +26,7 @@ struct ResumePoint {
     arguments: Vec<String>,
     position: Position,
     bytes: u64,
-    checksum: Option<String>,
+    checksum: String,
 }
 
 pub(super) struct ExportFile {
@@ -38,7 +38,7 @@ pub(super) struct ExportFile {
 impl ExportFile {
     /// Begins a new file.
     pub(super) fn create(path: &Path, arguments: Vec<String>, position: Position) -> anyhow::Result<Self> {
-        let point = ResumePoint { arguments, position, bytes: 0, checksum: None };
+        let point = ResumePoint { arguments, position, bytes: 0, checksum: String::new() };
         Ok(Self { file: PartialFile::create(path)?, point, saved: Instant::now() })
     }
 
@@ -51,7 +51,7 @@ impl ExportFile {
                 "that export had another file, caller, tenant, period, filter or format",
             ));
         }
-        let file = PartialFile::reopen(path, point.bytes, point.checksum.as_deref())?;
+        let file = PartialFile::reopen(path, point.bytes, &point.checksum)?;
         Ok(Some(Self { file, point, saved: Instant::now() }))
     }
 
@@ -63,7 +63,7 @@ impl ExportFile {
     pub(super) fn append(&mut self, lines: &[u8], position: Position) -> anyhow::Result<()> {
         self.file.append(lines)?;
         self.point.bytes += lines.len() as u64;
-        self.point.checksum = Some(self.file.checksum());
+        self.point.checksum = self.file.checksum();
         self.point.position = position;
         if self.saved.elapsed() >= SAVE_INTERVAL {
             self.save()?;

@@ -78,7 +78,7 @@ pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
         "method": forecast.method,
         "history_days": forecast.history_days,
     });
-    let record = basis::added_to(record, basis::known(&forecast.spent, &forecast.shares));
+    let record = basis::added_to(record, Some(&forecast.shares));
     if !session.printer.is_table() && !session.printer.is_csv() {
         return session.printer.record(&period.added_to(record));
     }

@@ -217,8 +217,7 @@ async fn read_recorded(
         } = usage;
         if provider.eq_ignore_ascii_case(&args.provider) {
             let cost = usage.is_priced.then(|| PicoUsd::parse(&usage.cost_usd)).transpose()?;
-            // An older node leaves it out.
-            let search_cost = PicoUsd::parse(&usage.search_cost_usd).unwrap_or_default();
+            let search_cost = PicoUsd::parse(&usage.search_cost_usd)?;
             recorded.push(Recorded {
                 model,
                 answered_models,

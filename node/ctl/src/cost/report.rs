@@ -96,17 +96,12 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     let period = args.time.resolve(session, &args.tenant, &args.period, args.zone.as_deref()).await?;
     let zone = period.calendar.zone().clone();
     let request = request(session, &args, &period)?;
-    let (compared, is_plain) =
-        (request.compare_with, request.then_by.is_empty() && args.scope.is_everything());
+    let compared = request.compare_with;
     let mut request = tonic::Request::new(request);
     // The node may have to compute daily totals first.
     request.set_timeout(session.long_timeout());
     let report = session.call_once(request).await;
     let report = report.map_err(|status| args.scope.explain(status))?;
-    ensure!(
-        report.supports_breakdown || (is_plain && compared.is_none()),
-        "this node is too old for several dimensions, --where, --mine and --compare; upgrade it or use another"
-    );
     warn_of_expired(report.expired_before_ms);
     let compared = compared.map(|pb::CostPeriod { from_ms, to_ms }| TimeRange { from_ms, to_ms });
     let mut rows = Vec::new();
@@ -226,18 +221,16 @@ fn row(by: &[Dim], names: Vec<String>, group: &pb::CostGroup) -> anyhow::Result<
     set("corrected_usd", json!(group.corrected));
     set("units", json!(units));
     set("units_text", json!(text.collect::<Vec<_>>().join(", ")));
-    for (name, value) in basis::fields(basis::known(&group.cost, &group.shares)) {
+    for (name, value) in basis::fields(Some(&group.shares)) {
         set(&name, value);
     }
-    // Older nodes send only this.
-    set("unpriced_calls", json!(group.unpriced_calls));
     let previous = (!group.previous_cost.is_empty()).then(|| amount(&group.previous_cost)).transpose()?;
     if let Some(previous) = previous {
         set("previous_usd", json!(group.previous_cost));
         let change = cost.checked_sub(previous).ok().filter(|_| is_comparable(group));
         set("change_usd", json!(change.map(|change| change.to_string())));
         set("change_percent", json!(change.and(comparison::percent(previous, cost))));
-        for (name, value) in basis::fields(basis::known(&group.previous_cost, &group.previous_shares)) {
+        for (name, value) in basis::fields(Some(&group.previous_shares)) {
             set(&format!("previous_{name}"), value);
         }
     }

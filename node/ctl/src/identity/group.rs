@@ -193,7 +193,7 @@ async fn change(session: &Session, args: GroupArgs, edit: pb::GroupEdit) -> anyh
     session.report_write(&format!("group {} is {done}", args.name), applied.result, record)
 }
 
-pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
+async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
     let request = pb::ListGroupsRequest {
         consistency: session.consistency(),
         tenant: args.tenant,

@@ -6,7 +6,6 @@ use clap::{Args, Subcommand};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::TokenRule;
 use serde_json::{Value, json};
-use tonic::Code;
 
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -274,22 +273,6 @@ fn report_created(
     session.report_write(&sentence, answer.result, record)
 }
 
-/// Ends the sessions that have no key to revoke. Returns false if the cluster is too old for that.
-async fn end_sessions(session: &Session, request: pb::EndSessionsRequest) -> anyhow::Result<bool> {
-    match session.send(request).await {
-        Ok(_) => Ok(true),
-        Err(status)
-            if status.code() == Code::Unimplemented || status.message().contains("needs feature level") =>
-        {
-            eprintln!(
-                "warning: until the upgrade is finished, console sessions of API keys continue: revoke those keys"
-            );
-            Ok(false)
-        }
-        Err(status) => Err(status.into()),
-    }
-}
-
 /// Ends a principal's logins, console sessions and external tokens.
 pub(crate) async fn end_logins(
     session: &Session,
@@ -310,11 +293,10 @@ pub(crate) async fn end_logins(
         tenant: tenant.clone(),
         principal: principal.clone(),
     };
-    let sessions_ended = Box::pin(end_sessions(session, request)).await?;
-    for (position, key_id) in logins.iter().enumerate() {
-        let write = if position == 0 && !sessions_ended { write } else { write.with_new_command_id() };
+    session.send(request).await?;
+    for key_id in &logins {
         let request = pb::RevokeKeyRequest {
-            options: write.options(),
+            options: write.with_new_command_id().options(),
             tenant: tenant.clone(),
             key_id: key_id.clone(),
             ..Default::default()
@@ -322,9 +304,7 @@ pub(crate) async fn end_logins(
         session.send(request).await?;
     }
     let sentence = format!("{} logins of {principal} are ended", logins.len());
-    session
-        .printer
-        .done(&sentence, &json!({"principal": principal, "ended": logins, "sessions_ended": sessions_ended}))
+    session.printer.done(&sentence, &json!({"principal": principal, "ended": logins, "sessions_ended": true}))
 }
 
 async fn list(

@@ -8,5 +8,4 @@ pub(crate) mod principal;
 pub(crate) mod provider;
 pub(crate) mod subject;
 mod subject_export;
-mod subject_export_basic;
 pub(crate) mod whoami;

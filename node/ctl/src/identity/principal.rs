@@ -6,7 +6,7 @@ use only1mcp_client::roster::Roster;
 use only1mcp_proto::{admin as pb, model as m};
 use serde_json::{Value, json};
 
-use super::{account_access, group, key};
+use super::{account_access, key};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{pair, set_pairs};
@@ -31,9 +31,6 @@ pub(crate) enum Command {
     Import(roster::RosterArgs),
     /// Lists the tenant's principals.
     List(ListArgs),
-    /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
-    #[command(hide = true)]
-    Groups(group::ListArgs),
     /// Shows one principal.
     Show(PrincipalRef),
     /// Changes the fields that are given, and keeps the others.
@@ -163,7 +160,6 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Create { who, kind, fields, write } => create(session, who, kind, fields, write).await,
         Command::Import(args) => Box::pin(roster::import(session, Roster::People, args)).await,
         Command::List(args) => list(session, args).await,
-        Command::Groups(args) => group::list(session, args).await,
         Command::Show(who) => session.printer.record(&to_json(&get(session, &who).await?)),
         Command::Update { who, fields, write } => update(session, who, write, |p| fields.set(p)).await,
         Command::Enable { who, write } => update(session, who, write, |p| p.enabled = true).await,
@@ -192,8 +188,7 @@ async fn create(
     fields.set(&mut principal);
     let request = pb::CreatePrincipalRequest { options: write.options(), principal: Some(principal) };
     let created = session.send(request).await?;
-    // Older nodes do not return the id.
-    let id = Some(created.principal).filter(|id| !id.is_empty()).unwrap_or_else(|| who.id.clone());
+    let id = created.principal;
     let sentence = if id == who.id {
         format!("principal {id} is created")
     } else {

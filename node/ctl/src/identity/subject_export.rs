@@ -9,9 +9,8 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::json;
-use tonic::{Code, Status, Streaming};
+use tonic::{Status, Streaming};
 
-use super::subject_export_basic;
 use crate::audit::without_deadline;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
@@ -46,25 +45,13 @@ pub(crate) struct ExportArgs {
 
 type Parts = Streaming<pb::ExportSubjectResponse>;
 
-enum Source {
-    Stream(Box<Parts>),
-    /// The node has no Privacy service, but knows this person.
-    OlderNode(Box<pb::GetSubjectResponse>),
-}
-
 pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<()> {
     let targets = Target::pair(args.file.as_deref(), args.html.as_deref())?;
-    let source = Box::pin(open(session, &args)).await?;
+    let parts = Box::pin(request(session, &args)).await?;
     let records = AtomicU64::new(0);
     let mut files = Files { targets, records: &records };
     let activity = || format!("exported {} records", records.load(Ordering::Relaxed));
-    let export = async {
-        match source {
-            Source::Stream(parts) => receive(parts, &mut files).await,
-            Source::OlderNode(status) => subject_export_basic::write(session, &status, &mut files).await,
-        }
-    };
-    let written = showing_progress(activity, Box::pin(export)).await?;
+    let written = showing_progress(activity, Box::pin(receive(Box::new(parts), &mut files))).await?;
     files.finish()?;
     let pb::SubjectExportSummary { events, cost_records, recordings, omitted } = written;
     for sentence in &omitted {
@@ -82,21 +69,6 @@ pub(super) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
         "omitted": omitted,
     });
     session.printer.done(&format!("{events} events and the record are in {paths}"), &record)
-}
-
-async fn open(session: &Session, args: &ExportArgs) -> anyhow::Result<Source> {
-    match request(session, args).await {
-        Ok(parts) => return Ok(Source::Stream(Box::new(parts))),
-        Err(status) if status.code() == Code::Unimplemented => {}
-        Err(status) => return Err(status.into()),
-    }
-    let Some(name) = &args.id else { bail!("this node is too old for --me: ask an upgraded one") };
-    let request = pb::GetSubjectRequest {
-        consistency: session.consistency(),
-        tenant: args.tenant.clone(),
-        principal: session.id_of(&args.tenant, name).await?,
-    };
-    Ok(Source::OlderNode(Box::new(session.call_once(request).await?)))
 }
 
 async fn request(session: &Session, args: &ExportArgs) -> Result<Parts, Status> {
@@ -120,7 +92,7 @@ async fn request(session: &Session, args: &ExportArgs) -> Result<Parts, Status> 
 
 async fn receive(mut parts: Box<Parts>, files: &mut Files<'_>) -> anyhow::Result<pb::SubjectExportSummary> {
     while let Some(part) = parts.message().await? {
-        files.report_progress(part.records);
+        files.records.store(part.records, Ordering::Relaxed);
         files.append(&part.json, &part.html)?;
         if let Some(summary) = part.summary {
             return Ok(summary);
@@ -129,18 +101,14 @@ async fn receive(mut parts: Box<Parts>, files: &mut Files<'_>) -> anyhow::Result
     bail!("the export ended early: run the command again")
 }
 
-pub(super) struct Files<'a> {
+struct Files<'a> {
     /// Those of the JSON and the HTML form.
     targets: [Option<Target<'a>>; 2],
     records: &'a AtomicU64,
 }
 
 impl Files<'_> {
-    pub(super) fn report_progress(&self, records: u64) {
-        self.records.store(records, Ordering::Relaxed);
-    }
-
-    pub(super) fn append(&mut self, json: &[u8], html: &[u8]) -> anyhow::Result<()> {
+    fn append(&mut self, json: &[u8], html: &[u8]) -> anyhow::Result<()> {
         for (target, bytes) in self.targets.iter_mut().zip([json, html]) {
             if let Some(Target { path, file, .. }) = target {
                 file.write_all(bytes).with_context(|| cannot_write(path))?;

@@ -102,13 +102,7 @@ pub(super) async fn run(connection: &Connection, output: Output, args: TryArgs) 
 type RulesAndExemptions = (Vec<InspectionRule>, Vec<m::InspectionExemption>);
 
 async fn stored(session: &Session, tenant: &str) -> anyhow::Result<RulesAndExemptions> {
-    let rules = rules::fetch(session, tenant).await?;
-    // An older server does not know the kind.
-    let exempt = exemptions::fetch(session, tenant).await.unwrap_or_else(|_| {
-        eprintln!("note: exemptions are not applied, because the node did not list them");
-        Vec::new()
-    });
-    Ok((rules, exempt))
+    Ok((rules::fetch(session, tenant).await?, exemptions::fetch(session, tenant).await?))
 }
 
 fn of_file(path: &Path) -> anyhow::Result<RulesAndExemptions> {

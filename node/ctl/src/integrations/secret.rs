@@ -1,13 +1,9 @@
 //! `ctl secret`: references to secrets in Vault and AWS Secrets Manager.
 
-use std::cell::Cell;
-
 use clap::Subcommand;
 use only1mcp_domain::secret_reference::is_reference;
 use only1mcp_proto::admin as pb;
-use pb::record::Kind;
 use serde_json::{Value, json};
-use tonic::{Code, Status};
 
 use crate::client::session::Session;
 use crate::output::line;
@@ -62,35 +58,6 @@ fn to_json(status: &pb::SecretStatus, node: u64) -> Value {
         "problem": status.problem,
         "node": node,
     })
-}
-
-/// An older node would store a reference as a literal, and send its text as the credential.
-pub(crate) async fn require_support(session: &Session, records: &[pb::WantedRecord]) -> Result<(), Status> {
-    if !records.iter().filter_map(|wanted| wanted.record.as_ref()?.kind.clone()).any(has_reference) {
-        return Ok(());
-    }
-    match session.call(pb::GetSecretStatusRequest::default()).await {
-        Err(status) if status.code() == Code::Unimplemented => Err(Status::failed_precondition(
-            "this node's version has no secret references, so nothing was changed: upgrade the cluster first",
-        )),
-        Err(status) if status.code() != Code::PermissionDenied => Err(status),
-        _ => Ok(()),
-    }
-}
-
-/// A webhook needs no check, because older nodes refuse a reference there.
-fn has_reference(record: Kind) -> bool {
-    let found = Cell::new(false);
-    let note = |secret: &str| {
-        found.set(found.get() || is_reference(secret));
-        String::new()
-    };
-    match record {
-        Kind::Upstream(mut upstream) => upstream.replace_secrets(note),
-        Kind::Plain(mut plain) => plain.replace_secrets(note),
-        _ => {}
-    }
-    found.get()
 }
 
 /// Parses a flag that takes no literal secret, because other users can see a process's arguments.

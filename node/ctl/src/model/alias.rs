@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use only1mcp_client::models::{ModelRow, Provider};
 use only1mcp_domain::model::TargetRank;
-use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
@@ -98,11 +98,8 @@ async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
         weights,
         priorities,
     };
-    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::ModelAlias(alias)) };
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
-    let records = vec![pb::WantedRecord { record, ..Default::default() }];
-    let request = pb::ApplyRequest { options: write.options(), records, ..Default::default() };
-    let result = session.send(request).await?.result;
+    let result =
+        crate::records::put(session, m::plain_record::Kind::ModelAlias(alias), write.options()).await?;
     // The caller may lack the permission to read providers.
     let providers = Box::pin(session.model_providers(&tenant)).await;
     let warnings = providers.map(|all| warnings(&targets, &all)).unwrap_or_default();
@@ -130,13 +127,7 @@ fn warnings(targets: &[String], providers: &[Provider]) -> Vec<String> {
 }
 
 async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
-    let aliases: Vec<m::ModelAlias> = match session.model_aliases(tenant).await {
-        Err(status) if status.code() == tonic::Code::Unimplemented => {
-            eprintln!("warning: this node is too old to list shared aliases");
-            crate::records::list(session, KIND, tenant).await?.into_iter().filter_map(alias_of).collect()
-        }
-        entries => entries?.into_iter().filter_map(|entry| entry.alias).collect(),
-    };
+    let aliases = session.model_aliases(tenant).await?.into_iter().filter_map(|entry| entry.alias);
     // The caller may lack the permission to read providers.
     let providers = Box::pin(session.model_providers(tenant)).await.unwrap_or_default();
     let models: Vec<ModelRow> = providers.iter().flat_map(Provider::rows).collect();
@@ -178,10 +169,4 @@ fn cell(value: Option<&Value>) -> String {
         Some(Value::Number(number)) => number.to_string(),
         _ => "unknown".to_owned(),
     }
-}
-
-fn alias_of(known: pb::KnownRecord) -> Option<m::ModelAlias> {
-    let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
-    let m::plain_record::Kind::ModelAlias(alias) = plain.kind? else { return None };
-    Some(alias)
 }

@@ -65,7 +65,7 @@ pub(super) struct ModelArgs {
     #[arg(long, value_name = "TOKENS", value_parser = clap::value_parser!(u64).range(1..=MODEL_TOKENS_MAX))]
     output_tokens: Option<u64>,
     /// Do not contact the provider.
-    #[arg(long, alias = "no-try")]
+    #[arg(long)]
     no_test: bool,
 }
 

@@ -167,7 +167,7 @@ pub(super) fn standby_note(new: &Provider, all: &[Provider], aliases: &[String])
             .collect();
         others.sort();
         let targets: Vec<String> = others.iter().map(|(_, other)| format!("{other}__{name}")).collect();
-        // Below feature level 36, providers are ordered by their ids.
+        // Models without this time are ordered by the ids of their providers.
         let role = if model.declared_at_ms == 0 { "may take the requests" } else { "is only a fallback" };
         Some(format!(
             "{} has {name} too, so {id} {role} for that name. To prefer it: \

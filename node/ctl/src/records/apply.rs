@@ -142,7 +142,6 @@ pub(super) async fn rehearse(
     document: &Document,
     request: &pb::ApplyRequest,
 ) -> anyhow::Result<pb::ApplyResponse> {
-    crate::integrations::secret::require_support(session, &request.records).await?;
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let mut planned = session.call(request).await.map_err(|status| with_place(document, status))?;
     planned.warnings.extend(document.remarks.iter().cloned());

@@ -39,7 +39,7 @@ pub(super) async fn create(session: &Session, args: CreateArgs) -> anyhow::Resul
     }
     let mut request = document.request();
     // Also protects a record that another client creates after the dry run.
-    for wanted in request.records.iter_mut().chain(&mut request.optional_records) {
+    for wanted in &mut request.records {
         wanted.only_if_missing = true;
     }
     let planned = rehearse(session, &document, &request).await?;

@@ -41,7 +41,7 @@ pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Resul
             Err(status) if status.code() == Code::PermissionDenied && args.kind.is_empty() => {
                 eprintln!("records of the kind {kind} are left out: you may not read them");
             }
-            // An older node does not know this kind, so it has no such records.
+            // The previous release does not know this kind, so it has no such records.
             Err(status)
                 if args.kind.is_empty() && status.message().contains(&format!("{kind:?} is not one of")) => {}
             Err(status) => return Err(status.into()),

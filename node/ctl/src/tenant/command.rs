@@ -286,11 +286,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     if !fields.quota.is_empty() {
         // Quotas that are given change the tier's template; they do not replace it.
         let tiers = session.call_once(pb::ListTemplatesRequest {}).await?;
-        let tier = match (fields.tier, tiers.default_tier()) {
-            (Some(tier), _) => tier.into(),
-            (None, m::TenantTier::Unspecified) => m::TenantTier::Starter,
-            (None, tier) => tier,
-        };
+        let tier = fields.tier.map_or(tiers.default_tier(), Into::into);
         tenant.quotas = Some(quotas_of(&tiers, tier)?);
     }
     fields.set_completely(&mut tenant)?;
@@ -316,9 +312,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
 
 fn quotas_of(tiers: &pb::ListTemplatesResponse, tier: m::TenantTier) -> anyhow::Result<m::ResourceQuotas> {
     let template = tiers.templates.iter().find(|template| template.tier() == tier);
-    template.and_then(|template| template.quotas).with_context(|| {
-        format!("this node's version has no tier {}: upgrade the cluster first", tier_name(tier))
-    })
+    template.and_then(|template| template.quotas).context("the node's answer is incomplete")
 }
 
 fn print_quotas(id: &str, quotas: Option<&Value>, token_quota: Option<u64>) {

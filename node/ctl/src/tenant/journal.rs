@@ -48,7 +48,6 @@ pub(super) fn everywhere() -> Option<pb::WriteOptions> {
 }
 
 pub(super) async fn apply(session: &Session, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
-    crate::integrations::secret::require_support(session, &request.records).await?;
     let request =
         pb::ApplyRequest { options: request.options.clone().or(WriteArgs::default().options()), ..request };
     let answer = session.send(request).await?;

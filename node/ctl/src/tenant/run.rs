@@ -2,7 +2,7 @@
 //! by the next run, because a tenant is never deleted and a mail never called back.
 
 use anyhow::{Context as _, anyhow, bail, ensure};
-use only1mcp_client::provisioning::{ExistingTenant, Recipe, check_level, node_address};
+use only1mcp_client::provisioning::{ExistingTenant, Recipe, node_address};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -39,7 +39,6 @@ impl Run<'_> {
     /// Checks all that does not depend on a hook's answer. Changes nothing.
     pub(super) async fn check(&self) -> anyhow::Result<()> {
         let Self { session, options, plan, order, .. } = self;
-        check_level(&place::status(session).await?, &order.tenant)?;
         let has_hooks = plan.hooks(false).next().is_some();
         // A hook may still answer with an address, or with the other half of region and key.
         let address = self

@@ -336,15 +336,6 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         sandbox: args.sandbox.message_if_given(),
         ..Default::default()
     };
-    if let Some(sandbox) = upstream.sandbox.as_deref().filter(|_| args.url.is_none()) {
-        sandbox::require_support(session, sandbox).await?;
-    }
-    let record = Some(pb::Record { kind: Some(pb::record::Kind::Upstream(upstream.clone())) });
-    crate::integrations::secret::require_support(
-        session,
-        &[pb::WantedRecord { record, ..Default::default() }],
-    )
-    .await?;
     // Revision 0 means that no upstream with this id may exist yet.
     let must_be_new = !args.replace && !args.write.has_condition();
     let options = if must_be_new { args.write.options_or(0) } else { args.write.options() };

@@ -3,7 +3,6 @@
 use anyhow::{Context as _, ensure};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use only1mcp_domain::limits::{FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY};
 use only1mcp_files::omissions::without_fields;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -148,21 +147,6 @@ impl SandboxArgs {
     }
 }
 
-/// Fails unless every node applies sandboxes. An older one would ignore the field, and start the process without it.
-pub(super) async fn require_support(session: &Session, sandbox: &m::Sandbox) -> anyhow::Result<()> {
-    check_level(session.call_once(pb::StatusRequest {}).await?.feature_level, sandbox)
-}
-
-fn check_level(level: u32, sandbox: &m::Sandbox) -> anyhow::Result<()> {
-    let is_recent = sandbox.home() != m::HomeMode::Unspecified || sandbox.pass_roots;
-    let needed = if is_recent { FEATURE_LEVEL_TRANSPARENCY } else { FEATURE_LEVEL_PROTECTION };
-    ensure!(
-        level >= needed,
-        "sandbox options need feature level {needed}, and the cluster is at {level}: upgrade it first"
-    );
-    Ok(())
-}
-
 pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Result<()> {
     let UpstreamRef { id, tenant } = args.which;
     let request = pb::GetUpstreamRequest {
@@ -182,7 +166,6 @@ pub(super) async fn set(session: &Session, args: SetSandboxArgs) -> anyhow::Resu
         "upstream {id} has no command, so it has no sandbox"
     );
     let sandbox = args.sandbox.applied_to(upstream.sandbox.as_deref());
-    require_support(session, &sandbox).await?;
     let mode = mode_name(&sandbox);
     upstream.sandbox = Some(Box::new(sandbox));
     // The answer has no secrets, and the node keeps the stored ones.
@@ -274,17 +257,5 @@ mod tests {
         );
         let off = m::Sandbox { mode: m::SandboxMode::Disabled.into(), ..stored };
         assert_eq!(args.applied_to(Some(&off)).mode(), m::SandboxMode::Required);
-    }
-
-    #[test]
-    fn sandbox_options_need_their_feature_level() {
-        let recent = m::Sandbox { pass_roots: true, ..Default::default() };
-        for (level, sandbox) in
-            [(FEATURE_LEVEL_PROTECTION, m::Sandbox::default()), (FEATURE_LEVEL_TRANSPARENCY, recent)]
-        {
-            check_level(level, &sandbox).unwrap();
-            let error = check_level(level - 1, &sandbox).unwrap_err().to_string();
-            assert!(error.contains(&format!("is at {}: upgrade it first", level - 1)), "{error}");
-        }
     }
 }

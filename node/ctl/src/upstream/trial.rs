@@ -51,10 +51,6 @@ pub(crate) async fn try_upstream(session: &Session, tenant: &str, id: &str) -> T
     }
     match answer {
         Ok(answer) => Trial::Answered(answer),
-        // Nodes of older releases do not know the call, and answer without a message.
-        Err(status) if status.message().is_empty() => {
-            Trial::Untried { why: status.code().description().to_owned() }
-        }
         Err(status) => Trial::Untried { why: status.message().to_owned() },
     }
 }

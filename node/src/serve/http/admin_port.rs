@@ -4,15 +4,14 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::HeaderValue;
 use axum::middleware::{Next, from_fn_with_state, map_response};
 use axum::response::Response;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity, SourceAddress};
-use only1mcp_client::schema::DIGEST_HEADER;
+use only1mcp_client::LEVEL_HEADER;
 use only1mcp_cluster::Tasks;
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_network::{Guard, Port};
 use only1mcp_node_protocols::listener::listen;
-use only1mcp_proto::admin::SCHEMA_DIGEST;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
@@ -34,7 +33,7 @@ pub async fn serve(
     let port = Port::admin(ProxiesConfig::trusted(config.admin.trusted_proxies.as_ref()), guard.clone());
     let incoming =
         tls::accept_screened(listener, Some(server_tls), port.clone(), AcceptLimits::default(), stop.clone());
-    let routes = routes.into_axum_router().layer(map_response(add_schema_digest)).merge(console);
+    let routes = routes.into_axum_router().layer(map_response(add_level)).merge(console);
     let routes = routes.layer(from_fn_with_state(config.admin.certificates_are_second_factor, identify));
     let handler = port.handler(routes.into());
     tasks.essential(
@@ -44,9 +43,9 @@ pub async fn serve(
     Ok(())
 }
 
-/// Spares a client of the same version the comparison of its writes with this node's schema.
-async fn add_schema_digest(mut response: Response) -> Response {
-    response.headers_mut().insert(DIGEST_HEADER, HeaderValue::from_static(SCHEMA_DIGEST));
+/// Lets `ctl` refuse a request with fields that this release would ignore.
+async fn add_level(mut response: Response) -> Response {
+    response.headers_mut().insert(LEVEL_HEADER, FEATURE_LEVEL_MAX.into());
     response
 }
 

@@ -64,7 +64,8 @@ fn everything_has_help_and_no_empty_default_is_shown() {
     }
 }
 
-/// `released.txt` has a line for each released command, with its options. Never remove anything from it.
+/// `released.txt` has the commands and options that the last release documents. Removing one needs an upgrade step in the
+/// changelog.
 #[test]
 fn released_spellings_still_exist() {
     let root = root();

@@ -94,7 +94,7 @@ fn conditions_take_a_factor_and_others_are_refused() {
 }
 
 #[test]
-fn apptio_and_cloudhealth_become_schedules_that_older_clusters_skip() {
+fn apptio_and_cloudhealth_become_schedules() {
     let file = |more: &str, bucket: &str| {
         format!(
             "integrations:\n  finops:\n    - cloudhealth: {{type: api, endpoint: 'https://api.example'{bucket}{more}}}\n    \
@@ -104,23 +104,21 @@ fn apptio_and_cloudhealth_become_schedules_that_older_clusters_skip() {
     assert_eq!(
         summary(&file("", "")),
         [
-            "sink apptio s3 false s3://exports costs",
             "schedule cloudhealth false daily month_to_date cost_export focus",
             "sink apptio-focus s3 false s3://exports reports",
             "schedule apptio false daily month_to_date cost_export focus 1.1 cloudability apptio-focus",
+            "sink apptio s3 false s3://exports costs",
         ]
     );
     let complete = file(", node_identity: true, run_as: finops", ", s3_bucket: imports");
     assert_eq!(
         summary(&complete),
         [
-            "sink apptio s3 true s3://exports costs",
             "sink cloudhealth s3 true s3://imports reports",
             "schedule cloudhealth true daily month_to_date cost_export focus cloudhealth finops",
             "sink apptio-focus s3 true s3://exports reports",
             "schedule apptio true daily month_to_date cost_export focus 1.1 cloudability apptio-focus finops",
+            "sink apptio s3 true s3://exports costs",
         ]
     );
-    let request = document(&complete).request();
-    assert_eq!((request.records.len(), request.optional_records.len()), (1, 4));
 }

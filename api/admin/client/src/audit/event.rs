@@ -119,11 +119,6 @@ pub async fn find(
             ..Default::default()
         };
         let page = pager.advance(client.call_once(request).await?);
-        if !(page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty())) {
-            return Err(AuditError::other(
-                "this node is too old to search by fields or words: ask an upgraded one",
-            ));
-        }
         for record in page.records {
             events.push(Event::decode(record)?);
         }

@@ -39,9 +39,7 @@ pub fn pinned(response: &pb::GetSignersResponse) -> Result<Pinned, AuditError> {
         signers.0.insert(NodeId(signer.node), key);
     }
     if signers.keys().next().is_none() {
-        return Err(AuditError::other(
-            "no node signs yet: the cluster has just started, or its upgrade is not finished",
-        ));
+        return Err(AuditError::other("no node signs yet: the cluster has just started"));
     }
     let origin = Origin { cluster: digest(&response.cluster_id)?, epoch: response.epoch };
     Ok(Pinned { origin, index: response.index, signers })

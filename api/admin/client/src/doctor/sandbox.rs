@@ -16,7 +16,6 @@ const ENABLE: &str =
     "enable Landlock in its kernel, and allow it in the container's seccomp profile (Linux only)";
 
 pub(super) fn check(name: &str, metrics: &Metrics, found: &mut Findings) {
-    // Older nodes do not report it.
     let Some(abi) = metrics.value(ABI).and_then(|abi| abi.to_string().parse().ok()).map(LandlockAbi) else {
         return;
     };

@@ -32,25 +32,6 @@ pub struct PriceMap {
     pub skipped: Vec<Skipped>,
 }
 
-impl PriceMap {
-    /// Leaves out what a cluster without model APIs cannot store.
-    pub fn keep_base_prices(&mut self) {
-        for Imported { name, entry, .. } in &mut self.entries {
-            entry.token_limits = Default::default();
-            if entry.needs_models_level() {
-                self.skipped.push(Skipped {
-                    name: name.clone(),
-                    field: None,
-                    reason: SkipReason::FeatureLevel,
-                });
-            }
-            entry.variants.clear();
-            entry.lines.retain(|line| !line.meter.needs_models_level());
-        }
-        self.entries.retain(|one| !one.entry.lines.is_empty());
-    }
-}
-
 /// The price of one model.
 #[derive(Debug)]
 pub struct Imported {
@@ -125,8 +106,6 @@ pub enum SkipReason {
     SearchSize,
     #[error("has prices for usage that is not metered: those are skipped")]
     PartlyUnknown,
-    #[error("has prices for model APIs: import again once the upgrade is finished")]
-    FeatureLevel,
     #[error("is not a list of prices, each with its effective_at")]
     Schedule,
     #[error("depends on the time of day, which is not supported: skipped")]

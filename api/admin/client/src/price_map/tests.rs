@@ -235,7 +235,7 @@ fn tiers_with_equal_prices_are_imported() {
 
 #[test]
 fn conditional_prices_become_variants() {
-    let mut map = parsed(
+    let map = parsed(
         r#"{"m": {
             "litellm_provider": "p", "max_input_tokens": 9000, "max_output_tokens": 100.0,
             "cache_creation_input_token_cost_above_1hr": 2,
@@ -260,8 +260,6 @@ fn conditional_prices_become_variants() {
     ];
     assert_eq!(entry.variants.iter().map(ToString::to_string).collect::<Vec<_>>(), expected);
     assert_eq!((entry.token_limits.context, entry.token_limits.output), (9_000, 100));
-    map.keep_base_prices();
-    assert!(!map.entries[0].entry.needs_models_level());
     let reasons: Vec<_> = map.skipped.into_iter().map(|skipped| skipped.reason).collect();
-    assert_eq!(reasons, [SkipReason::SearchSize, SkipReason::FeatureLevel]);
+    assert_eq!(reasons, [SkipReason::SearchSize]);
 }

@@ -1,7 +1,6 @@
 //! Where a tenant's calls run, and whether the cluster can provide that.
 
 use anyhow::{Context as _, bail, ensure};
-use only1mcp_domain::limits::FEATURE_LEVEL_LISTED;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
@@ -34,15 +33,6 @@ impl Isolation {
 
 pub fn mode(tenant: &m::Tenant) -> Option<&Mode> {
     tenant.isolation_mode.as_ref()?.mode.as_ref()
-}
-
-/// Errors: the cluster would store the isolation and not enforce it.
-pub fn check_level(status: &pb::StatusResponse, tenant: &m::Tenant) -> anyhow::Result<()> {
-    ensure!(
-        status.feature_level >= FEATURE_LEVEL_LISTED || matches!(mode(tenant), None | Some(Mode::Logical(_))),
-        "hybrid and physical isolation need feature level {FEATURE_LEVEL_LISTED}: finish the cluster's upgrade"
-    );
-    Ok(())
 }
 
 /// Checks that the nodes `ids` can be dedicated to the tenant.

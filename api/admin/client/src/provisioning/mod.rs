@@ -10,5 +10,5 @@ mod recipe;
 pub use addresses::{mail_address, node_address, origin};
 pub use contents::{administrator_records, monitoring_records};
 pub use existing::{ExistingTenant, find, find_tenant, progress_note, run_source};
-pub use isolation::{Isolation, check_level, check_nodes, mode};
+pub use isolation::{Isolation, check_nodes, mode};
 pub use recipe::{Action, Recipe, Template, check_name, timeout_ms};

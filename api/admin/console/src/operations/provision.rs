@@ -6,8 +6,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_client::provisioning::{
-    administrator_records, check_level, check_nodes, find, find_tenant, monitoring_records, progress_note,
-    run_source,
+    administrator_records, check_nodes, find, find_tenant, monitoring_records, progress_note, run_source,
 };
 use only1mcp_design::{Card, Tone, callout, code_block, copyable, facts};
 use only1mcp_domain::hex;
@@ -101,7 +100,6 @@ async fn create(
         let text = "ctl tenant provision has begun this tenant. Finish or undo that run with ctl.";
         return Err(Rejection::Field("id", text.to_owned()));
     }
-    check_level(status, &new.tenant).map_err(|error| Rejection::of("isolation", error))?;
     if !new.dedicated_nodes().is_empty() {
         let checked = Box::pin(check_nodes(admin, status, &new.tenant, new.dedicated_nodes())).await;
         checked.map_err(|error| Rejection::of("isolation", error))?;

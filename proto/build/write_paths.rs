@@ -1,22 +1,13 @@
-//! Generates what a client needs to know about its own schema without decoding the descriptors.
-
-use std::hash::{DefaultHasher, Hasher as _};
+//! Lists the RPCs that write, so that a client can tell them from reads without decoding the descriptors.
 
 use prost_types::{DescriptorProto, FileDescriptorSet};
 
 const WRITE_OPTIONS: &str = ".only1mcp.admin.v1.WriteOptions";
 
-/// `descriptors` is the encoded form that nodes serve by reflection.
-pub fn constants(set: &FileDescriptorSet, descriptors: &[u8]) -> String {
-    // Builds that hash differently only cause a needless comparison of equal schemas.
-    let mut hasher = DefaultHasher::new();
-    hasher.write(descriptors);
+pub fn constant(set: &FileDescriptorSet) -> String {
     format!(
-        "/// Equal in two builds only if their schemas are equal.\n\
-         pub const SCHEMA_DIGEST: &str = \"{:016x}\";\n\
-         /// The HTTP path of each RPC whose request has `WriteOptions`.\n\
+        "/// The HTTP path of each RPC whose request has `WriteOptions`.\n\
          pub const WRITE_PATHS: &[&str] = &{:?};\n",
-        hasher.finish(),
         write_paths(set),
     )
 }
