@@ -30,7 +30,7 @@ fn fault(page: &Page, target: &str) -> Option<String> {
 #[test]
 fn every_link_between_pages_has_a_target() {
     let mut broken = Vec::new();
-    for page in Page::all() {
+    for page in Page::all().into_iter().chain([Page::read("deploy/CHANGELOG.md")]) {
         for (line, text) in &page.prose {
             let links = targets(text).into_iter().filter(|target| !is_external(target));
             let faults = links.filter_map(|target| Some((fault(&page, &target)?, target)));
