@@ -75,6 +75,7 @@ mod upstream_homes;
 mod upstream_limits;
 mod upstream_record;
 mod upstreams;
+mod watch;
 mod webhooks;
 mod wire;
 mod wording;

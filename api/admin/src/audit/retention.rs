@@ -159,5 +159,6 @@ pub(crate) async fn plan(
         segments,
         next_index,
         costs_due_before_ms: view.state.costs_due_before().unwrap_or_default().0,
+        costs_held: false,
     })
 }

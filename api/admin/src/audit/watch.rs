@@ -17,17 +17,13 @@ use crate::audit_event::{decode_in_order, full_record};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-
-pub(super) type EventStream = mpsc::Receiver<Result<pb::WatchAuditResponse, Status>>;
-
-/// Messages that are buffered until the caller takes them.
-const BUFFERED: usize = 64;
+use crate::long_read::ResponseStream;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
     call: AdminCall,
     message: pb::WatchAuditRequest,
-) -> Result<EventStream, AdminError> {
+) -> Result<ResponseStream<pb::WatchAuditResponse>, AdminError> {
     let mut requested = message.filter.unwrap_or_default();
     if (requested.from_index, requested.to_index) != (0, 0) {
         return Err(AdminError::invalid(
@@ -46,19 +42,10 @@ pub(crate) async fn watch(
         text = format!("{text} {}", filter_text(&view.state, &filter.trail, &requested));
     }
     record_trail_read(&core, &call, AuditReadKind::Watch, &filter.trail, text, 0)?;
-    let (sender, records) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _permit = permit;
-        tokio::select! {
-            ended = follow(&core, &call, &filter, next, &sender) => {
-                if let Err(error) = ended {
-                    let _ = sender.send(Err(error.into())).await;
-                }
-            }
-            () = sender.closed() => {}
-        }
-    });
-    Ok(records)
+    Ok(crate::watch::stream(
+        permit,
+        |sender| async move { follow(&core, &call, &filter, next, &sender).await },
+    ))
 }
 
 async fn follow(

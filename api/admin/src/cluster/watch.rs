@@ -15,17 +15,13 @@ use tonic::Status;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-
-pub(super) type ConfigurationStream = mpsc::Receiver<Result<pb::WatchConfigurationResponse, Status>>;
-
-/// Messages that are buffered until the caller takes them.
-const BUFFERED: usize = 64;
+use crate::long_read::ResponseStream;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
     call: AdminCall,
     message: pb::WatchConfigurationRequest,
-) -> Result<ConfigurationStream, AdminError> {
+) -> Result<ResponseStream<pb::WatchConfigurationResponse>, AdminError> {
     let only = (!message.tenant.is_empty()).then(|| call.tenant(&message.tenant)).transpose()?;
     let view = core.read(&call, None, only.as_ref().unwrap_or(&TenantId::system())).await?;
     let permit = core.watches.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
@@ -33,19 +29,9 @@ pub(crate) async fn watch(
         from if from == view.state.last_applied => Some(view.state.clone()),
         from => core.pins.find(from),
     };
-    let (sender, changes) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _permit = permit;
-        tokio::select! {
-            ended = follow(&core, &call, only.as_ref(), resumed_from, &sender) => {
-                if let Err(error) = ended {
-                    let _ = sender.send(Err(error.into())).await;
-                }
-            }
-            () = sender.closed() => {}
-        }
-    });
-    Ok(changes)
+    Ok(crate::watch::stream(permit, |sender| async move {
+        follow(&core, &call, only.as_ref(), resumed_from, &sender).await
+    }))
 }
 
 async fn follow(

@@ -82,23 +82,13 @@ pub(crate) async fn create(
         let expires_at = after(message.ttl_ms).into_iter().chain(renewable_until).min();
         new_key = Some(NewKey { id: id.clone(), text, expires_at });
         Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
-            id,
-            tenant: tenant.clone(),
-            principal,
-            mac,
             label: message.label.clone(),
-            created_at: draft.now,
             expires_at,
-            revoked_at: None,
             projects,
             tools,
-            last_used_at: None,
-            rotated_from: None,
             token,
-            login: None,
-            run_as: None,
-            self_service: None,
             terms: KeyTerms { renewable_until, ..KeyTerms::default() }.boxed(),
+            ..ApiKey::new(id, tenant.clone(), principal, mac, draft.now)
         })))
     });
     let mut result = write.await?;

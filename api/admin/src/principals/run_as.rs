@@ -28,23 +28,10 @@ pub(crate) async fn run_as(
         let run_as =
             RunAs { tenant: by.tenant.clone(), principal: by.principal.clone(), reason: reason.to_owned() };
         Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
-            id,
-            tenant: tenant.clone(),
-            principal: principal.clone(),
-            mac,
             label: format!("run-as by {}", by.principal),
-            created_at: draft.now,
             expires_at: Some(expires_at),
-            revoked_at: None,
-            projects: Vec::new(),
-            tools: Vec::new(),
-            last_used_at: None,
-            rotated_from: None,
-            token: None,
-            login: None,
             run_as: Some(Box::new(run_as)),
-            self_service: None,
-            terms: None,
+            ..ApiKey::new(id, tenant.clone(), principal.clone(), mac, draft.now)
         })))
     });
     answer.result = write.await?;

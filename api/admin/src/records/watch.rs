@@ -14,17 +14,13 @@ use super::read::known;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-
-pub(super) type RecordStream = mpsc::Receiver<Result<pb::WatchRecordsResponse, Status>>;
-
-/// Messages that are buffered until the caller takes them.
-const BUFFERED: usize = 64;
+use crate::long_read::ResponseStream;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
     call: AdminCall,
     mut message: pb::WatchRecordsRequest,
-) -> Result<RecordStream, AdminError> {
+) -> Result<ResponseStream<pb::WatchRecordsResponse>, AdminError> {
     message.kinds.iter().try_for_each(|kind| check_kind(kind))?;
     message.kinds.sort_unstable();
     message.kinds.dedup();
@@ -39,19 +35,9 @@ pub(crate) async fn watch(
         core.authorize_need(&call, &view, &tenant, &needed_to_read("tenant"))?;
     }
     let permit = core.watches.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
-    let (sender, changes) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _permit = permit;
-        tokio::select! {
-            ended = follow(&core, &call, &tenant, &message.kinds, &sender) => {
-                if let Err(error) = ended {
-                    let _ = sender.send(Err(error.into())).await;
-                }
-            }
-            () = sender.closed() => {}
-        }
-    });
-    Ok(changes)
+    Ok(crate::watch::stream(permit, |sender| async move {
+        follow(&core, &call, &tenant, &message.kinds, &sender).await
+    }))
 }
 
 async fn follow(

@@ -91,23 +91,12 @@ pub(crate) async fn create(
         let (id, text, mac) = generate_key(draft, view, &bytes)?;
         (answer.key_id, answer.key, answer.expires_at_ms) = (id.to_string(), text, Some(expires_at.0));
         Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
-            id,
-            tenant: tenant.clone(),
-            principal: principal.clone(),
-            mac,
             label: message.label.clone(),
-            created_at: draft.now,
             expires_at: Some(expires_at),
-            revoked_at: None,
             projects,
             tools,
-            last_used_at: None,
-            rotated_from: None,
-            token: None,
-            login: None,
-            run_as: None,
             self_service: Some(Box::default()),
-            terms: None,
+            ..ApiKey::new(id, tenant.clone(), principal.clone(), mac, draft.now)
         })))
     });
     let mut result = write.await?;

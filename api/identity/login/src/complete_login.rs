@@ -120,23 +120,17 @@ impl LoginStore {
             agent: attempt.agent.clone(),
         };
         let key = ApiKey {
-            id: id.clone(),
-            tenant: provider.tenant.clone(),
-            principal,
-            mac: Digest(random().ok_or(LoginError::Unavailable)?),
             label: client.to_owned(),
-            created_at: now,
             expires_at: Some(now.plus_ms(lasts_ms)),
-            revoked_at: None,
-            projects: Vec::new(),
             tools: attempt.tools.clone(),
-            last_used_at: None,
-            rotated_from: None,
-            token: None,
             login: Some(Box::new(login)),
-            run_as: None,
-            self_service: None,
-            terms: None,
+            ..ApiKey::new(
+                id.clone(),
+                provider.tenant.clone(),
+                principal,
+                Digest(random().ok_or(LoginError::Unavailable)?),
+                now,
+            )
         };
         let secrets = lease::secrets_of(person, now)
             .filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS);

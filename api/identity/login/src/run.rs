@@ -241,23 +241,16 @@ fn new_run(view: &PolicyView, parent: &Parent, request: &HttpRequest) -> Result<
     let (cluster, (_, text)) =
         view.state.cluster.as_ref().zip(secret::parse_key(&token)).ok_or_else(failed)?;
     let key = ApiKey {
-        id,
-        tenant: parent.key.tenant.clone(),
-        principal: parent.key.principal.clone(),
-        mac: secret::mac(&cluster.key_hash_key, text),
         label: request.get("name").to_owned(),
-        created_at: view.now,
         expires_at: Some(parent.token_expires_at.map_or(asked_end, |at| at.min(asked_end))),
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
         self_service: Some(Box::new(SelfService { run: Some(Box::new(run)), ..SelfService::default() })),
-        terms: None,
+        ..ApiKey::new(
+            id,
+            parent.key.tenant.clone(),
+            parent.key.principal.clone(),
+            secret::mac(&cluster.key_hash_key, text),
+            view.now,
+        )
     };
     Ok((key, token))
 }

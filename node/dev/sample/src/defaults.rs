@@ -72,23 +72,8 @@ pub fn principal(tenant: &TenantId, id: &PrincipalId, kind: PrincipalKind, now: 
 /// Returns a key that never expires. Nobody can present it, because no secret is known for `mac`.
 pub fn key(tenant: &TenantId, owner: &PrincipalId, id: [u8; 8], mac: Digest, now: TimestampMs) -> ApiKey {
     ApiKey {
-        id: secret::key_id(id),
-        tenant: tenant.clone(),
-        principal: owner.clone(),
-        mac,
         label: "workstation".to_owned(),
-        created_at: now,
-        expires_at: None,
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
-        self_service: None,
-        terms: None,
+        ..ApiKey::new(secret::key_id(id), tenant.clone(), owner.clone(), mac, now)
     }
 }
 

@@ -82,23 +82,8 @@ pub(super) fn new_key(hash_key: &Secret32, principal: &PrincipalId, label: &str)
     // The hash covers the secret part of the text, which is what the caller presents.
     let mac = secret::parse_key(&text).map(|(_, secret)| secret::mac(hash_key, secret)).unwrap_or_default();
     let key = ApiKey {
-        id,
-        tenant: TenantId::system(),
-        principal: principal.clone(),
-        mac,
         label: label.to_owned(),
-        created_at: TimestampMs(HostClock.now_ms()),
-        expires_at: None,
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
-        self_service: None,
-        terms: None,
+        ..ApiKey::new(id, TenantId::system(), principal.clone(), mac, TimestampMs(HostClock.now_ms()))
     };
     (key, text)
 }

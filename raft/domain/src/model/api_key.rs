@@ -38,7 +38,6 @@ pub struct ApiKey {
     pub run_as: Option<Box<RunAs>>,
     /// Set if the owner created the key under the tenant's login policy. Such a key only calls tools.
     pub self_service: Option<Box<SelfService>>,
-    /// Feature level 25.
     pub terms: Option<Box<KeyTerms>>,
 }
 
@@ -54,6 +53,35 @@ pub struct SelfService {
 }
 
 impl ApiKey {
+    /// Returns a key that never expires, and has all rights of its owner.
+    pub fn new(
+        id: ApiKeyId,
+        tenant: TenantId,
+        principal: PrincipalId,
+        mac: Digest,
+        now: TimestampMs,
+    ) -> Self {
+        Self {
+            id,
+            tenant,
+            principal,
+            mac,
+            label: String::new(),
+            created_at: now,
+            expires_at: None,
+            revoked_at: None,
+            projects: Vec::new(),
+            tools: Vec::new(),
+            last_used_at: None,
+            rotated_from: None,
+            token: None,
+            login: None,
+            run_as: None,
+            self_service: None,
+            terms: None,
+        }
+    }
+
     /// When a login, run or run-as key expires unless it is used again; `None` for other keys and revoked ones.
     pub fn ends_at(&self) -> Option<TimestampMs> {
         if self.revoked_at.is_some() {
@@ -98,7 +126,7 @@ impl ApiKey {
         self.terms.as_ref().map(|terms| &*terms.kept).unwrap_or_default()
     }
 
-    /// The keys and logins whose requests led to this secret. Keys from before feature level 36 name only the last one.
+    /// The keys and logins whose requests led to this secret. Keys from before release 36 name only the last one.
     pub fn made_with(&self) -> impl Iterator<Item = &ApiKeyId> {
         let terms = self.terms.as_deref();
         let rotated_by = terms.and_then(|terms| terms.rotated_by.as_ref()).or(self.rotated_from.as_ref());

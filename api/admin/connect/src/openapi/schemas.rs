@@ -88,7 +88,7 @@ fn property(field: &FieldDescriptor, is_in_requests: bool) -> Value {
         _ => single(field),
     };
     let schema = with(schema, "readOnly", (is_in_requests && is_read_only(field)).then_some(true));
-    // Only this default is declared: generated clients send defaults, and an older node refuses fields it does not know.
+    // Only this default is declared: generated clients send defaults, and a node refuses fields it does not know.
     let is_switch = is_in_requests && field.name() == "enabled" && !field.supports_presence();
     described(with(schema, "default", is_switch.then_some(false)), &description(field, is_in_requests))
 }

@@ -52,18 +52,9 @@ pub fn impact_input(inventory: &Inventory<'_>, traffic: &pb::SummarizeCallsRespo
         );
     }
     gaps.extend(LEFT_TO_PEOPLE.map(str::to_owned));
-    let sections = vec![
-        risks(inventory, &tools),
-        scale(inventory, traffic, &tools),
-        tools_section(inventory, &tools),
-        inventory.activities_section(),
-        inventory.declarations_section(),
-        inventory.upstreams_section(),
-        inventory.recipients_section(),
-        inventory.regions_section(),
-        inventory.stored_section(),
-        inventory.measures_section(),
-    ];
+    let mut sections =
+        vec![risks(inventory, &tools), scale(inventory, traffic, &tools), tools_section(inventory, &tools)];
+    sections.extend(inventory.sections());
     inventory.report("Input for a data protection impact assessment", NOTICE, gaps, sections)
 }
 

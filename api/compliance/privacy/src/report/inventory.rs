@@ -70,7 +70,20 @@ impl<'a> Inventory<'a> {
         (tenant.key.is_some() && !tenant.data_region.is_empty()).then_some(tenant.data_region.as_str())
     }
 
-    pub(super) fn activities_section(&self) -> Section {
+    /// Returns the sections that every report has.
+    pub(super) fn sections(&self) -> Vec<Section> {
+        vec![
+            self.activities_section(),
+            self.declarations_section(),
+            self.upstreams_section(),
+            self.recipients_section(),
+            self.regions_section(),
+            self.stored_section(),
+            self.measures_section(),
+        ]
+    }
+
+    fn activities_section(&self) -> Section {
         let row = |activity: &ProcessingActivity| {
             let upstreams = self.upstreams.iter().filter(|upstream| activity.covers(&upstream.id));
             let classes: BTreeSet<DataClass> =
@@ -109,7 +122,7 @@ impl<'a> Inventory<'a> {
         section(("activities", "Purposes"), note, columns, self.activities().into_iter().map(row))
     }
 
-    pub(super) fn declarations_section(&self) -> Section {
+    fn declarations_section(&self) -> Section {
         let rows = self.state.data_declarations(self.tenant).map(|one| {
             [
                 one.id.to_string(),
@@ -128,7 +141,7 @@ impl<'a> Inventory<'a> {
         section(("declarations", "Declared data"), note, columns, rows)
     }
 
-    pub(super) fn stored_section(&self) -> Section {
+    fn stored_section(&self) -> Section {
         let days = &self.state.retention.days;
         let row = |data: &str, content: &str, kept: &str| [data, content, kept].map(str::to_owned);
         let account = "Name, email address, attributes, roles, keys, second factors and SCIM profile";
@@ -150,7 +163,7 @@ impl<'a> Inventory<'a> {
         section(("stored", "Data that the gateway stores"), note, ["Data", "Content", "Kept"], rows)
     }
 
-    pub(super) fn regions_section(&self) -> Section {
+    fn regions_section(&self) -> Section {
         let mut nodes: BTreeMap<&str, usize> = BTreeMap::new();
         for node in self.state.nodes.values().filter(|node| node.value.role != NodeRole::Removed) {
             *nodes.entry(node.value.region.as_str()).or_default() += 1;
@@ -167,7 +180,7 @@ impl<'a> Inventory<'a> {
         section(("regions", "Locations"), note, ["Region", "Nodes", "Role"], rows)
     }
 
-    pub(super) fn measures_section(&self) -> Section {
+    fn measures_section(&self) -> Section {
         let rows = self
             .checks
             .iter()

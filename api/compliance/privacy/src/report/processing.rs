@@ -10,16 +10,7 @@ const NOTICE: &str = "This is the part of your record of processing (GDPR, artic
     cannot see what upstreams, clients and model providers do with the data.";
 
 pub fn processing_record(inventory: &Inventory<'_>) -> pb::PrivacyReport {
-    let sections = vec![
-        inventory.activities_section(),
-        inventory.declarations_section(),
-        inventory.upstreams_section(),
-        inventory.recipients_section(),
-        inventory.regions_section(),
-        inventory.stored_section(),
-        inventory.measures_section(),
-    ];
-    inventory.report("Record of processing activities", NOTICE, gaps(inventory), sections)
+    inventory.report("Record of processing activities", NOTICE, gaps(inventory), inventory.sections())
 }
 
 /// Returns what article 30 asks for and nobody has entered.

@@ -49,9 +49,8 @@ struct PendingAuthorization {
     link: LinkRequest,
     issuer: String,
     names_itself: bool,
-    /// The key or login that authenticated the person. Earlier releases leave it out.
-    #[serde(default)]
-    credential: Option<String>,
+    /// The key or login that authenticated the person.
+    credential: String,
 }
 
 pub(super) type UpstreamPath = Path<(String, String)>;
@@ -183,7 +182,7 @@ impl UpstreamTokens {
             verifier: fresh.ties(&site.secret).verifier,
             state: fresh.id,
             until: fresh.until,
-            credential: Some(credential.id.to_string()),
+            credential: credential.id.to_string(),
             binding: protected.binding(),
             client: protected.client(&server, &pages, &scope).await.map_err(failed)?,
             link: LinkRequest { principal: Some(principal.to_string()), ..link_request.clone() },
@@ -299,9 +298,7 @@ pub(crate) async fn callback(
             && authorization.binding == protected.binding()
     });
     let mut authorization = authorization.ok_or_else(|| expired(site, upstream))?;
-    if let Some(credential) = &authorization.credential {
-        upstream_tokens.check_credential(site, upstream, credential, &request).await?;
-    }
+    upstream_tokens.check_credential(site, upstream, &authorization.credential, &request).await?;
     // Source: RFC 9207.
     let (named, expected) = (request.get("iss"), &authorization.issuer);
     if named.is_empty() && authorization.names_itself {
