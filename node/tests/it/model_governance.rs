@@ -1,9 +1,7 @@
 //! The controls that were built for tools, applied to models.
 
-use hyper::Method;
-
 use crate::cluster::Cluster;
-use crate::{http, residency, scripts};
+use crate::{residency, scripts};
 
 const BASE_PORT: u16 = 16_900;
 
@@ -27,15 +25,4 @@ async fn extended_controls_apply_to_models() {
     let all =
         ["access", "output_limits", "approvals", "health_data", "credentials", "monitoring", "residency"];
     scripts::run(&cluster, "model_proxy", &all).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn extended_model_apis_are_refused_below_their_feature_level() {
-    let old = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "31")];
-    let cluster = Cluster::start_at(BASE_PORT + 70, &["--nodes", "1"], &old).await;
-    for (method, path) in [(Method::GET, "models"), (Method::POST, "messages")] {
-        let url = format!("{}/v1/{path}", cluster.http_url(1));
-        let answer = http::send(method, &url, &[("x-api-key", &cluster.key("admin"))], "").await.unwrap();
-        assert!(answer.status == 400 && answer.text().contains("need feature level 32"), "{}", answer.text());
-    }
 }

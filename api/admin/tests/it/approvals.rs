@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use only1mcp_admin::ports::ClusterPort as _;
 use only1mcp_domain::command::{Actor, Changes, Command, Entry, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{Digest, NodeId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::*;
 use only1mcp_domain::model::{AccessOffer, AnyRecord};
 use only1mcp_domain::time::TimestampMs;
@@ -97,9 +96,6 @@ fn park(world: &World, who: &str, id: &str) {
 /// The developer's call `a1` waits for `boss`, who is a `lead`. Leads may break the glass, and everybody may ask.
 async fn parked() -> World {
     let mut world = World::new().await;
-    let settings =
-        ClusterSettings { feature_level: limits::FEATURE_LEVEL_POLICY, ..ClusterSettings::new("test") };
-    apply(&world, ROOT, Command::SetSettings { settings, if_revision: None });
     put_lead(&world, Constraints::default());
     world.make_principal("acme", "boss").await;
     world.grant("acme", "boss", "lead").await;

@@ -4,49 +4,22 @@ use std::io::Cursor;
 
 use bytes::Bytes;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent, Signers};
-use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::command::Command;
 use only1mcp_domain::hex;
-use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId, TenantId};
-use only1mcp_domain::model::{ClusterSettings, NodeRole};
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
+use only1mcp_domain::model::NodeRole;
 use only1mcp_proofs::exported::{ExportSigned, FORMAT, Head, Header, Line, Trailer, VerifyOptions, verify};
 use only1mcp_proofs::{Origin, Pinned, SigningKey};
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::Part;
 
-use crate::memory::NOW_MS;
 use crate::proofs::key;
 use crate::world::World;
 
 const EVENTS: u64 = 2_500;
 
-fn apply(world: &World, via: Via, command: Command) {
-    let actor = Actor {
-        tenant: TenantId::system(),
-        principal: PrincipalId::new("root").unwrap(),
-        key: None,
-        via,
-        ip: None,
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        conditions_met: None,
-    };
-    let (request_digest, observed_at) = (Digest::default(), TimestampMs(NOW_MS));
-    let entry = Entry {
-        actor,
-        command_id: None,
-        request_digest,
-        observed_at,
-        command,
-        signature: None,
-        origin: None,
-    };
-    world.memory.apply(&entry).outcome.unwrap();
-}
-
 fn by_node(world: &World, command: Command) {
-    apply(world, Via::Node(NodeId(1)), command);
+    world.memory.apply(&crate::budgets::by_node(command)).outcome.unwrap();
 }
 
 async fn long_trail() -> World {
@@ -55,8 +28,6 @@ async fn long_trail() -> World {
 
 async fn trail_of(events: u64) -> World {
     let world = World::new().await;
-    let settings = ClusterSettings { feature_level: 3, ..ClusterSettings::new("test") };
-    apply(&world, Via::ClientCertificate, Command::SetSettings { settings, if_revision: None });
     by_node(&world, Command::SetSigningKey { node: NodeId(1), key: key().public() });
     for _ in world.memory.state().chain.index.0..events {
         by_node(&world, Command::SetNodeRole { node: NodeId(1), role: NodeRole::Voter });

@@ -213,7 +213,6 @@ fn lend(world: &World, limit: &str, subjects: &[&str], need: i128) {
 #[tokio::test]
 async fn accounts_are_listed_as_in_the_ledger() {
     let world = World::new().await;
-    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS);
     let admin = world.key("acme/admin").to_owned();
     let each = pb::Budget { per: Some(m::Dimension::Principal.into()), ..budget("acme", "each") };
     world.budgets(&admin).put_budget(put(each)).await.unwrap();

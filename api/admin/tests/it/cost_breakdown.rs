@@ -1,6 +1,6 @@
 //! Tests of reports by several dimensions, comparisons, forecasts, and the permission to see one's own costs.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, REPORT_DIMENSIONS_MAX, REPORT_GROUPS_MAX};
+use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_MAX};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
@@ -9,7 +9,6 @@ use tonic::{Code, Status};
 
 use crate::costs::{DAY_MS, START, call, report, week, world};
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::World;
 
 fn grouping(by: By) -> pb::CostGrouping {
@@ -92,7 +91,6 @@ async fn invalid_breakdowns_are_refused() {
 }
 
 async fn apply(world: &World, text: &str) {
-    set_level(world, FEATURE_LEVEL_ANALYTICS);
     let request = only1mcp_files::read("f.yaml", text, "acme", &Nothing).unwrap().request();
     world.records(world.key("acme/admin")).apply(request).await.unwrap();
 }

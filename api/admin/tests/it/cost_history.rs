@@ -6,7 +6,7 @@ use std::time::Duration;
 use only1mcp_admin::ports::AuditReadError;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_GROWTH};
+use only1mcp_domain::limits::COST_RETENTION_DAYS_MIN;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
@@ -15,7 +15,6 @@ use tonic::{Code, Status};
 
 use crate::budgets::by_node;
 use crate::costs::{DAY_MS, START, costs, report, week, world};
-use crate::retention::set_level;
 use crate::world::{World, code};
 
 fn fail_reads(world: &World, failure: Option<AuditReadError>) {
@@ -42,7 +41,7 @@ async fn set_days(world: &World, name: &str, days: u32) -> Result<(), Status> {
 
 /// Sets a retention, and returns the entry with which the records of the first day expire.
 async fn expiring_entry(world: &World) -> Entry {
-    set_level(world, FEATURE_LEVEL_GROWTH);
+    world.confirm_clock();
     set_days(world, "costs", COST_RETENTION_DAYS_MIN).await.unwrap();
     let observed_at = TimestampMs(START + (u64::from(COST_RETENTION_DAYS_MIN) + 1) * DAY_MS);
     Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }
@@ -124,7 +123,6 @@ async fn background_task_retries_builds_and_deletes_totals() {
 #[tokio::test]
 async fn background_task_builds_columns_once_it_can_read_the_records() {
     let world = world().await;
-    set_level(&world, FEATURE_LEVEL_ANALYTICS);
     tokio::spawn(only1mcp_admin::maintain_cost_columns(world.ports.clone()));
     let unreadable = Some(AuditReadError::Unreadable("I/O error".to_owned()));
     for (failure, days, is_failing) in [(fetching(), 0, false), (unreadable, 0, true), (None, 2, false)] {
@@ -145,11 +143,8 @@ async fn background_task_builds_columns_once_it_can_read_the_records() {
 }
 
 #[tokio::test]
-async fn cost_retention_needs_its_level_and_survives_other_changes() {
+async fn cost_retention_survives_other_changes() {
     let world = world().await;
-    set_level(&world, FEATURE_LEVEL_GROWTH - 1);
-    assert_eq!(code(&set_days(&world, "costs", 400).await.unwrap_err()), "FEATURE_LEVEL_LOW");
-    set_level(&world, FEATURE_LEVEL_GROWTH);
     assert_eq!(code(&set_days(&world, "costs", COST_RETENTION_DAYS_MIN - 1).await.unwrap_err()), "INVALID");
     set_days(&world, "costs", 400).await.unwrap();
     set_days(&world, "security", 500).await.unwrap();
@@ -157,7 +152,7 @@ async fn cost_retention_needs_its_level_and_survives_other_changes() {
     let shown = audit.get_retention(pb::GetRetentionRequest::default()).await.unwrap().into_inner();
     assert_eq!((shown.cost_days, shown.costs_expired_before_ms), (400, 0));
     let plan = audit.plan_retention(pb::PlanRetentionRequest::default()).await.unwrap().into_inner();
-    assert_eq!((plan.costs_due_before_ms, plan.costs_held), (START + 7 * DAY_MS - 400 * DAY_MS, false));
+    assert_eq!(plan.costs_due_before_ms, START + 7 * DAY_MS - 400 * DAY_MS);
 }
 
 /// The node still stores the expired records and their totals.

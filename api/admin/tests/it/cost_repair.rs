@@ -54,7 +54,12 @@ async fn unpriced_calls_get_their_tiers_and_a_mistaken_price_is_repaired() {
 
     books.price(("p", "big"), 1, &[(0, "0.1")]).await;
     assert_eq!(books.repair(Reprice, &[(Basis, "unpriced")]).await, "3 by -42");
-    books.price(("p", "big"), NOW_MS + 1, &[(0, "9")]).await;
+    // Before release 0.36, setting a price again moved its start and kept no earlier version.
+    books.0.memory.change(|state, _| {
+        let key = state.prices.keys().find(|(_, id)| id.as_str() == "p").unwrap().clone();
+        let price = std::sync::Arc::make_mut(&mut state.prices.get_mut(&key).unwrap().value);
+        (price.valid_from.0, price.validity.is_dated) = (NOW_MS + 1, None);
+    });
     assert_eq!(books.repair(Reprice, &[]).await, "0 by 0, 3 price_overwritten");
     assert_eq!(books.repair(Restore, &[]).await, "3 by -3");
     assert_eq!((books.total("").await, books.posted("usd")), (("0".into(), 3), 0));
@@ -120,19 +125,7 @@ async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
         books.end(estimated_call(usd, &[]));
         for kind in [DeliveredKind::Definitions, DeliveredKind::TaskResult] {
             let settlement = estimated_call(usd, &[]);
-            let caller = Caller {
-                tenant: settlement.tenant.clone(),
-                principal: PrincipalId::new("ann").unwrap(),
-                key: None,
-                session: None,
-                project: None,
-                ip: None,
-                user_agent: String::new(),
-                personal: None,
-                request_id: String::new(),
-                agent: None,
-                agent_session: String::new(),
-            };
+            let caller = Caller::new(settlement.tenant.clone(), PrincipalId::new("ann").unwrap());
             let items = vec![("llm__ask".to_owned(), 10)];
             books.report(Record::Delivered(Box::new(DeliveredTokens { caller, kind, items, settlement })));
         }
@@ -149,16 +142,6 @@ async fn price_per_call_applies_to_free_calls_and_not_to_delivered_content() {
         assert_eq!(books.repair(Reprice, &[]).await, expected);
         assert_eq!(books.shares(Principal, "").await, [format!("ann estimated 1 {}", 30 * usd + 1)]);
     }
-}
-
-#[tokio::test]
-async fn nothing_is_proposed_that_older_nodes_cannot_apply() {
-    let books = Books(crate::world::World::new().await);
-    let before = books.0.memory.state().last_applied;
-    assert_eq!(code(&books.send(request(Refund, &[])).await.unwrap_err()), "FEATURE_LEVEL_LOW");
-    let counting = pb::Budget { count_earlier: true, ..budget("usd", Measure::Cost) };
-    assert!(books.set(counting).await.unwrap_err().message().contains("feature level 30"));
-    assert_eq!(books.0.memory.state().last_applied, before);
 }
 
 #[tokio::test]
@@ -222,10 +205,6 @@ async fn model_request_is_repriced_at_its_variant() {
         ..crate::samples::price("acme", "varied")
     };
     let put = pb::PutPriceRequest { price: Some(price), ..Default::default() };
-    let refused = books.0.prices(books.key()).put_price(put.clone()).await.unwrap_err();
-    // `ctl price import` recognizes these words.
-    assert!(refused.message().contains("needs feature level 32"), "{refused}");
-    crate::retention::set_level(&books.0, only1mcp_domain::limits::FEATURE_LEVEL_MODELS);
     for (tier, at_hold) in [("priority", false), ("default", false), ("", true)] {
         let mut call = call("ann", 0, &[]);
         let cost = call.cost.as_mut().unwrap();

@@ -86,7 +86,6 @@ pub fn request(action: pb::CostRepair, filter: &[(pb::CostDimension, &str)]) -> 
 impl Books {
     pub async fn new() -> Self {
         let books = Self(World::new().await);
-        crate::retention::set_level(&books.0, only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS);
         assert!(books.apply(Command::OpenIncarnation { node: NodeId(1) }));
         books
     }

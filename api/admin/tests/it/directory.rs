@@ -3,7 +3,7 @@
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ClusterSettings, Principal, Provider};
+use only1mcp_domain::model::{Principal, Provider};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
@@ -129,9 +129,6 @@ async fn a_role_names_its_relatives_and_counts_the_grants_of_its_tenant() {
 #[tokio::test]
 async fn groups_include_those_that_only_a_mapping_names() {
     let world = World::new().await;
-    let settings =
-        ClusterSettings { feature_level: limits::FEATURE_LEVEL_POLICY, ..ClusterSettings::new("test") };
-    apply(&world, ROOT, Command::SetSettings { settings, if_revision: None });
     let provider = Provider {
         issuer: "https://idp.example.com".into(),
         client_id: "gateway".into(),

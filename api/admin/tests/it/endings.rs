@@ -4,7 +4,7 @@ use axum::http::Request;
 use only1mcp_admin::ports::{CertificateIssuedAt, ClientIdentity};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DEFAULTS};
+use only1mcp_domain::limits::FEATURE_LEVEL_DEFAULTS;
 use only1mcp_domain::model::{Confidential, Principal, Provision, Provisioned};
 use only1mcp_proto::admin as pb;
 use tonic::codegen::Service as _;
@@ -39,7 +39,6 @@ pub async fn apply(world: &World, text: &str) -> pb::ApplyResponse {
 
 pub async fn world() -> World {
     let world = crate::costs::world().await;
-    set_level(&world, FEATURE_LEVEL_AUTHORITY);
     apply(&world, COMPANY).await;
     world
 }

@@ -1,11 +1,10 @@
 //! Who can change exemptions, and who can test a guess at an exempt value.
 
-use only1mcp_domain::limits::{EXEMPT_VALUE_BYTES_MAX, FEATURE_LEVEL_CONTENT};
+use only1mcp_domain::limits::EXEMPT_VALUE_BYTES_MAX;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
 use crate::endings::{apply, apply_as};
-use crate::retention::set_level;
 use crate::world::{World, code};
 
 const SSN: &str = "219-09-9999";
@@ -17,7 +16,6 @@ fn exemption(rule: &str, value: &str) -> String {
 /// Returns a world with two rules, and the key of a principal with these permissions.
 async fn world(permissions: &str) -> (World, String) {
     let world = crate::endings::world().await;
-    set_level(&world, FEATURE_LEVEL_CONTENT);
     let file = format!(
         "{}\nroles: [{{id: staff, permissions: [{permissions}]}}]\ngrants: [{{principal: ann, role: staff}}]\n\
          inspection_rules: [{{id: all, tools: '*', detectors: [personal_data], action: mask}}, \

@@ -1,24 +1,16 @@
 //! Applying the specification's compliance files, and the confirmation that a shorter retention needs.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::RetentionDays;
 use only1mcp_files::read;
 use only1mcp_proto::admin as pb;
 use tonic::Code;
 
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::schedules::apply;
 use crate::world::{World, code};
 
 const REPORTS: &str = include_str!("../../../../deploy/manual/compliance/compliance-reports.yaml");
 const CONTROLS: &str = include_str!("../../../../deploy/manual/compliance/soc2-controls.yaml");
-
-async fn world() -> World {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_COMPLIANCE);
-    world
-}
 
 fn logins_for(days: u32) -> String {
     format!("compliance: {{retention: {{authentication: {days}}}}}")
@@ -26,7 +18,7 @@ fn logins_for(days: u32) -> String {
 
 #[tokio::test]
 async fn tenant_administrator_applies_both_files_but_cannot_change_retention() {
-    let world = world().await;
+    let world = World::new().await;
     let (admin, both) = (world.key("acme/admin"), format!("{REPORTS}---\n{CONTROLS}"));
     let answer = apply(&world, admin, &both).await.unwrap();
     assert_eq!((answer.differences.len(), answer.unchanged), (8, 1));
@@ -48,7 +40,7 @@ async fn tenant_administrator_applies_both_files_but_cannot_change_retention() {
 
 #[tokio::test]
 async fn shorter_retention_is_announced_and_needs_confirmation() {
-    let world = world().await;
+    let world = World::new().await;
     let root = world.root_key.as_str();
     let longer = pb::SetRetentionRequest {
         options: None,
@@ -81,7 +73,7 @@ async fn shorter_retention_is_announced_and_needs_confirmation() {
 
 #[tokio::test]
 async fn shorter_retention_of_a_sink_is_warned_of() {
-    let world = world().await;
+    let world = World::new().await;
     for (days, is_warned) in [(0, false), (90, true), (400, false), (399, true), (0, false)] {
         let file = format!(
             "sinks: [{{tenant: system, id: db, type: postgres, enabled: false, url: 'postgres://127.0.0.1/audit', \
@@ -98,7 +90,7 @@ async fn shorter_retention_of_a_sink_is_warned_of() {
 
 #[tokio::test]
 async fn retention_policy_does_not_reveal_which_tenants_exist() {
-    let world = world().await;
+    let world = World::new().await;
     let file = "retention_policies: [{tenant: absent, security_days: 4000}]";
     let request = read("f.yaml", file, "acme", &Nothing).unwrap().request();
     let dry_run = pb::ApplyRequest { dry_run: true, ..request };
@@ -108,7 +100,7 @@ async fn retention_policy_does_not_reveal_which_tenants_exist() {
 
 #[tokio::test]
 async fn retention_below_six_months_is_warned_of() {
-    let world = world().await;
+    let world = World::new().await;
     for (days, is_warned) in [(RetentionDays::AI_ACT_MIN, false), (RetentionDays::AI_ACT_MIN - 1, true)] {
         let request = pb::SetRetentionRequest {
             options: None,

@@ -2,7 +2,7 @@
 //! an administrator, so only their limit can refuse them.
 
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_MAX};
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_domain::model::{Tenant, TimeWindow, Weekdays};
 use only1mcp_proto::admin as pb;
 use pb::self_service_client::SelfServiceClient;
@@ -47,12 +47,6 @@ const FOR_SCOPED_KEYS: [&str; 25] = [
 ];
 /// The gateway applies the tenant's conditions to these, which `node/tests/it/admin_calls.rs` tests.
 const OF_GATEWAY: [&str; 1] = ["Tools/CallTool"];
-
-pub async fn world() -> World {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_AUTHORITY);
-    world
-}
 
 async fn as_root(world: &World, method: &str, request: Value) -> Value {
     let (status, response) =
@@ -131,7 +125,7 @@ async fn assert_other_routes_refuse(world: &World, key: &str, reason: &str) {
 #[tokio::test]
 async fn no_method_returns_a_stored_secret() {
     const SECRET: &str = "whsec_U0FNUExFU0FNUExFU0FNUExFU0FNUExFU0FNUExFMTI=";
-    let world = world().await;
+    let world = World::new().await;
     set_level(&world, FEATURE_LEVEL_MAX);
     let url = format!("https://files.example/mcp?token={SECRET}");
     let records = json!({
@@ -154,7 +148,7 @@ async fn no_method_returns_a_stored_secret() {
 
 #[tokio::test]
 async fn scoped_keys_reach_only_methods_about_themselves() {
-    let world = world().await;
+    let world = World::new().await;
     let admin = json!({"id": "admin", "projects": ["pilot"]});
     apply(&world, json!({"principals": [admin], "login_policies": [{"own_keys_max": 1}]})).await;
     let own = pb::CreateOwnKeyRequest { label: "laptop".into(), ..Default::default() };
@@ -182,7 +176,7 @@ async fn scoped_keys_reach_only_methods_about_themselves() {
 
 #[tokio::test]
 async fn tenant_network_holds_for_every_method() {
-    let world = world().await;
+    let world = World::new().await;
     let key = world.key("acme/admin");
     change_tenant(&world, |tenant| {
         tenant.network_config.ip_allowlist = vec!["192.0.2.0/24".parse().unwrap()]
@@ -196,7 +190,7 @@ async fn tenant_network_holds_for_every_method() {
 
 #[tokio::test]
 async fn extended_tenant_hours_hold_for_every_method() {
-    let world = world().await;
+    let world = World::new().await;
     let window = TimeWindow { zone: "UTC".into(), days: Weekdays::ALL, start_minute: 60, end_minute: 120 };
     change_tenant(&world, |tenant| tenant.constraints.time_window = Some(window));
     assert_refused(&world, world.key("acme/admin"), "OUTSIDE_TIME_WINDOW", &OF_GATEWAY).await;
@@ -204,7 +198,7 @@ async fn extended_tenant_hours_hold_for_every_method() {
 
 #[tokio::test]
 async fn tenant_second_factor_holds_for_every_method_unless_it_is_waived() {
-    let world = world().await;
+    let world = World::new().await;
     let grant = json!({"principal": "robot", "role": "admin", "waive_mfa": true});
     apply(&world, json!({"principals": [{"id": "robot", "kind": "service"}], "grants": [grant]})).await;
     change_tenant(&world, |tenant| tenant.constraints.mfa_required = true);
@@ -217,7 +211,7 @@ async fn tenant_second_factor_holds_for_every_method_unless_it_is_waived() {
 
 #[tokio::test]
 async fn tenant_that_requires_a_project_still_reaches_its_tools() {
-    let world = world().await;
+    let world = World::new().await;
     let pilot = only1mcp_domain::ids::ProjectId::new("pilot").unwrap();
     change_tenant(&world, |tenant| tenant.constraints.allowed_projects = Some(vec![pilot]));
     assert_refused(&world, world.key("acme/admin"), "PROJECT_NOT_ALLOWED", &FOR_SCOPED_KEYS).await;
@@ -225,7 +219,7 @@ async fn tenant_that_requires_a_project_still_reaches_its_tools() {
 
 #[tokio::test]
 async fn credentials_that_have_ended_reach_nothing() {
-    let world = world().await;
+    let world = World::new().await;
     let revoked = world.make_key("acme", "admin").await;
     as_root(&world, "Principals/RevokeKey", json!({"tenant": "acme", "keyId": key_id(&revoked).as_str()}))
         .await;
@@ -253,7 +247,7 @@ async fn not_denied(world: &World, key: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn unmet_grant_and_run_as_key_open_no_more_than_having_no_role() {
-    let world = world().await;
+    let world = World::new().await;
     world.make_principal("acme", "eve").await;
     let key = world.make_key("acme", "eve").await;
     let without_role = not_denied(&world, &key).await;

@@ -299,7 +299,7 @@ impl ClusterPort for Memory {
         let me = MemberObservation {
             node: NodeId(1),
             applied_index: Some(applied),
-            feature_level_max: Some(2),
+            feature_level_max: Some(only1mcp_domain::limits::FEATURE_LEVEL_MAX),
             ..Default::default()
         };
         let status = ClusterStatus {

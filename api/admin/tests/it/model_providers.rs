@@ -1,9 +1,7 @@
 //! Model providers and aliases, from a file through the API. No provider is contacted.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_MODELS;
 use only1mcp_proto::admin as pb;
 
-use crate::retention::set_level;
 use crate::secret_references::{apply, stored};
 use crate::world::World;
 
@@ -15,7 +13,6 @@ fn file(key: &str, preset: &str, more: &str) -> String {
 
 pub async fn with_provider() -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_MODELS);
     apply(&world, world.key("acme/admin"), &file("sample", "openai", "")).await.unwrap();
     world
 }
@@ -72,7 +69,6 @@ async fn undeclared_models_get_warnings() {
 /// A shared provider with two models, and aliases in both tenants. The viewer may use one model.
 async fn with_aliases() -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_MODELS);
     let shared = "upstreams: [{tenant: system, id: llm, transport: {http: 'http://127.0.0.1:1'}, models: {models: [{name: a}, {name: b}]}}]\n\
                   prices: [{tenant: system, id: p, model: {provider: llm, model: a}, context_tokens: 900, free: [output]}]\n\
                   model_aliases: [{tenant: system, id: both, targets: [hidden__x, llm__b, llm__a]}, \

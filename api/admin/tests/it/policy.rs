@@ -5,7 +5,7 @@ use std::time::Duration;
 use only1mcp_domain::activity::{Record, Refusal};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RuleId, TenantId};
-use only1mcp_domain::limits::{CHANGES_MAX, FEATURE_LEVEL_POLICY, FEATURE_LEVEL_PROTECTION};
+use only1mcp_domain::limits::CHANGES_MAX;
 use only1mcp_files::{Document, read};
 use only1mcp_proto::admin as pb;
 use pb::policy_client::PolicyClient;
@@ -15,7 +15,6 @@ use tonic::{Code, Request, Status};
 use crate::audit_calls::{Journal, admitted};
 use crate::memory::NOW_MS;
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::{Api, World, code};
 
 const BASE: &str = "
@@ -39,7 +38,6 @@ async fn apply(world: &World, text: &str) -> Vec<String> {
 
 async fn world() -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_POLICY);
     assert_eq!(apply(&world, BASE).await, [""; 0]);
     world
 }
@@ -274,7 +272,6 @@ async fn rehearsal_reports_only_decisions_that_the_change_alters() {
 #[tokio::test]
 async fn rehearsal_cannot_decide_calls_whose_inspection_changes() {
     let world = world().await;
-    set_level(&world, FEATURE_LEVEL_PROTECTION);
     let rule = |more: &str| format!("inspection_rules: [{{id: r, tools: files__read, {more}}}]");
     apply(&world, &rule("patterns: [first], action: refuse")).await;
     Journal::open(&world).post(vec![
@@ -457,7 +454,6 @@ async fn contradictions_are_found_and_near_ones_are_not() {
 #[tokio::test]
 async fn prefix_on_a_path_is_warned_of_and_optional_fields_do_not_contradict() {
     let world = world().await;
-    set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_INTEROP);
     let role = |one: &str| format!("roles: [{{id: r, constraints: {{calls: {{arguments: [{{{one}}}]}}}}}}]");
     let found = lint(&world, &role("pointer: /file, prefix: /srv/")).await;
     assert!(

@@ -1,7 +1,6 @@
 //! Tests of a person's export and of the two privacy reports, on applied records.
 
 use only1mcp_domain::activity::CallOutcome;
-use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_privacy::report::to_json;
 use only1mcp_proto::admin as pb;
 use pb::privacy_client::PrivacyClient;
@@ -11,7 +10,6 @@ use tonic::{Response, Status, Streaming};
 
 use crate::audit_calls::{Journal, admitted, ended};
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::{World, code, key_id};
 
 const RECORDS: &str = "
@@ -93,7 +91,6 @@ async fn scoped_key_cannot_export_its_owners_data() {
 #[tokio::test]
 async fn reports_follow_the_configuration_and_name_what_is_missing() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_COMPLIANCE);
     apply(&world, RECORDS).await;
     let record = async |key: &str| {
         let mut client = PrivacyClient::new(world.api(Some(world.key(key))));

@@ -6,17 +6,14 @@ use std::time::Duration;
 use only1mcp_admin::ports::TotalsKey;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{NodeId, PrincipalId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_AUTHORITY;
 use only1mcp_domain::model::TenantStatus;
 use only1mcp_proto::admin as pb;
 
 use crate::audit_calls::{Journal, admitted};
 use crate::budgets::by_node;
-use crate::retention::set_level;
 use crate::world::World;
 
 fn purge_acme(world: &World) {
-    set_level(world, FEATURE_LEVEL_AUTHORITY);
     let tenant = TenantId::new("acme").unwrap();
     let close =
         Command::SetTenantStatus { tenant: tenant.clone(), status: TenantStatus::Closed, if_revision: None };

@@ -82,5 +82,5 @@ async fn questions_are_bounded() {
     assert_eq!(ask(named(4_097)).await, invalid);
     let as_of = |as_of_ms| vec![pb::Question { as_of_ms, ..question("") }];
     assert_eq!(ask(as_of(NOW_MS + 86_400_000)).await, invalid);
-    assert_eq!(ask(as_of(NOW_MS)).await, Err("PAST_NOT_KEPT".to_owned()), "the feature level is too low");
+    assert_eq!(ask(as_of(NOW_MS - 1)).await, Err("PAST_NOT_KEPT".to_owned()), "the cluster is younger");
 }

@@ -3,15 +3,13 @@
 use std::path::Path;
 
 use only1mcp_domain::limits::{
-    APPLIED_RECORDS_MAX, DESCRIPTION_BYTES_MAX, ENTRY_BYTES_MAX, FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_RECORDS,
-    RECORDS_PER_TENANT_MAX, URL_BYTES_MAX,
+    APPLIED_RECORDS_MAX, DESCRIPTION_BYTES_MAX, ENTRY_BYTES_MAX, RECORDS_PER_TENANT_MAX, URL_BYTES_MAX,
 };
 use only1mcp_files::{Sources, read};
 use only1mcp_proto::admin as pb;
 use pb::record_difference::Action;
 use tonic::{Code, Status};
 
-use crate::retention::set_level;
 use crate::world::{World, code};
 
 pub struct Nothing;
@@ -29,12 +27,6 @@ impl Sources for Nothing {
 /// A request with the records of a text in YAML, for `acme`.
 fn request(text: &str) -> pb::ApplyRequest {
     read("f.yaml", text, "acme", &Nothing).unwrap().request()
-}
-
-async fn world() -> World {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_RECORDS);
-    world
 }
 
 async fn apply(world: &World, key: &str, request: pb::ApplyRequest) -> Result<pb::ApplyResponse, Status> {
@@ -66,7 +58,7 @@ principals: [{id: ada, email: Ada@Example.com}]
 
 #[tokio::test]
 async fn file_is_applied_as_one_and_a_second_time_changes_nothing() {
-    let world = world().await;
+    let world = World::new().await;
     let dry = pb::ApplyRequest { dry_run: true, ..request(NIGHT) };
     let before = world.memory.state();
     let answer = apply(&world, "acme/admin", dry).await.unwrap();
@@ -89,7 +81,7 @@ async fn file_is_applied_as_one_and_a_second_time_changes_nothing() {
 
 #[tokio::test]
 async fn one_forbidden_or_wrong_record_refuses_all() {
-    let world = world().await;
+    let world = World::new().await;
     let before = world.memory.state();
     // The administrator of a tenant may not change another tenant's records.
     let text = "roles:\n  - {id: fine, permissions: [ServerView]}\n  - {id: r, tenant: other}\n";
@@ -108,7 +100,7 @@ async fn one_forbidden_or_wrong_record_refuses_all() {
 
 #[tokio::test]
 async fn prune_deletes_only_what_its_source_made() {
-    let world = world().await;
+    let world = World::new().await;
     apply(&world, "acme/admin", request(NIGHT)).await.unwrap();
     let by_hand = request("roles: [{id: by_hand, permissions: [ServerView]}]");
     apply(&world, "acme/admin", by_hand.clone()).await.unwrap();
@@ -143,7 +135,7 @@ async fn prune_deletes_only_what_its_source_made() {
 
 #[tokio::test]
 async fn person_is_found_by_mail_address() {
-    let world = world().await;
+    let world = World::new().await;
     apply(&world, "acme/admin", request("principals: [{id: p1, email: Ann@Example.com}]")).await.unwrap();
     let rbac = "rbac: {assignments: [{user: ann@example.com, roles: [viewer]}]}";
     let answer = apply(&world, "acme/admin", request(rbac)).await.unwrap();
@@ -158,7 +150,7 @@ async fn person_is_found_by_mail_address() {
 
 #[tokio::test]
 async fn secrets_are_compared_and_shown_by_fingerprints() {
-    let world = world().await;
+    let world = World::new().await;
     let text = |secret: &str| {
         format!(
             "upstreams: [{{id: files, transport: {{http: 'https://example.com'}}, headers: {{Authorization: {secret}}}}}]"
@@ -183,7 +175,7 @@ async fn secrets_are_compared_and_shown_by_fingerprints() {
 
 #[tokio::test]
 async fn extended_what_is_larger_than_an_entry_goes_in_parts() {
-    let world = world().await;
+    let world = World::new().await;
     let mut text = "notes:\n".to_owned();
     let (long, address) = ("x".repeat(DESCRIPTION_BYTES_MAX), "y".repeat(URL_BYTES_MAX));
     for n in 0..RECORDS_PER_TENANT_MAX {
@@ -206,7 +198,7 @@ async fn extended_what_is_larger_than_an_entry_goes_in_parts() {
 
 #[tokio::test]
 async fn watch_sends_what_the_caller_may_read() {
-    let world = world().await;
+    let world = World::new().await;
     let watch = |kinds: &[&str]| pb::WatchRecordsRequest {
         tenant: "acme".into(),
         kinds: kinds.iter().map(|kind| (*kind).to_owned()).collect(),
@@ -236,7 +228,7 @@ async fn watch_sends_what_the_caller_may_read() {
 
 #[tokio::test]
 async fn records_of_every_kind_are_listed_and_shown_as_the_caller_may_read_them() {
-    let world = world().await;
+    let world = World::new().await;
     let kinds = only1mcp_domain::model::AnyRecord::kinds();
     assert!(kinds.len() >= 59);
     for kind in kinds {
@@ -252,7 +244,7 @@ async fn records_of_every_kind_are_listed_and_shown_as_the_caller_may_read_them(
 
 #[tokio::test]
 async fn patterns_that_match_no_known_tool_are_reported() {
-    let world = world().await;
+    let world = World::new().await;
     let text = "upstreams:
   - {id: files, transport: {http: 'https://example.com'}}
   - {id: new, transport: {http: 'https://example.com'}}
@@ -274,7 +266,7 @@ roles: [{id: r, permissions: [ToolExecute(file__*), ServerView]}]
 
 #[tokio::test]
 async fn operator_creates_a_tenant_with_its_records() {
-    let world = world().await;
+    let world = World::new().await;
     let text = "tenant: fresh\ntenants: [{id: fresh}]\nprincipals: [{id: ada}]\ngrants: [{principal: ada, role: admin}]\n";
     let refused = apply(&world, "acme/admin", request(text)).await.unwrap_err();
     assert_eq!(refused.code(), Code::PermissionDenied);
@@ -284,12 +276,14 @@ async fn operator_creates_a_tenant_with_its_records() {
     // Also with persons who are looked for by mail address.
     let text = "tenant: newer\ntenants: [{id: newer}]\nrbac: {assignments: [{user: a@example.com, roles: [admin]}]}\n";
     let answer = world.records(&root).apply(request(text)).await.unwrap().into_inner();
-    assert_eq!(shown(&answer), ["+tenant/newer", "+principal/a@example.com", "+grant/a@example.com/admin"]);
+    let ids = shown(&answer);
+    let person = ids[1].strip_prefix("+principal/").unwrap();
+    assert_eq!([&ids[0], &ids[2]], ["+tenant/newer", &format!("+grant/{person}/admin")]);
 }
 
 #[tokio::test]
 async fn differences_show_only_what_the_caller_may_read() {
-    let world = world().await;
+    let world = World::new().await;
     let text = |permissions: &str| format!("roles: [{{id: assigner, permissions: [{permissions}]}}]");
     let more =
         "grants: [{principal: viewer, role: assigner}]\nprincipals: [{id: ann, email: ann@example.com}]\n";
@@ -306,7 +300,7 @@ async fn differences_show_only_what_the_caller_may_read() {
 /// Tests both sides of `APPLIED_RECORDS_MAX`.
 #[tokio::test]
 async fn extended_applied_records_max() {
-    let world = world().await;
+    let world = World::new().await;
     for (count, problem) in [(APPLIED_RECORDS_MAX, "has no kind"), (APPLIED_RECORDS_MAX + 1, "more than")] {
         let request = pb::ApplyRequest { records: vec![Default::default(); count], ..Default::default() };
         let refused = apply(&world, "acme/admin", request).await.unwrap_err();
@@ -317,17 +311,14 @@ async fn extended_applied_records_max() {
 #[tokio::test]
 async fn record_that_was_swept_is_not_created_again() {
     let text = "principals: [{id: ada}]\ngrants: [{principal: ada, role: viewer, expires_at: 2001-01-01}]\n";
-    let world = world().await;
-    let refused = apply(&world, "acme/admin", request(text)).await.unwrap_err();
-    assert!(refused.message().contains("is in the past"), "{refused}");
-    set_level(&world, FEATURE_LEVEL_GROWTH);
+    let world = World::new().await;
     let applied = apply(&world, "acme/admin", request(text)).await.unwrap();
     assert_eq!((shown(&applied), applied.unchanged), (vec!["+principal/ada".to_owned()], 1));
 }
 
 #[tokio::test]
 async fn apply_with_a_revision_refuses_to_overwrite_another_change() {
-    let world = world().await;
+    let world = World::new().await;
     let at = |revision, request| pb::ApplyRequest {
         options: Some(pb::WriteOptions { if_revision: Some(revision), ..Default::default() }),
         ..request
@@ -350,7 +341,7 @@ async fn apply_with_a_revision_refuses_to_overwrite_another_change() {
 
 #[tokio::test]
 async fn apply_with_several_revisions_changes_all_or_nothing_and_only_once() {
-    let world = world().await;
+    let world = World::new().await;
     let write = async |request| apply(&world, "acme/admin", request).await;
     let first = write(request("notes: [{id: a}, {id: b}]")).await.unwrap().result.unwrap().log_index;
     let change = |revisions: &[u64]| pb::ApplyRequest {
@@ -371,7 +362,7 @@ async fn apply_with_several_revisions_changes_all_or_nothing_and_only_once() {
 
 #[tokio::test]
 async fn lists_are_searched_by_visible_text_and_paged() {
-    let world = world().await;
+    let world = World::new().await;
     let text = "upstreams:
   - {id: a, description: Red fox, transport: {http: 'https://a.example'}, headers: {Token: hush}}
   - {id: b, description: Blue fox, transport: {http: 'https://b.example'}}
@@ -396,7 +387,7 @@ async fn lists_are_searched_by_visible_text_and_paged() {
 
 #[tokio::test]
 async fn kinds_and_records_say_what_the_caller_may_do() {
-    let world = world().await;
+    let world = World::new().await;
     let text = "upstreams: [{id: web, transport: {http: 'https://a.example'}}, {id: local, transport: {stdio: {command: /bin/true}}}]";
     world.records(&world.root_key).apply(request(text)).await.unwrap();
     let access = async |key: &str, tenant: &str, name: &str| {
@@ -412,7 +403,7 @@ async fn kinds_and_records_say_what_the_caller_may_do() {
     assert_eq!(access("acme/viewer", "", "upstream").await, Some((true, false, 2)));
     assert_eq!(access("acme/viewer", "", "grant").await, Some((false, false, 0)));
     assert_eq!(access("other/admin", "acme", "upstream").await, Some((false, false, 0)));
-    assert_eq!(access("acme/admin", "", "schedule").await, None, "its feature level is not reached");
+    assert_eq!(access("acme/admin", "", "group").await, None, "its feature level is not reached");
     for (key, id, expected) in [
         ("acme/admin", "web", (true, true)),
         ("acme/admin", "local", (false, true)),

@@ -189,7 +189,6 @@ async fn operators_say_with_whom_they_share() {
 #[tokio::test]
 async fn only_operators_replace_or_enable_a_provider_with_the_nodes_identity() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_DEFAULTS - 1);
     let (admin, operator) = (world.key("acme/admin"), world.root_key.as_str());
     let file = |more: &str| {
         format!(

@@ -9,11 +9,10 @@ use only1mcp_proto::grpc::SMALL_REQUEST_BYTES_MAX;
 use serde_json::{Value, json};
 
 use crate::approvals::put;
-use crate::gate::world;
 use crate::json::JsonApi;
 use crate::raw::call;
 use crate::scripted_gateway::HANGING;
-use crate::world::code;
+use crate::world::{World, code};
 
 async fn error_of(http: &JsonApi, key: &str, method: &str, request: Value) -> String {
     let (status, error) = http.call(Some(key), method, request.to_string()).await;
@@ -23,7 +22,7 @@ async fn error_of(http: &JsonApi, key: &str, method: &str, request: Value) -> St
 
 #[tokio::test]
 async fn large_request_needs_a_permission_before_it_is_parsed() {
-    let world = world().await;
+    let world = World::new().await;
     let http = JsonApi::new(&world);
     for method in ["Records/Apply", "Policy/TestPolicy", "Roles/PutRole", "Upstreams/PutUpstream"] {
         for (caller, excess, is_parsed) in
@@ -41,7 +40,7 @@ async fn large_request_needs_a_permission_before_it_is_parsed() {
 
 #[tokio::test]
 async fn request_with_many_entries_is_large() {
-    let world = world().await;
+    let world = World::new().await;
     let (http, key) = (JsonApi::new(&world), world.key("acme/viewer"));
     for (entries, expected) in [(10_000, "INVALID"), (10_001, "NO_PERMISSION")] {
         let error = error_of(&http, key, "Records/Apply", json!({"records": vec![json!({}); entries]})).await;
@@ -55,7 +54,7 @@ async fn request_with_many_entries_is_large() {
 
 #[tokio::test]
 async fn content_of_a_record_is_parsed_only_for_those_who_may_read_or_change_it() {
-    let world = world().await;
+    let world = World::new().await;
     let http = JsonApi::new(&world);
     for file in [
         json!({"inspection_rules": [{"id": "a", "tools": "*", "action": "mask", "patterns": ["("]}]}),
@@ -71,7 +70,7 @@ async fn content_of_a_record_is_parsed_only_for_those_who_may_read_or_change_it(
 
 #[tokio::test]
 async fn pattern_is_measured_before_it_is_compiled() {
-    let world = world().await;
+    let world = World::new().await;
     let (http, key) = (JsonApi::new(&world), world.key("acme/admin"));
     for excess in [0, 1] {
         let [long, short] =
@@ -96,7 +95,7 @@ async fn pattern_is_measured_before_it_is_compiled() {
 
 #[tokio::test]
 async fn repeated_deletion_is_planned_once() {
-    let world = world().await;
+    let world = World::new().await;
     world.make_principal("acme", "eve").await;
     let request = json!({"dryRun": true, "delete": vec![json!({"kind": "principal", "name": "eve"}); 3]});
     let key = Some(world.key("acme/admin"));
@@ -116,7 +115,7 @@ fn costly_rules(rules: usize, patterns: usize) -> Value {
 
 #[tokio::test]
 async fn cost_of_a_rule_and_of_a_tenant_is_checked_before_compiling() {
-    let world = world().await;
+    let world = World::new().await;
     let (http, key) = (JsonApi::new(&world), world.key("acme/admin"));
     for (rules, patterns, expected) in
         [(1, 7, "unclosed group"), (1, 8, "64 MiB"), (31, 1, "unclosed group"), (32, 1, "256 MiB")]
@@ -138,7 +137,7 @@ async fn cost_of_a_rule_and_of_a_tenant_is_checked_before_compiling() {
 
 #[tokio::test]
 async fn stored_rule_beyond_the_cost_limit_can_change_but_not_grow() {
-    let world = world().await;
+    let world = World::new().await;
     let (http, key) = (JsonApi::new(&world), Some(world.key("acme/admin")));
     let plain = InspectionRule::new(
         TenantId::new("acme").unwrap(),
@@ -156,7 +155,7 @@ async fn stored_rule_beyond_the_cost_limit_can_change_but_not_grow() {
 
 #[tokio::test]
 async fn envoy_check_with_too_many_headers_is_denied_at_once() {
-    let world = world().await;
+    let world = World::new().await;
     let mut client = AuthorizationClient::new(world.api(Some(world.key("acme/admin"))));
     for (count, is_too_large) in [(10_000, false), (10_001, true)] {
         let header_map = Some(envoy::HeaderMap { headers: vec![Default::default(); count] });
@@ -170,7 +169,7 @@ async fn envoy_check_with_too_many_headers_is_denied_at_once() {
 
 #[tokio::test]
 async fn method_without_a_permission_takes_few_values() {
-    let world = world().await;
+    let world = World::new().await;
     let (http, key) = (JsonApi::new(&world), world.key("acme/viewer"));
     for (values, expected) in [(50_000, "has more than 1000"), (50_001, "50000 values")] {
         // The list is a value too.
@@ -186,7 +185,7 @@ async fn method_without_a_permission_takes_few_values() {
 
 #[tokio::test]
 async fn slow_large_tool_calls_delay_neither_administration_nor_other_tenants() {
-    let world = world().await;
+    let world = World::new().await;
     let http = JsonApi::new(&world);
     let send = |caller: &'static str, method: &'static str, request: Value| {
         http.call(Some(world.key(caller)), method, request.to_string() + &" ".repeat(SMALL_REQUEST_BYTES_MAX))

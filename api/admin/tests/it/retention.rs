@@ -1,9 +1,10 @@
 //! Tests of retention through the API: its settings and permissions, and how events with a dropped payload are shown.
 
+use only1mcp_apply::statement;
 use only1mcp_domain::audit::{DropRule, RetentionClass, stays};
-use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::command::{Actor, Command, Entry, Signed, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_RETENTION, RETENTION_DAYS_MIN};
+use only1mcp_domain::limits::RETENTION_DAYS_MIN;
 use only1mcp_domain::model::{ClusterSettings, JobId, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -18,11 +19,12 @@ fn apply(world: &World, command: Command) {
     world.memory.apply(&by_node(command)).outcome.unwrap();
 }
 
-/// A world at the feature level that supports retention.
-async fn world() -> World {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_RETENTION);
-    world
+pub fn drop_payloads(world: &World, fence: u64, drop: PayloadDrop) {
+    let (mut entry, node) = (by_node(Command::DropPayloads { fence, drop: Box::new(drop) }), NodeId(1));
+    let content =
+        statement(&world.memory.state(), &entry, node, || Digest([0; 32])).unwrap().proposed.digest();
+    entry.signature = Some(Signed { node, content, signature: [7; 64] });
+    world.memory.apply(&entry).outcome.unwrap();
 }
 
 pub fn set_level(world: &World, feature_level: u32) {
@@ -44,7 +46,7 @@ fn days(name: &str, days: u32) -> pb::SetRetentionRequest {
 
 #[tokio::test]
 async fn retention_days_are_set_by_class_and_shown() {
-    let world = world().await;
+    let world = World::new().await;
     let (root, admin) = (world.root_key.clone(), world.key("acme/admin").to_owned());
     let show = pb::GetRetentionRequest::default();
     let shown = world.audit(&admin).get_retention(show).await.unwrap().into_inner();
@@ -58,7 +60,6 @@ async fn retention_days_are_set_by_class_and_shown() {
         ("compliance", 3_650),
     ];
     assert_eq!((days_by_class, shown.revision), (listed.to_vec(), 0));
-    set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_GROWTH);
     for class in ["security", "costs"] {
         let unconfirmed = pb::SetRetentionRequest { allow_shorter_retention: false, ..days(class, 400) };
         let refused = world.audit(&root).set_retention(unconfirmed).await.unwrap_err();
@@ -117,7 +118,7 @@ async fn first_exported(world: &World, key: &str, tenant: &str, from_index: u64)
 
 #[tokio::test]
 async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
-    let world = world().await;
+    let world = World::new().await;
     let (root, admin) = (world.root_key.clone(), world.key("acme/admin").to_owned());
     apply(&world, Command::AssignJob { job: JobId::Retention, node: NodeId(1), after: 0 });
     let before = world.memory.events();
@@ -137,7 +138,7 @@ async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
         digest: Digest([3; 32]),
         costs: None,
     };
-    apply(&world, Command::DropPayloads { fence, drop: Box::new(drop) });
+    drop_payloads(&world, fence, drop);
     let record = world.memory.state().chain.index.0;
     let read =
         |event: &only1mcp_domain::audit::ChainedEvent| only1mcp_domain::audit::decode(&event.bytes).unwrap();

@@ -1,12 +1,10 @@
-//! The defaults of schedules, and what happens below their feature level.
+//! The defaults of schedules.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_COST_BASIS};
 use only1mcp_files::read;
 use only1mcp_proto::admin as pb;
 use tonic::Status;
 
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::World;
 
 pub async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
@@ -24,7 +22,6 @@ fn file(fields: &str) -> String {
 #[tokio::test]
 async fn schedule_runs_as_its_creator_until_a_tenant_changes_an_operators() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_ANALYTICS);
     let (root, admin) = (world.root_key.as_str(), world.key("acme/admin"));
     for (key, title, tenant) in [(root, "a", "system"), (admin, "b", ""), (root, "c", "")] {
         apply(&world, key, &file(&format!("title: {title}"))).await.unwrap();
@@ -42,37 +39,8 @@ async fn schedule_runs_as_its_creator_until_a_tenant_changes_an_operators() {
 }
 
 #[tokio::test]
-async fn integrations_still_apply_during_an_upgrade() {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_ANALYTICS - 1);
-    let text =
-        "integrations: {finops: [apptio: {type: csv_export, s3_bucket: exports, node_identity: true}]}";
-    let answer = apply(&world, &world.root_key, text).await.unwrap();
-    assert_eq!(answer.differences.len(), 1);
-    assert!(
-        answer.warnings[0].contains("skipped until the cluster has feature level 21"),
-        "{:?}",
-        answer.warnings
-    );
-
-    // Older nodes do not know the kind, so not even its deletion may reach the log.
-    let (name, applied) = (
-        pb::RecordName { kind: "schedule".into(), tenant: "acme".into(), name: "s".into() },
-        world.memory.state().last_applied,
-    );
-    let request = pb::DeleteRecordRequest { options: None, name: Some(name) };
-    let refusal = world.records(&world.root_key).delete_record(request).await.unwrap_err();
-    assert!(refusal.message().contains("needs feature level 21"), "{refusal}");
-    assert_eq!(world.memory.state().last_applied, applied);
-
-    set_level(&world, FEATURE_LEVEL_ANALYTICS);
-    assert_eq!(apply(&world, &world.root_key, text).await.unwrap().differences.len(), 2);
-}
-
-#[tokio::test]
 async fn fiscal_year_stays_if_an_update_leaves_it_out() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_COST_BASIS);
     for (frequency, fields, expected) in [
         ("yearly", "fiscal_year_start: 4", 4),
         ("yearly", "title: renamed", 4),
@@ -86,26 +54,10 @@ async fn fiscal_year_stays_if_an_update_leaves_it_out() {
 }
 
 #[tokio::test]
-async fn reports_that_older_nodes_cannot_produce_wait_for_the_upgrade() {
+async fn schedules_that_ctl_0_36_sends_as_optional_records_are_applied() {
     let world = World::new().await;
-    let policy = |template: &str| format!("statement_policies: [{{id: default, template: '{template}'}}]");
-    let newer = [
-        file("by: [basis]"),
-        "schedules: [{id: t, report: tables, frequency: daily, enabled: false, tables: [delivered_tokens]}]"
-            .to_owned(),
-        policy("{{#lines}}{{ unpriced_caveat }}{{/lines}}"),
-        policy("{{^billing_account}}none{{/billing_account}}"),
-    ];
-    set_level(&world, FEATURE_LEVEL_COST_BASIS - 1);
-    for template in ["", "billing_account {{total}}"] {
-        apply(&world, &world.root_key, &policy(template)).await.unwrap();
-    }
-    for text in &newer {
-        let refusal = apply(&world, &world.root_key, text).await.unwrap_err();
-        assert!(refusal.message().contains("needs feature level 30"), "{refusal}");
-    }
-    set_level(&world, FEATURE_LEVEL_COST_BASIS);
-    for text in &newer {
-        apply(&world, &world.root_key, text).await.unwrap();
-    }
+    let mut request = read("f.yaml", &file(""), "acme", &Nothing).unwrap().request();
+    request.optional_records = request.records.split_off(1);
+    let answer = world.records(&world.root_key).apply(request).await.unwrap().into_inner();
+    assert_eq!((answer.differences.len(), world.memory.state().plain.schedules.len()), (2, 1));
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use only1mcp_cluster::{SecretState, SecretsPort as _};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::FEATURE_LEVEL_INFRASTRUCTURE;
 use only1mcp_domain::model::{AnyRecord, Upstream};
 use only1mcp_domain::secret_reference::HasSecrets as _;
 use only1mcp_files::editor::{Control, Input};
@@ -13,7 +12,6 @@ use only1mcp_files::{NoSources, SecretPlaceholder, groups, kind_named, read, to_
 use only1mcp_proto::admin as pb;
 use tonic::{Code, Status};
 
-use crate::retention::set_level;
 use crate::world::World;
 
 /// A reference in every field that takes a secret.
@@ -42,7 +40,6 @@ sinks:
 
 async fn world() -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE);
     world.secrets.values.lock().extend([
         ("acme/token".into(), "sample-value\n".into()),
         ("acme/pem".into(), "-----BEGIN PRIVATE KEY-----\nsample-value".into()),
@@ -170,14 +167,10 @@ async fn node_with_another_prefix_does_not_resolve_a_stored_reference() {
 }
 
 #[tokio::test]
-async fn older_level_refuses_references_and_its_literals_stay_literal() {
+async fn literal_that_looks_like_a_reference_stays_literal() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE - 1);
     let file = with_header("${aws:acme/token}");
-    let refused = apply(&world, &world.root_key, &file).await.unwrap_err();
-    assert!(refused.message().contains("feature level 31"), "{refused}");
     apply(&world, &world.root_key, &with_header("$${aws:acme/token}")).await.unwrap();
-    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE);
     for edit in [file.replace("one", "two"), file.replace("'${aws:acme/token}'", "null")] {
         assert_eq!(apply(&world, &world.root_key, &edit).await.unwrap().differences.len(), 1);
         assert_eq!(stored(&world).headers[0].value, "${aws:acme/token}");

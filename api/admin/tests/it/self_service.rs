@@ -2,7 +2,7 @@
 
 use only1mcp_domain::activity::{Admission, CallOutcome, ItemKind, Record, Refusal};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, OWN_KEY_MS_DEFAULT};
+use only1mcp_domain::limits::OWN_KEY_MS_DEFAULT;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::self_service_client::SelfServiceClient;
@@ -11,7 +11,6 @@ use tonic::Status;
 use crate::audit_calls::{Journal, admitted, ended};
 use crate::memory::NOW_MS;
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::{Api, World, code, key_id};
 
 pub fn client(world: &World, key: &str) -> SelfServiceClient<Api> {
@@ -20,7 +19,6 @@ pub fn client(world: &World, key: &str) -> SelfServiceClient<Api> {
 
 async fn world_with(records: &str) -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_CONSOLE);
     let request = only1mcp_files::read("f.yaml", records, "acme", &Nothing).unwrap().request();
     world.records(world.key("acme/admin")).apply(request).await.unwrap();
     world
@@ -86,17 +84,6 @@ async fn person_without_any_role_creates_lists_and_revokes_a_key() {
 
     assert_eq!(keys(&world, world.key("other/viewer")).await.cannot_create, "disabled");
     assert_eq!(code(&create(&world, world.key("other/viewer")).await.unwrap_err()), "FORBIDDEN");
-}
-
-#[tokio::test]
-async fn writes_name_the_feature_level_that_they_need() {
-    let world = World::new().await;
-    let key = world.key("acme/viewer");
-    let disconnect = pb::DisconnectUpstreamRequest { options: None, upstream: "wiki".into() };
-    let disconnected = client(&world, key).disconnect_upstream(disconnect).await;
-    for refused in [create(&world, key).await.unwrap_err(), disconnected.unwrap_err()] {
-        assert!(refused.message().contains("feature level 22"), "{refused}");
-    }
 }
 
 #[tokio::test]

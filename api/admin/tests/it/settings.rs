@@ -58,7 +58,7 @@ const GROUPS: &str =
 const WITHOUT_EFFECT: &str = "tenants:
   - {id: a, name: A, isolation_mode: {logical: {namespace: other, database_schema: s}}, count_tokens: true,
      branding: {logo_url: 'https://example.com/logo.png'}, billing_account: {id: BA-1, contact: Finance}}
-  - {id: b, name: B, isolation_mode: {hybrid: {shared_storage: false}}, count_tokens: false}
+  - {id: b, name: B, tier: starter, isolation_mode: {hybrid: {shared_storage: false}}, count_tokens: false}
   - {id: c, name: C, isolation_mode: {physical: {dedicated_cluster: 'https://c.example', dedicated_database: d,
      dedicated_network: net}}, constraints: {mfa_required: true}, count_tokens: true,
      quotas: {max_requests_per_minute: 1}, seal_mode: completion}

@@ -1,12 +1,11 @@
-//! Tests of the defaults that new sinks get from feature level 18 on, and that existing sinks are spared.
+//! Tests of the defaults that new sinks get, and that existing sinks are spared.
 
-use only1mcp_domain::limits::FEATURE_LEVEL_INTEROP;
 use only1mcp_domain::model::Sink;
 use only1mcp_files::read;
 use tonic::Status;
 
+use crate::approvals::put;
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::World;
 
 const TCP: &str = "sinks: [{id: s, type: syslog, url: 'tcp://siem.example:514'}]";
@@ -17,12 +16,6 @@ const INTEGRATIONS: &str = "integrations:
     - logstash: {type: syslog, endpoint: 'logstash.example:6514'}
     - other: {type: syslog, endpoint: 'other.example:6514'}
 ";
-
-async fn world(level: u32) -> World {
-    let world = World::new().await;
-    set_level(&world, level);
-    world
-}
 
 /// Returns how many records changed.
 async fn apply(world: &World, text: &str) -> Result<usize, Status> {
@@ -41,7 +34,7 @@ fn with(sink: &str, field: &str) -> String {
 
 #[tokio::test]
 async fn new_syslog_sink_gets_line_ends_over_plain_tcp_only() {
-    let world = world(FEATURE_LEVEL_INTEROP).await;
+    let world = World::new().await;
     for (scheme, framing) in [("tcp", "newline"), ("tls", ""), ("udp", "")] {
         let text = TCP.replace("tcp", scheme).replace("id: s", &format!("id: {scheme}"));
         assert_eq!(apply(&world, &text).await.unwrap(), 1);
@@ -58,26 +51,20 @@ async fn new_syslog_sink_gets_line_ends_over_plain_tcp_only() {
 }
 
 #[tokio::test]
-async fn existing_syslog_sink_keeps_its_framing_after_an_upgrade() {
-    let world = world(FEATURE_LEVEL_INTEROP - 1).await;
+async fn syslog_sink_of_an_old_release_keeps_its_framing() {
+    let world = World::new().await;
     apply(&world, TCP).await.unwrap();
-    assert_eq!(stored(&world, "s").framing, "");
-    let refused = apply(&world, &with(TCP, "framing: newline")).await.unwrap_err();
-    assert!(refused.message().contains("level"), "{refused}");
-    set_level(&world, FEATURE_LEVEL_INTEROP);
+    put(&world, Sink { framing: String::new(), ..stored(&world, "s") });
     assert_eq!(apply(&world, TCP).await.unwrap(), 0);
     assert_eq!(apply(&world, &with(TCP, "framing: newline")).await.unwrap(), 1);
     assert_eq!(stored(&world, "s").framing, "newline");
 }
 
 #[tokio::test]
-async fn integrations_give_splunk_and_logstash_line_ends_once_the_level_allows() {
-    let world = world(FEATURE_LEVEL_INTEROP - 1).await;
+async fn integrations_give_splunk_and_logstash_line_ends() {
+    let world = World::new().await;
     let framings = || ["splunk", "logstash", "other"].map(|id| stored(&world, id).framing);
-    apply(&world, INTEGRATIONS).await.unwrap();
-    assert_eq!(framings(), ["", "", ""]);
-    set_level(&world, FEATURE_LEVEL_INTEROP);
-    assert_eq!(apply(&world, INTEGRATIONS).await.unwrap(), 2);
+    assert_eq!(apply(&world, INTEGRATIONS).await.unwrap(), 3);
     assert_eq!(framings(), ["newline", "newline", ""]);
     assert_eq!(apply(&world, INTEGRATIONS).await.unwrap(), 0);
     apply(&world, &INTEGRATIONS.replace("format: cef", "framing: octet_counting")).await.unwrap();
@@ -86,11 +73,9 @@ async fn integrations_give_splunk_and_logstash_line_ends_once_the_level_allows()
 
 #[tokio::test]
 async fn only_new_notice_sinks_show_names() {
-    let world = world(FEATURE_LEVEL_INTEROP - 1).await;
+    let world = World::new().await;
     apply(&world, SLACK).await.unwrap();
-    let refused = apply(&world, &with(SLACK, "personal: clear")).await.unwrap_err();
-    assert!(refused.message().contains("personal"), "{refused}");
-    set_level(&world, FEATURE_LEVEL_INTEROP);
+    put(&world, Sink { personal: String::new(), ..stored(&world, "s") });
     assert_eq!(apply(&world, SLACK).await.unwrap(), 0);
     for (id, text, personal) in
         [("new", SLACK, "clear"), ("ids", &with(SLACK, "personal: omit"), "omit"), ("trail", TCP, "")]
@@ -101,7 +86,7 @@ async fn only_new_notice_sinks_show_names() {
 }
 
 #[tokio::test]
-async fn tokens_and_roles_need_level_18() {
+async fn sinks_and_senders_take_tokens_and_roles() {
     let texts = [
         "sinks: [{id: desk, type: servicenow, url: 'https://desk.example', secret: token}]",
         "sinks: [{id: lake, type: s3, url: 's3://lake', form: parquet, node_identity: true, external_id: x,
@@ -109,11 +94,7 @@ async fn tokens_and_roles_need_level_18() {
         "senders: [{id: mail, url: 'smtp://mail.example', user: gate@example.com, from: gate@example.com,
                     token_url: 'https://login.example/token', client_id: app, password: secret}]",
     ];
-    let world = world(FEATURE_LEVEL_INTEROP - 1).await;
-    for text in texts {
-        assert!(apply(&world, text).await.is_err(), "{text}");
-    }
-    set_level(&world, FEATURE_LEVEL_INTEROP);
+    let world = World::new().await;
     for text in texts {
         assert_eq!(apply(&world, text).await.unwrap(), 1, "{text}");
     }

@@ -15,7 +15,6 @@ use tonic::Status;
 use crate::audit_calls::{Journal, admitted, ended};
 use crate::memory::NOW_MS;
 use crate::memory_indexes::SEGMENT_EVENTS;
-use crate::retention::set_level;
 use crate::world::{World, code};
 
 fn request(query: &str) -> pb::RunQueryRequest {
@@ -80,7 +79,6 @@ async fn tables_hold_only_the_tenant() {
 #[tokio::test]
 async fn findings_in_answers_name_the_caller_of_their_call() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_PROTECTION);
     let found = |place| {
         let (rule, kind, pointer) = (RecordId::new("cards").unwrap(), "iban".into(), "/note".into());
         vec![Finding { rule, action: InspectionAction::Mask, place, kind, pointer, count: 2 }]
@@ -139,7 +137,6 @@ async fn each_table_and_column_needs_its_permission() {
 #[tokio::test]
 async fn cost_view_own_opens_only_the_callers_cost_records() {
     let world = crate::costs::world().await;
-    set_level(&world, FEATURE_LEVEL_ANALYTICS);
     let role = m::Role {
         tenant: "acme".into(),
         id: "own".into(),

@@ -9,9 +9,7 @@ use only1mcp_domain::audit::{Signers, decode};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::hex;
 use only1mcp_domain::ids::{Digest, NodeId, TenantId};
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_COST_BASIS, STATEMENT_TEMPLATE_BYTES_MAX,
-};
+use only1mcp_domain::limits::STATEMENT_TEMPLATE_BYTES_MAX;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proofs::{Origin, Pinned};
 use only1mcp_proto::{admin as pb, model as m};
@@ -22,7 +20,6 @@ use tonic::{Response, Status, Streaming};
 
 use crate::cost_repair_world::{self, Books};
 use crate::costs::{DAY_MS, call};
-use crate::retention::set_level;
 use crate::world::{Api, World, code};
 
 /// The start of December 2026, the month before the world's own.
@@ -33,7 +30,6 @@ type Answer = Result<(m::ClosedMonth, Vec<pb::RenderedStatement>), Status>;
 /// A world in which each of the cost centers spent one dollar in December.
 pub async fn world(cost_centers: &[&str]) -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_ANALYTICS);
     for (part, cost_center) in (0..).zip(cost_centers) {
         let mut record = CostRecord {
             log_time: TimestampMs(DECEMBER),
@@ -143,7 +139,6 @@ async fn refund_of_a_closed_month_is_credited_once_in_the_open_one() {
     configure(&books.0, policy).await.unwrap();
     let closed = close(&books.0, "2026-12").await.unwrap();
     configure(&books.0, m::StatementPolicy::default()).await.unwrap();
-    set_level(&books.0, FEATURE_LEVEL_COST_BASIS);
     for records in [2, 0] {
         let refund = cost_repair_world::request(pb::CostRepair::Refund, &[]);
         let refund = pb::RepairCostsRequest { from_ms: DECEMBER, to_ms: DECEMBER + DAY_MS, ..refund };
@@ -234,11 +229,6 @@ async fn port_closes_the_open_months_in_order_and_renders() {
 
 #[tokio::test]
 async fn policy_is_checked_when_it_is_written() {
-    let early = World::new().await;
-    set_level(&early, FEATURE_LEVEL_ANALYTICS - 1);
-    assert_eq!(code(&close(&early, "2026-12").await.unwrap_err()), "FEATURE_LEVEL_LOW");
-    assert!(configure(&early, Default::default()).await.unwrap_err().message().contains("feature level 21"));
-
     let world = world(&[]).await;
     let longest = "x".repeat(STATEMENT_TEMPLATE_BYTES_MAX);
     type Field = fn(&mut m::StatementPolicy) -> &mut String;

@@ -1,9 +1,8 @@
 //! What `apply` demands of the commands that close a month, whichever node proposes them.
 
-use only1mcp_apply::statement;
 use only1mcp_domain::Rejection;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
-use only1mcp_domain::command::{Command, Entry, Signed};
+use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, RecordId, TenantId};
 use only1mcp_domain::limits::{
     CLOSED_MONTHS_PER_TENANT_MAX, EVENT_STATE_BYTES_MAX, STATEMENT_PART_BYTES_MAX, STATEMENT_PARTS_MAX,
@@ -71,7 +70,6 @@ fn apply(
 #[tokio::test]
 async fn a_node_closes_no_month_beyond_the_horizon() {
     let world = world(&[]).await;
-    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_RECOVERY);
     let observed_at = TimestampMs(NOW_MS + 90 * DAY_MS);
     world.memory.apply(&Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }).outcome.unwrap();
     let refusal = apply(&world, first_part("2027-02", NOW_MS + 30 * DAY_MS), |_| ()).unwrap_err();
@@ -137,6 +135,7 @@ async fn closed_month_cannot_be_deleted_and_ends_with_its_retention() {
         world.records(&world.root_key).delete_record(pb::DeleteRecordRequest { options: None, name }).await;
     assert!(refused.unwrap_err().message().contains("cannot be reopened"));
 
+    world.confirm_clock();
     let end = NOW_MS + u64::from(world.memory.state().retention.days.compliance) * DAY_MS;
     for (now, month, kept) in
         [(end - 1, "2026-11", ["2026-10", "2026-11"]), (end, "2026-12", ["2026-11", "2026-12"])]
@@ -168,7 +167,7 @@ async fn statements_whose_payloads_were_dropped_have_expired() {
     let assign = by_node(Command::AssignJob { job: JobId::Retention, node, after: 0 });
     world.memory.apply(&assign).outcome.unwrap();
     let state = world.memory.state();
-    let drop = Box::new(PayloadDrop {
+    let drop = PayloadDrop {
         first: AuditIndex(1),
         last: state.chain.index,
         number: 1,
@@ -180,12 +179,9 @@ async fn statements_whose_payloads_were_dropped_have_expired() {
         dropped: 1,
         digest: Digest([3; 32]),
         costs: None,
-    });
+    };
     let fence = state.singleton_jobs[&JobId::Retention].assigned_at;
-    let mut entry = by_node(Command::DropPayloads { fence, drop });
-    let content = statement(&state, &entry, node, || Digest([0; 32])).unwrap().proposed.digest();
-    entry.signature = Some(Signed { node, content, signature: [7; 64] });
-    world.memory.apply(&entry).outcome.unwrap();
+    crate::retention::drop_payloads(&world, fence, drop);
     assert_eq!(code(&close(&world, "2026-12").await.unwrap_err()), "MONTH_EXPIRED");
 }
 

@@ -33,10 +33,7 @@ async fn only_new_tenants_count_tokens_by_default() {
     let update = |setting| pb::UpdateTenantRequest { options: None, tenant: tenant("acme", setting) };
     let counts =
         |id: &str| world.memory.state().counts_tokens(&only1mcp_domain::ids::TenantId::new(id).unwrap());
-    let too_early = tenants().update_tenant(update(Some(true))).await.unwrap_err();
-    assert!(too_early.message().contains("count_tokens"), "{too_early}");
 
-    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS);
     for (setting, expected) in [(None, false), (Some(true), true), (None, true), (Some(false), false)] {
         tenants().update_tenant(update(setting)).await.unwrap();
         assert_eq!(counts("acme"), expected, "{setting:?}");
@@ -60,7 +57,7 @@ async fn at_most_100_metrics_are_read_at_once() {
 #[tokio::test]
 async fn upgraded_cluster_keeps_starter_as_its_default_tier() {
     let world = World::new().await;
-    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY);
+    world.memory.change(|state, _| state.cluster.as_mut().unwrap().default_tier = None);
     let mut tenants = world.tenants(&world.root_key);
     let tenant = Some(m::Tenant { id: "later".into(), name: "Later".into(), ..Default::default() });
     tenants.create_tenant(pb::CreateTenantRequest { tenant, options: None }).await.unwrap();

@@ -295,7 +295,7 @@ async fn a_model_gets_access_approval_and_prices_as_a_tool_does() {
         Vec::from_iter(rates),
         ["uncached_input 2.5/1000000", "output 10/1000000", "cache_read 0.25/1000000"]
     );
-    // Clients of earlier releases ask for no kind, and get tools only.
+    // A request without a kind gets tools only.
     assert!(rows(&world, "acme/admin").await.iter().all(|row| row.model.is_none()));
 }
 

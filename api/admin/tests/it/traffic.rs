@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::{CallOutcome, ItemKind, Record, Refusal};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::traffic_client::TrafficClient;
@@ -12,7 +11,6 @@ use tonic::Status;
 
 use crate::audit_calls::{Journal, admitted, ended};
 use crate::memory::NOW_MS;
-use crate::retention::set_level;
 use crate::world::{World, code};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -134,7 +132,7 @@ async fn summaries_end_with_the_retention_of_their_events() {
     tokio::spawn(only1mcp_admin::maintain_call_summaries(world.ports.clone()));
     assert!(complete(&world, "acme", 30).await.previous.is_some());
 
-    set_level(&world, FEATURE_LEVEL_GROWTH);
+    world.confirm_clock();
     let request = pb::SetRetentionRequest {
         options: None,
         days: [("default".to_owned(), 30)].into(),

@@ -1,14 +1,10 @@
 //! Which stdio upstreams get a sandbox without asking for one.
 
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_INFRASTRUCTURE, FEATURE_LEVEL_PROTECTION, FEATURE_LEVEL_TRANSPARENCY,
-};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Status;
 
 use crate::records::Nothing;
-use crate::retention::set_level;
 use crate::world::World;
 
 /// Applies a file with one stdio upstream. Returns whether that changed anything.
@@ -25,8 +21,16 @@ async fn get(world: &World, id: &str) -> (Option<m::SandboxMode>, pb::SandboxSup
     (record.upstream.unwrap().sandbox.map(|sandbox| sandbox.mode()), record.sandbox_support.unwrap())
 }
 
+/// Takes from the only upstream what an old release did not store.
+fn as_in_old_release(world: &World, change: fn(&mut only1mcp_domain::model::Upstream)) {
+    world.memory.change(|state, _| {
+        let key = state.upstreams.keys().next().unwrap().clone();
+        change(&mut state.upstreams.get_mut(&key).unwrap().value);
+    });
+}
+
 #[tokio::test]
-async fn reset_needs_its_level_and_a_sandbox_and_survives_changes() {
+async fn reset_needs_a_sandbox_and_survives_changes() {
     let world = World::new().await;
     let reset = async || {
         let request = pb::ResetUpstreamRequest { tenant: "acme".into(), upstream: "a".into(), options: None };
@@ -38,11 +42,8 @@ async fn reset_needs_its_level_and_a_sandbox_and_survives_changes() {
         let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
         answer.record.unwrap().upstream.unwrap().sandbox.unwrap().reset_at_ms
     };
-    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE - 1);
     apply(&world, "a", "").await.unwrap();
-    assert!(reset().await.unwrap_err().message().contains("31"));
 
-    set_level(&world, FEATURE_LEVEL_INFRASTRUCTURE);
     reset().await.unwrap();
     let first = reset_at_ms().await;
     assert!(!apply(&world, "a", "").await.unwrap());
@@ -58,11 +59,9 @@ async fn reset_needs_its_level_and_a_sandbox_and_survives_changes() {
 #[tokio::test]
 async fn only_new_upstreams_are_sandboxed_by_default() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_CONSOLE);
     assert!(apply(&world, "old", "").await.unwrap());
-    assert!(apply(&world, "early", ", sandbox: {}").await.is_err());
+    as_in_old_release(&world, |upstream| upstream.handling.sandbox = None);
 
-    set_level(&world, FEATURE_LEVEL_PROTECTION);
     assert!(!apply(&world, "old", "").await.unwrap());
     assert!(apply(&world, "old", ", warm: true").await.unwrap());
     let (mode, support) = get(&world, "old").await;
@@ -91,11 +90,9 @@ async fn only_new_upstreams_get_private_homes_by_default() {
         let answer = world.upstreams(&world.root_key).get_upstream(request).await.unwrap().into_inner();
         answer.record.unwrap().upstream.unwrap().sandbox.unwrap().home()
     };
-    set_level(&world, FEATURE_LEVEL_TRANSPARENCY - 1);
     apply(&world, "old", "").await.unwrap();
-    assert!(apply(&world, "early", ", sandbox: {home: private}").await.is_err());
+    as_in_old_release(&world, |upstream| upstream.handling.sandbox.as_mut().unwrap().home = None);
 
-    set_level(&world, FEATURE_LEVEL_TRANSPARENCY);
     assert!(!apply(&world, "old", "").await.unwrap());
     for (id, more, expected) in [
         ("old", ", sandbox: {write: [/srv]}", m::HomeMode::Unspecified),

@@ -172,7 +172,6 @@ async fn upstream_trial_needs_permission_to_change_it() {
 #[tokio::test]
 async fn unsaved_trial_needs_what_a_write_needs_and_is_recorded() {
     let world = World::new().await;
-    crate::retention::set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_RECORDS);
     let admin = world.key("acme/admin");
     let attempt = async |key: &str, definition: m::Upstream| {
         let request = pb::TryUpstreamRequest {

@@ -1,6 +1,6 @@
 //! Tests of the warnings that writes return.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_MAX, FEATURE_LEVEL_MODELS};
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 use only1mcp_files::read;
 use only1mcp_proto::{admin as pb, model as m};
 
@@ -31,7 +31,6 @@ async fn dry_run(world: &World, key: &str, text: &str) -> pb::ApplyResponse {
 /// Returns a world with `BASE` and `more`, neither of which may warn.
 async fn world(more: &str) -> World {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_MODELS);
     for text in [BASE, more].into_iter().filter(|text| !text.is_empty()) {
         let answer = world.records(&world.root_key).apply(request(text)).await.unwrap().into_inner();
         assert_eq!(answer.warnings, [""; 0], "{text}");

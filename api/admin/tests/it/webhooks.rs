@@ -3,16 +3,13 @@
 
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId, WebhookId};
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_STANDARD_WEBHOOKS, WEBHOOK_OVERLAP_MS_DEFAULT, WEBHOOK_OVERLAP_MS_MAX,
-};
+use only1mcp_domain::limits::{WEBHOOK_OVERLAP_MS_DEFAULT, WEBHOOK_OVERLAP_MS_MAX};
 use only1mcp_domain::model::JobId;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Code;
 
 use crate::budgets::by_node;
-use crate::retention::set_level;
 use crate::samples::webhook;
 use crate::world::{World, code};
 
@@ -146,7 +143,6 @@ async fn delivery_status_comes_from_the_log() {
 #[tokio::test]
 async fn replaced_secret_signs_for_the_overlap() {
     let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_STANDARD_WEBHOOKS);
     let mut client = world.webhooks(world.key("acme/admin"));
     let first = client.put_webhook(put("ops", false, 1)).await.unwrap().into_inner();
     assert_eq!(first.old_secret_ends_ms, None, "there was no old secret");
@@ -165,30 +161,4 @@ async fn replaced_secret_signs_for_the_overlap() {
     assert!(shown.old_secrets_end_ms.is_empty(), "{shown:?}");
     let long = pb::PutWebhookRequest { overlap_ms: Some(WEBHOOK_OVERLAP_MS_MAX + 1), ..put("ops", true, 5) };
     assert_eq!(client.put_webhook(long).await.unwrap_err().code(), Code::InvalidArgument);
-}
-
-/// Fields that older versions do not know must not reach the log.
-#[tokio::test]
-async fn replaced_secret_ends_at_once_below_level_8() {
-    let world = World::new().await;
-    set_level(&world, FEATURE_LEVEL_STANDARD_WEBHOOKS - 1);
-    let mut client = world.webhooks(world.key("acme/admin"));
-    client.put_webhook(put("ops", false, 1)).await.unwrap();
-    let before = world.memory.state().last_applied;
-    let overlap = pb::PutWebhookRequest { overlap_ms: Some(1), ..put("ops", true, 2) };
-    let refused = client.put_webhook(overlap).await.unwrap_err();
-    assert!(refused.message().contains("cluster upgrade finish"), "{refused}");
-    assert_eq!(world.memory.state().last_applied, before, "it was not proposed");
-    for (command, overlap_ms) in [(3, None), (4, Some(0))] {
-        let request = pb::PutWebhookRequest { overlap_ms, ..put("ops", true, command) };
-        client.put_webhook(request).await.unwrap();
-    }
-    let disabled = pb::Webhook { disabled: true, ..webhook("acme", "ops") };
-    client
-        .put_webhook(pb::PutWebhookRequest { webhook: Some(disabled), ..put("ops", false, 5) })
-        .await
-        .unwrap();
-    let get = pb::GetWebhookRequest { webhook: "ops".into(), ..Default::default() };
-    let shown = client.get_webhook(get).await.unwrap().into_inner().record.unwrap();
-    assert!(shown.old_secrets_end_ms.is_empty() && shown.disabled.is_none(), "{shown:?}");
 }

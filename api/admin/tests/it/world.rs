@@ -6,6 +6,7 @@ use std::sync::Arc;
 use only1mcp_admin::ports::Ports;
 use only1mcp_domain::command::{Actor, Command, Entry, FormCluster, RegisterNode, Secret32, Via};
 use only1mcp_domain::ids::{ApiKeyId, Digest, NodeId, PrincipalId, TenantId};
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::model::{ApiKey, ClusterSettings, Principal, PrincipalKind};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
@@ -107,25 +108,7 @@ fn form(memory: &Memory) -> String {
         created_at: TimestampMs(NOW_MS),
         updated_at: TimestampMs(NOW_MS),
     };
-    let administrator_key = ApiKey {
-        id,
-        tenant: system.clone(),
-        principal: root.clone(),
-        mac,
-        label: String::new(),
-        created_at: TimestampMs(NOW_MS),
-        expires_at: None,
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
-        self_service: None,
-        terms: None,
-    };
+    let administrator_key = ApiKey::new(id, system.clone(), root.clone(), mac, TimestampMs(NOW_MS));
     let node = RegisterNode {
         token: None,
         name: "node-1".into(),
@@ -138,7 +121,7 @@ fn form(memory: &Memory) -> String {
     };
     let command = Command::FormCluster(FormCluster {
         cluster_id: Digest([9; 32]),
-        settings: ClusterSettings::new("test"),
+        settings: ClusterSettings { feature_level: RELEASE_36, ..ClusterSettings::new("test") },
         node,
         administrator,
         administrator_key,
@@ -207,7 +190,12 @@ impl World {
 
     async fn make_tenant(&mut self, tenant: &str) {
         let root = self.root_key.clone();
-        let record = m::Tenant { id: tenant.into(), name: tenant.into(), ..Default::default() };
+        let record = m::Tenant {
+            id: tenant.into(),
+            name: tenant.into(),
+            count_tokens: Some(false),
+            ..Default::default()
+        };
         let request = pb::CreateTenantRequest { options: None, tenant: Some(record) };
         self.tenants(&root).create_tenant(request).await.unwrap();
         for role in ["admin", "developer", "viewer"] {
@@ -245,6 +233,11 @@ impl World {
         let request =
             pb::CreateKeyRequest { tenant: tenant.into(), principal: principal.into(), ..Default::default() };
         self.principals(&self.root_key).create_key(request).await.unwrap().into_inner().key
+    }
+
+    /// Lets the horizon of irreversible actions follow every later jump of log time.
+    pub fn confirm_clock(&self) {
+        self.memory.change(|state, _| state.clock.confirmed_until = TimestampMs(u64::MAX));
     }
 
     pub fn key(&self, name: &str) -> &str {

@@ -2,13 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use only1mcp_domain::limits::FEATURE_LEVEL_TOKENS;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Code;
 use tonic_types::StatusExt as _;
 
-use crate::retention::set_level;
 use crate::world::{World, code, principal_request, with_command_id};
 
 #[tokio::test]
@@ -91,9 +89,8 @@ async fn new_key_is_returned_only_once() {
     assert_eq!(again.get_error_details().error_info().unwrap().metadata["id"], made.key_id);
 }
 
-/// Fields that older versions do not know must not reach the log.
 #[tokio::test]
-async fn token_keys_have_no_secret_and_wait_for_level_10() {
+async fn token_keys_have_no_secret() {
     let world = World::new().await;
     let key = world.key("acme/admin").to_owned();
     let rule = m::TokenRule {
@@ -109,12 +106,6 @@ async fn token_keys_have_no_secret_and_wait_for_level_10() {
         token: Some(rule.clone()),
         ..Default::default()
     };
-    set_level(&world, FEATURE_LEVEL_TOKENS - 1);
-    let before = world.memory.state().last_applied;
-    let refused = world.principals(&key).create_key(request(1)).await.unwrap_err();
-    assert!(refused.message().contains("cluster upgrade finish"), "{refused}");
-    assert_eq!(world.memory.state().last_applied, before, "it was not proposed");
-    set_level(&world, FEATURE_LEVEL_TOKENS);
     let useless = m::TokenRule { jwks: "no keys".into(), ..rule.clone() };
     let useless = pb::CreateKeyRequest { token: Some(useless), ..request(3) };
     let refused = world.principals(&key).create_key(useless).await.unwrap_err();

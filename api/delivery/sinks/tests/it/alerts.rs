@@ -39,9 +39,6 @@ fn of_words() -> Alert {
 impl Watched {
     fn by(alert: Alert) -> Self {
         let memory = Memory::with_two_nodes();
-        if alert.watch().since_level() > 0 {
-            memory.set_level(alert.watch().since_level());
-        }
         memory.keep(alert.clone());
         memory.assign_job(alert.job(), 1);
         Self { memory, seen: 1 }

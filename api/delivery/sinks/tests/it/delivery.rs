@@ -4,10 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_BUDGET_LEVELS, WEBHOOK_REQUESTS_MAX, WEBHOOK_REQUESTS_PER_TENANT_MAX,
-};
-use only1mcp_domain::model::{Budget, ClusterSettings, WebhookEvent};
+use only1mcp_domain::limits::{WEBHOOK_REQUESTS_MAX, WEBHOOK_REQUESTS_PER_TENANT_MAX};
+use only1mcp_domain::model::{Budget, WebhookEvent};
 use serde_json::json;
 
 use crate::memory::{Memory, budget, eventually, other_tenant, tenant, webhook_secret};
@@ -35,13 +33,13 @@ async fn budget_levels_arrive_signed_in_order_and_once() {
         assert_eq!(received.header("content-type"), "application/json");
         let body = received.json();
         assert_eq!(body["id"], received.id());
-        assert_eq!(body["audit_index"].to_string(), received.id());
+        assert_eq!(body["event_hash"], received.id());
         assert_eq!((&body["tenant"], &body["kind"]), (&json!("acme"), &json!("budget_level")));
         assert_eq!((&body["limit"], &body["measure"]), (&json!("budget/b"), &json!("calls")));
         assert_eq!((&body["amount"], &body["period_end"]), (&json!("100"), &json!(null)));
         assert_eq!(body["event_hash"].as_str().unwrap().len(), 64);
     }
-    let last: u64 = received[2].id().parse().unwrap();
+    let last = received[2].index();
     eventually("the log has the cursor", || memory.job("w").cursor.0 == last).await;
     assert_eq!(receiver.received().len(), 3, "no other event was sent");
     let metrics = memory.runner(0).metrics();
@@ -54,9 +52,6 @@ async fn budget_levels_arrive_signed_in_order_and_once() {
 async fn lowering_a_limit_to_its_usage_sends_levels() {
     let memory = Memory::new();
     let _node = memory.node(1);
-    let settings =
-        ClusterSettings { feature_level: FEATURE_LEVEL_BUDGET_LEVELS, ..ClusterSettings::new("test") };
-    memory.by_root(Command::SetSettings { settings, if_revision: None });
     let receiver = Receiver::start(&[]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(50);
@@ -89,7 +84,7 @@ async fn failed_delivery_is_repeated_with_same_id_in_order() {
         received[0].body == received[1].body && received[1].body == received[2].body,
         "a repetition has the same body"
     );
-    eventually("both events are delivered", || memory.job("w").cursor.0.to_string() == ids[3]).await;
+    eventually("both events are delivered", || memory.job("w").cursor.0 == received[3].index()).await;
     assert_eq!((memory.job("w").attempts, memory.job("w").last_error.as_str()), (0, ""));
     let metrics = memory.runner(0).metrics();
     assert_eq!((metrics.delivered, metrics.failed, metrics.failing), (2, 2, 0));
@@ -102,8 +97,8 @@ async fn extended_slow_answer_counts_and_missing_answer_times_out() {
     let receiver = Receiver::start(&[Answer::Late(1_500, 200), Answer::Hang]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
-    let slow = receiver.wait(1).await[0].id().to_owned();
-    eventually("the slow answer counts", || memory.job("w").cursor.0.to_string() == slow).await;
+    let slow = receiver.wait(1).await[0].index();
+    eventually("the slow answer counts", || memory.job("w").cursor.0 == slow).await;
     assert_eq!(receiver.received().len(), 1);
     memory.spend(15);
     let received = receiver.wait(3).await;
@@ -112,11 +107,11 @@ async fn extended_slow_answer_counts_and_missing_answer_times_out() {
 }
 
 #[tokio::test]
-async fn redirect_and_gone_count_as_failures() {
+async fn redirect_counts_as_a_failure() {
     let memory = Memory::new();
     let _node = memory.node(1);
     let elsewhere = Receiver::start(&[]).await;
-    let receiver = Receiver::start(&[Answer::Redirect(elsewhere.url.clone()), Answer::Status(410)]).await;
+    let receiver = Receiver::start(&[Answer::Redirect(elsewhere.url.clone()), Answer::Status(404)]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
     receiver.wait(3).await;
@@ -137,8 +132,8 @@ async fn webhook_answer_bytes_max() {
     let receiver = Receiver::start(&[Answer::MissingExpiry]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
-    let id = receiver.wait(1).await[0].id().to_owned();
-    eventually("the event is accepted", || memory.job("w").cursor.0.to_string() == id).await;
+    let index = receiver.wait(1).await[0].index();
+    eventually("the event is accepted", || memory.job("w").cursor.0 == index).await;
     memory.spend(25);
     receiver.wait(2).await;
 }
@@ -158,8 +153,8 @@ async fn unavailable_receiver_delays_no_other_and_loses_nothing() {
     eventually("the metrics count the failing webhook", || memory.runner(0).metrics().failing == 1).await;
     assert!(memory.runner(0).metrics().lag > 0);
     down.set_default_answer(Answer::Status(200));
-    let last = up.received()[2].id().to_owned();
-    eventually("all events arrive", || memory.job("down").cursor.0.to_string() == last).await;
+    let last = up.received()[2].index();
+    eventually("all events arrive", || memory.job("down").cursor.0 == last).await;
     let ids: BTreeSet<String> = down.received().iter().map(|received| received.id().to_owned()).collect();
     assert_eq!(ids, up.received().iter().map(|received| received.id().to_owned()).collect());
 }

@@ -8,7 +8,6 @@ use only1mcp_domain::activity::{Admission, CallOutcome, Caller, Completion, Item
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
 use only1mcp_domain::model::{
     Alert, AlertSource, ApiKey, Principal, SealMode, SelfService, TimeWindow, Weekdays,
 };
@@ -35,17 +34,9 @@ fn alert(watch: AlertSource) -> Alert {
 
 fn caller(person: &str, ip: &str) -> Caller {
     Caller {
-        tenant: TenantId::system(),
-        principal: PrincipalId::new(person).unwrap(),
         key: Some(key_of(person)),
-        session: None,
-        project: None,
         ip: ip.parse().ok(),
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        agent: None,
-        agent_session: String::new(),
+        ..Caller::new(TenantId::system(), PrincipalId::new(person).unwrap())
     }
 }
 
@@ -70,7 +61,6 @@ impl Office {
             })));
             memory.by_root(Command::Record(RecordCommand::CreateApiKey(key)));
         }
-        memory.set_level(FEATURE_LEVEL_PROTECTION);
         for node in [1, 2] {
             memory.node(node);
         }

@@ -456,25 +456,8 @@ fn form() -> Command {
         created_at: at,
         updated_at: at,
     };
-    let administrator_key = ApiKey {
-        id: secret::key_id([1; 8]),
-        tenant: TenantId::system(),
-        principal: root,
-        mac: Digest::default(),
-        label: String::new(),
-        created_at: at,
-        expires_at: None,
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
-        self_service: None,
-        terms: None,
-    };
+    let administrator_key =
+        ApiKey::new(secret::key_id([1; 8]), TenantId::system(), root, Digest::default(), at);
     let node = RegisterNode {
         token: None,
         name: "node-1".to_owned(),
@@ -487,7 +470,10 @@ fn form() -> Command {
     };
     Command::FormCluster(FormCluster {
         cluster_id: Digest([9; 32]),
-        settings: ClusterSettings::new("test"),
+        settings: ClusterSettings {
+            feature_level: only1mcp_domain::limits::RELEASE_36,
+            ..ClusterSettings::new("test")
+        },
         node,
         administrator,
         administrator_key,

@@ -28,10 +28,9 @@ pub fn sink(kind: SinkType) -> Sink {
 }
 
 impl Memory {
-    /// A cluster at feature level 18 that has this sink. Its singleton job is not assigned yet.
+    /// A cluster that has this sink. Its singleton job is not assigned yet.
     pub fn with_sink(sink: &Sink) -> Arc<Self> {
         let memory = Self::with_two_nodes();
-        memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_INTEROP);
         memory.keep(sink.clone());
         memory
     }
@@ -72,7 +71,6 @@ impl Memory {
 
     pub fn with_two_nodes() -> Arc<Self> {
         let memory = Self::new();
-        memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_SINKS);
         for node in [1, 2] {
             memory.node(node);
         }

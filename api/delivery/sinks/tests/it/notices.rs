@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::{Incident, Principal, Sink, SinkType};
 use parking_lot::Mutex;
 use serde_json::json;
@@ -132,7 +131,6 @@ async fn incident_opens_updates_and_closes_one_ticket() {
     let receiver = Receiver::with(|_| Answer::Status(202)).await;
     let sink = Sink { url: receiver.origin.clone(), secret: "key".into(), ..sink(SinkType::PagerDuty) };
     let memory = Memory::with_sink(&sink);
-    memory.set_level(FEATURE_LEVEL_COMPLIANCE);
     let open = Incident {
         upstream: "crm".into(),
         sinks: vec![sink.id.to_string()],

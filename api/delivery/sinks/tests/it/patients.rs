@@ -4,7 +4,6 @@ use only1mcp_cluster::{Resend, SinksPort as _};
 use only1mcp_domain::activity::{CallOutcome, Completion, Record};
 use only1mcp_domain::data_access::{DataAccess, SubjectHash};
 use only1mcp_domain::ids::{CallId, Digest, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_COMPLIANCE;
 use only1mcp_domain::model::{DataClass, Sink, SinkType};
 use only1mcp_domain::time::TimestampMs;
 
@@ -22,7 +21,6 @@ async fn signed_export_without_an_agreement_pauses_and_loses_no_event() {
         ..sink(SinkType::S3)
     };
     let memory = Memory::with_sink(&sink);
-    memory.set_level(FEATURE_LEVEL_COMPLIANCE);
     let classes = [(DataClass::Health, [SubjectHash([7; 16])].into())].into();
     memory.record(vec![Record::Completion(Completion {
         call: CallId([1; 16]),

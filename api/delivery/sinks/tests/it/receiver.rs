@@ -71,6 +71,11 @@ impl ReceivedRequest {
         self.header("webhook-id")
     }
 
+    /// Returns the audit index of a budget's event.
+    pub fn index(&self) -> u64 {
+        self.json()["audit_index"].as_u64().unwrap()
+    }
+
     /// Verifies the request as a receiver does, with the secret's text. One of the signatures must match.
     pub fn is_signed_by(&self, secret: &str) -> bool {
         let key = STANDARD.decode(secret.strip_prefix("whsec_").unwrap()).unwrap();

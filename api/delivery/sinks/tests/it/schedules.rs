@@ -9,7 +9,6 @@ use only1mcp_cluster::{
 };
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId, SubjectKeyId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
 use only1mcp_domain::model::{
     Delivery, Frequency, ReportKind, RunRequest, Schedule, Sink, SinkType, TenantKey,
 };
@@ -56,7 +55,6 @@ pub fn schedule(sinks: &[&str]) -> Schedule {
 
 pub fn cluster() -> (Arc<Memory>, [Arc<Node>; 2]) {
     let memory = Memory::new();
-    memory.set_level(FEATURE_LEVEL_ANALYTICS);
     let nodes = [memory.node(1), memory.node(2)];
     (memory, nodes)
 }
@@ -185,7 +183,6 @@ async fn disabled_schedule_runs_only_on_request_and_a_bucket_gets_no_events() {
 #[tokio::test]
 async fn schedule_runs_in_the_data_region_of_its_tenant_while_a_node_there_is_alive() {
     let memory = Memory::new();
-    memory.set_level(FEATURE_LEVEL_ANALYTICS);
     memory.keep(Schedule { enabled: false, ..schedule(&[]) });
     let (mut state, job) = ((*memory.state()).clone(), schedule(&[]).job());
     let tenant = &mut state.tenants.get_mut(&TenantId::system()).unwrap().value;

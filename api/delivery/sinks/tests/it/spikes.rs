@@ -5,7 +5,6 @@ use std::sync::Arc;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{Cost, CostKind, CostRecord, PricedLine};
 use only1mcp_domain::ids::{AuditIndex, NodeId, PrincipalId, RecordId, UpstreamId};
-use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
 use only1mcp_domain::model::{Alert, AlertSource};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
@@ -77,7 +76,6 @@ fn spend(memory: &Memory, days_ago: u64, [team, principal, tool]: [&str; 3], usd
 /// Ann has spent 5 USD on each of the last nine days.
 fn watched(alert: &Alert) -> Arc<Memory> {
     let memory = Memory::with_two_nodes();
-    memory.set_level(FEATURE_LEVEL_ANALYTICS);
     (0..=9).rev().for_each(|days_ago| spend(&memory, days_ago, ["search", "ann", "demo__read"], "5"));
     memory.keep(alert.clone());
     memory.assign_job(alert.job(), 1);

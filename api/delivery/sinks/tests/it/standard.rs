@@ -5,18 +5,10 @@ use std::collections::BTreeSet;
 
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::limits::FEATURE_LEVEL_STANDARD_WEBHOOKS;
 use only1mcp_domain::secret::format_webhook_secret;
 
 use crate::memory::{Memory, eventually, webhook_secret};
 use crate::receiver::{Answer, Receiver};
-
-/// A cluster at the given feature level.
-fn cluster(level: u32) -> std::sync::Arc<Memory> {
-    let memory = Memory::new();
-    memory.set_level(level);
-    memory
-}
 
 /// An event's index cannot be the id, because a restored cluster gives it to another event.
 #[tokio::test]
@@ -24,7 +16,7 @@ async fn message_id_is_unique_to_event_and_cluster() {
     let mut ids = BTreeSet::new();
     // Both clusters begin alike, as before and after a restore. Only the event differs.
     for first in [75, 76] {
-        let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+        let memory = Memory::new();
         let _node = memory.node(1);
         let receiver = Receiver::start(&[Answer::Status(500)]).await;
         memory.webhook("w", &receiver.url, 1);
@@ -44,7 +36,7 @@ async fn message_id_is_unique_to_event_and_cluster() {
 
 #[tokio::test]
 async fn gone_receiver_disables_webhook_until_enabled_again() {
-    let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let memory = Memory::new();
     let _node = memory.node(1);
     let receiver = Receiver::start(&[Answer::Status(500), Answer::Status(410)]).await;
     memory.webhook("w", &receiver.url, 1);
@@ -72,28 +64,11 @@ async fn gone_receiver_disables_webhook_until_enabled_again() {
     assert_eq!(levels, ["notice", "warning", "exceeded"]);
 }
 
-/// Nodes of older versions do not know the command that disables a webhook.
-#[tokio::test]
-async fn gone_receiver_is_retried_below_the_feature_level() {
-    let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS - 1);
-    let _node = memory.node(1);
-    let receiver = Receiver::start(&[Answer::Status(410)]).await;
-    memory.webhook("w", &receiver.url, 1);
-    memory.spend(75);
-    let received = receiver.wait(2).await;
-    assert_eq!(
-        received[1].id(),
-        received[1].json()["audit_index"].to_string(),
-        "the id is the event's index"
-    );
-    assert!(memory.stored("w").enabled);
-}
-
 /// Meanwhile a receiver that asks for no pause gets its third request.
 #[tokio::test]
 async fn requested_pause_is_respected() {
     for (status, header) in [(429, "retry-after: 600"), (503, "Retry-After: Fri, 15 Jan 2027 08:10:00 GMT")] {
-        let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+        let memory = Memory::new();
         let _node = memory.node(1);
         let (busy, other) = (Receiver::start(&[]).await, Receiver::start(&[]).await);
         busy.set_default_answer(Answer::With(status, header.to_owned()));
@@ -111,7 +86,7 @@ async fn requested_pause_is_respected() {
 
 #[tokio::test]
 async fn replaced_secret_also_signs_until_it_expires() {
-    let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let memory = Memory::new();
     let _node = memory.node(1);
     let receiver = Receiver::start(&[]).await;
     memory.webhook("w", &receiver.url, 1);
@@ -132,7 +107,7 @@ async fn replaced_secret_also_signs_until_it_expires() {
 /// Receivers refuse a request with an old timestamp, because it may be a replay.
 #[tokio::test]
 async fn each_attempt_has_its_own_timestamp() {
-    let memory = cluster(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let memory = Memory::new();
     let _node = memory.node(1);
     let receiver = Receiver::start(&[Answer::Status(500)]).await;
     memory.webhook("w", &receiver.url, 1);

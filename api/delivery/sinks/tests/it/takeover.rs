@@ -21,7 +21,7 @@ async fn delivery_under_an_old_assignment_does_not_advance_cursor() {
     let received = receiver.wait(2).await;
     assert_eq!(received[1].id(), id, "node 2 begins at the cursor and repeats the event");
     receiver.open_gate();
-    eventually("node 2 advances the cursor", || memory.job("w").cursor.0.to_string() == id).await;
+    eventually("node 2 advances the cursor", || memory.job("w").cursor.0 == received[1].index()).await;
     assert!(memory.job("w").cursor > start && memory.job("w").assigned_at == fence);
     memory.spend(15);
     assert_eq!(receiver.wait(3).await.len(), 3);
@@ -46,7 +46,7 @@ async fn next_holder_repeats_deliveries_missing_in_the_log() {
         (true, 2),
         "the first event came twice, with the same id"
     );
-    eventually("the log has the cursor", || memory.job("w").cursor.0.to_string() == received[2].id()).await;
+    eventually("the log has the cursor", || memory.job("w").cursor.0 == received[2].index()).await;
 }
 
 #[tokio::test]

@@ -60,7 +60,7 @@ fn later_repair_changes_only_the_amounts_of_its_own_month() {
 }
 
 #[test]
-fn statements_below_the_feature_level_have_nothing_new() {
+fn statements_with_old_terms_have_nothing_new() {
     let mut world = one_call_of_each_basis();
     world.shows_basis = false;
     world.correct(NOVEMBER, 3, 0);

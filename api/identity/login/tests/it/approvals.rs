@@ -129,18 +129,6 @@ async fn second_factor_cannot_be_walked_around() {
     assert_eq!(status(&world), ApprovalStatus::Approved);
 }
 
-#[tokio::test(start_paused = true)]
-async fn form_of_an_earlier_version_decides() {
-    for (decision, wanted) in [("approve", ApprovalStatus::Approved), ("refuse", ApprovalStatus::Refused)] {
-        let world = with_call("{}").await;
-        opened(&world)
-            .await
-            .press("Approve", &[("decision", decision), ("standing_ms", "0"), ("reason", "ok")])
-            .await;
-        assert_eq!(status(&world), wanted);
-    }
-}
-
 #[tokio::test]
 async fn link_leads_to_the_console_only_where_everyone_reaches_it() {
     let (path, url) =
