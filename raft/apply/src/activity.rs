@@ -90,7 +90,7 @@ pub(super) fn apply_batch(change: &mut Change<'_>, batch: &Batch) -> Result<Repo
     // A call may have been admitted before a rewind.
     let latest = change.state.clock.rewinds.0.iter().fold(change.now(), |at, rewind| at.max(rewind.from));
     check(batch, change.state.feature_level(), latest)?;
-    let is_known = change.state.feature_level() >= limits::FEATURE_LEVEL_ALONE;
+    let is_known = change.state.feature_level() >= limits::release_17::ALONE;
     ensure(is_known || !keeps_open_calls(&batch.records), "batch", "needs a higher feature level")?;
 
     let first_index = AuditIndex(change.state.chain.index.0.saturating_add(1));

@@ -89,7 +89,7 @@ pub(super) fn admission<'a>(
     if standing == AuthorityStatus::RevokedLate {
         details.push(call_detail("revoked_in_flight", "late"));
     }
-    let has_erasable_items = change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION;
+    let has_erasable_items = change.state.feature_level() >= limits::release_35::DELEGATION;
     let name =
         admission.rules.encrypted_item.as_ref().filter(|_| has_erasable_items).unwrap_or(&admission.item);
     let event = AuditEvent {
@@ -195,7 +195,7 @@ fn flow_details(change: &Change<'_>, admission: &Admission) -> Vec<(String, Stri
     details.into_iter().flatten().collect()
 }
 
-/// Findings exist only from feature level 23, because their rules do.
+/// Findings exist only since release 24, because their rules do.
 fn findings(findings: &[Finding]) -> impl Iterator<Item = (String, String)> {
     Finding::to_details(findings).map(|(name, value)| (name, cut(&value)))
 }
@@ -247,7 +247,7 @@ fn overrun_model(change: &Change<'_>, completion: &Completion) -> Option<(String
 
 /// Returns what may explain why a model call used more than its hold.
 fn overrun_causes(change: &Change<'_>, completion: &Completion) -> Vec<(String, String)> {
-    if change.state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY {
+    if change.state.feature_level() < only1mcp_domain::limits::RELEASE_36 {
         return Vec::new();
     }
     let fields = completion.model.as_ref().map(|model| model.unknown_fields.join(" "));
@@ -350,7 +350,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
     }
     details.extend(refusal.caller.project.as_ref().map(|project| detail("project", project.as_str())));
     if let Some((limit, resets_at)) = &refusal.limit
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_REFUSED_LIMITS
+        && change.state.feature_level() >= limits::RELEASE_7
     {
         details.push(detail("limit", limit.to_string()));
         // A limit that never resets has no such time.
@@ -404,7 +404,7 @@ pub(super) fn session(change: &Change<'_>, node: NodeId, session: &SessionEvent,
 pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) -> AuditEvent {
     let (kind, action) = match read.kind {
         AuditReadKind::Query => {
-            let has_own_action = change.state.feature_level() >= limits::FEATURE_LEVEL_GROUP_ROLES;
+            let has_own_action = change.state.feature_level() >= limits::release_35::GROUP_ROLES;
             let tested = read.asked.strip_prefix(AuditRead::UNSAVED_TEST).filter(|_| has_own_action);
             match tested.and_then(|tested| tested.split_once(' ')) {
                 Some(("upstream", _)) => (EventKind::DataAccess, "admin.upstream.test"),
@@ -461,7 +461,7 @@ pub(super) fn unauthenticated(change: &Change<'_>, node: NodeId, failures: &Unau
     details.extend(sources.map(|(source, count)| (format!("source {source}"), count.to_string())));
     details.extend(failures.provider.as_ref().map(|(_, id)| detail("provider", id.as_str())));
     // Older members do not read the field, and all must compute the same event.
-    if change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP {
+    if change.state.feature_level() >= limits::release_24::INTEROP {
         let names: [_; Unauthenticated::CAUSES_MAX] = ["cause", "cause 2", "cause 3", "cause 4"];
         details.extend(failures.causes.iter().zip(names).map(|(cause, name)| detail(name, cause)));
     }
@@ -510,7 +510,7 @@ pub(super) fn run_detail(change: &Change<'_>, key: Option<&ApiKeyId>) -> Option<
 /// Whether events and cost records keep this session. Older members do not read the field.
 pub(super) fn keeps_agent_session(change: &Change<'_>, session: &str) -> bool {
     (1..=STORED_BYTES_MAX).contains(&session.len())
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
+        && change.state.feature_level() >= limits::release_35::AGENT_SESSIONS
 }
 
 pub(super) fn agent_session_detail(change: &Change<'_>, caller: &Caller) -> Option<(String, String)> {

@@ -11,7 +11,7 @@ use crate::validate::{ensure, list_of};
 
 pub(super) fn rotate(change: &mut Change<'_>, number: u32, key: &Secret32) -> Result<Report, Rejection> {
     let Some(mut cluster) = change.state.cluster.clone() else { return Err(Rejection::NotFormed {}) };
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE;
+    let is_supported = change.state.feature_level() >= limits::release_35::INFRASTRUCTURE;
     ensure(is_supported, "feature_level", "is below 31, which a new archive key needs")?;
     let after = change.state.chain.index;
     cluster.archive_keys.push_back(ArchiveKey { after, created_at: change.now(), key: key.clone() });

@@ -155,7 +155,7 @@ pub(super) fn with_origin_signature<'e, T: EventText<'e>>(
     event: &AuditEvent<T>,
 ) -> Option<AuditEvent<T>> {
     let origin = change.entry.origin.as_ref()?;
-    let signs = change.state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_CRITICAL;
+    let signs = change.state.feature_level() >= limits::RELEASE_7;
     if !signs || !carries_entry_signature(&event.action) {
         return None;
     }
@@ -283,7 +283,7 @@ pub(super) fn event(change: &Change<'_>, target: Target, result: Result<&Report,
 
 fn diff_of(level: u32, report: &Report, resource: &EventResource) -> Option<String> {
     let states = report.before.as_deref().zip(report.after.as_deref());
-    let (before, after) = states.filter(|_| level >= limits::FEATURE_LEVEL_COST_BASIS)?;
+    let (before, after) = states.filter(|_| level >= limits::release_35::COST_BASIS)?;
     // A principal that predates the encryption of personal data has these in its description.
     let personal: &[&str] = if resource.kind == "principal" { &["display_name", "email"] } else { &[] };
     only1mcp_domain::audit::diff(before, after, personal, &report.redacted)
@@ -295,7 +295,7 @@ fn rejected(level: u32, event: AuditEvent, actor: &Actor, rejection: &Rejection)
         Rejection::Forbidden { .. } | Rejection::Escalation { .. } | Rejection::BeyondEntitlement { .. }
     );
     let mut text = rejection.to_string();
-    if level >= limits::FEATURE_LEVEL_AUTHORITY {
+    if level >= limits::release_35::AUTHORITY {
         text = only1mcp_domain::free_text::without_addresses(&text);
     }
     // A refused outsider is recorded in the trail of its own tenant, so that it cannot fill another tenant's trail.

@@ -196,7 +196,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
 
 /// A user may delete its own tokens for an upstream.
 fn is_own_disconnect(state: &State, request: &TokenChange, actor: &Actor) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_CONSOLE
+    state.feature_level() >= limits::release_24::CONSOLE
         && matches!(actor.via, Via::ApiKey | Via::ClientCertificate)
         && request.step == TokenStep::Ended
         && (&request.tenant, &request.principal) == (&actor.tenant, &actor.principal)
@@ -228,7 +228,7 @@ fn own_key(state: &State, tenant: &TenantId, key: &ApiKeyId, actor: &Actor) -> R
     let own = state.api_keys.get(key).is_some_and(|record| {
         record.value.tenant == *tenant && actor.tenant == *tenant && record.value.principal == actor.principal
     });
-    let exceeds_scope = state.feature_level() >= limits::FEATURE_LEVEL_CONSOLE
+    let exceeds_scope = state.feature_level() >= limits::release_24::CONSOLE
         && has_scoped_key(state, actor)
         && actor.key.as_ref() != Some(key);
     let tenant = tenant.clone();

@@ -15,7 +15,7 @@ use crate::validate::{Check, distinct, ensure, filled, list, list_of, text};
 
 /// The feature level that a record needs: that of this policy if it `uses` any of it.
 pub(super) fn level_if(uses: bool) -> u32 {
-    if uses { limits::FEATURE_LEVEL_POLICY } else { 0 }
+    if uses { limits::RELEASE_17 } else { 0 }
 }
 
 pub(super) fn check(conditions: Option<&CallConditions>) -> Check {

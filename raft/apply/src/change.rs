@@ -90,7 +90,7 @@ impl<'a> Change<'a> {
     /// The state against which the actor's authority is checked. Older feature levels checked escalation against the
     /// command's own changes, so anyone who could assign roles could add any permission to their own role.
     pub(super) fn judged_by(&self) -> &State {
-        let by_before = self.state.feature_level() >= limits::FEATURE_LEVEL_RECORDS;
+        let by_before = self.state.feature_level() >= limits::release_17::RECORDS;
         self.before.as_ref().filter(|_| by_before).unwrap_or(self.state)
     }
 
@@ -214,7 +214,7 @@ impl<'a> Change<'a> {
         tenant: &TenantId,
         CostPosition { at, index, part }: CostPosition,
     ) {
-        let is_dated = self.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+        let is_dated = self.state.feature_level() >= limits::release_24::GROWTH;
         let posted_at = if is_dated { at } else { TimestampMs(0) };
         self.write(RowValue::Corrected { tenant: tenant.clone(), record: index, part, posted_at });
         self.state.corrected.insert((tenant.clone(), index, part), posted_at);

@@ -60,7 +60,7 @@ fn slewed_ms(from: TimestampMs, to: TimestampMs) -> u64 {
 fn advance_to(state: &mut State, time: TimestampMs) {
     let (before, now) = (state.log_time, state.log_time.max(time));
     state.log_time = now;
-    if state.feature_level() < limits::FEATURE_LEVEL_RECOVERY {
+    if state.feature_level() < limits::release_35::RECOVERY {
         return;
     }
     let clock = &mut state.clock;

@@ -20,7 +20,7 @@ pub(super) fn action_of(adjustment: ClockAdjustment) -> &'static str {
 }
 
 pub(super) fn adjust(change: &mut Change<'_>, adjustment: ClockAdjustment) -> Result<Report, Rejection> {
-    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_RECOVERY;
+    let supported = change.state.feature_level() >= limits::release_35::RECOVERY;
     ensure(supported, "command", "needs feature level 27: run `ctl cluster upgrade finish`")?;
     match adjustment {
         ClockAdjustment::Confirm { until } => confirm(change, until),

@@ -1,4 +1,4 @@
-//! The corrections that feature level 28 adds to those of `clock_rewind.rs`.
+//! The corrections that release 35 adds to those of `clock_rewind.rs`.
 //!
 //! An incident keeps its creation time, by which sinks identify it. A closed month keeps the date on its statements.
 
@@ -19,7 +19,7 @@ use crate::people::ending::is_shared_login;
 /// When the level is reached, corrects what earlier rewinds have left in the future.
 pub(super) fn catch_up(change: &mut Change<'_>, level_before: u32) {
     let rewinds = &change.state.clock.rewinds;
-    if level_before < limits::FEATURE_LEVEL_REDATING && !rewinds.is_empty() {
+    if level_before < limits::release_35::REDATING && !rewinds.is_empty() {
         let rewind = ClockRewind { index: rewinds.last_index(), from: change.now(), to: change.now() };
         redate(change, rewind);
     }
@@ -27,7 +27,7 @@ pub(super) fn catch_up(change: &mut Change<'_>, level_before: u32) {
 
 /// Must run before the other corrections, because it reads the wrong dates of keys.
 pub(super) fn redate(change: &mut Change<'_>, rewind: ClockRewind) {
-    if change.state.feature_level() < limits::FEATURE_LEVEL_REDATING {
+    if change.state.feature_level() < limits::release_35::REDATING {
         return;
     }
     principals(change, rewind);

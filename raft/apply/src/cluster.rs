@@ -40,8 +40,7 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
     ensure(form.node.token.is_none(), "node.token", "is given, but nobody could have made it")?;
     member::check(&form.node)?;
 
-    let default_tier =
-        (form.settings.feature_level >= limits::FEATURE_LEVEL_TRANSPARENCY).then_some(TenantTier::Unlimited);
+    let default_tier = (form.settings.feature_level >= limits::RELEASE_36).then_some(TenantTier::Unlimited);
     let settings = Versioned { revision: change.log_index, value: form.settings.clone() };
     change.put_cluster(Cluster {
         id: form.cluster_id,

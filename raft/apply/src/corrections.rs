@@ -60,7 +60,7 @@ pub(super) fn post(change: &mut Change<'_>, batch: &CorrectCosts) -> Result<Repo
 }
 
 fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason }: &CorrectCosts) -> Check {
-    let is_supported = state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
+    let is_supported = state.feature_level() >= limits::release_35::COST_BASIS;
     ensure(is_supported, "feature_level", "is below 30, which corrections in bulk need")?;
     ensure_open(state, tenant)?;
     stated_reason(state, reason, limits::DESCRIPTION_BYTES_MAX)?;
@@ -83,11 +83,7 @@ fn check(state: &State, CorrectCosts { tenant, if_revision, corrections, reason 
         let is_older = adjustment.owner.is_none()
             && adjustment.parts.is_empty()
             && adjustment.action != AdjustmentKind::Reassign;
-        ensure(
-            is_older || state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY,
-            "action",
-            "needs feature level 36",
-        )?;
+        ensure(is_older || state.feature_level() >= limits::RELEASE_36, "action", "needs feature level 36")?;
         list_of("parts", adjustment.parts.len(), 2 * Meter::ALL.len())?;
         for label in adjustment.owner.iter().flat_map(|(cost_center, team)| [cost_center, team]) {
             text("owner", label, limits::LABEL_BYTES_MAX)?;

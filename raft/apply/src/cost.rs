@@ -50,8 +50,8 @@ pub(super) fn count_usage(change: &mut Change<'_>, completion: &Completion) -> V
     // A month from before a rewind would displace a real one.
     if cost.month <= change.now().plus_ms(MONTH_AHEAD_MS) {
         let (state, tenant) = (&*change.state, &completion.tenant);
-        let has_scopes = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
-            && state.month_usage.has_scopes(tenant, cost.month);
+        let has_scopes =
+            state.feature_level() >= limits::RELEASE_36 && state.month_usage.has_scopes(tenant, cost.month);
         let prices =
             cost.lines.iter().filter_map(|line| Some((line.meter, line.price.as_ref()?, line.price_version)));
         let scopes =
@@ -76,7 +76,7 @@ pub(super) fn count_usage(change: &mut Change<'_>, completion: &Completion) -> V
 /// Returns the model that served a call, if its metering does not declare it.
 pub(super) fn undeclared_model<'a>(state: &State, completion: &'a Completion) -> Option<&'a str> {
     let cost = completion.cost.as_deref().filter(|cost| !cost.model_answered.is_empty())?;
-    let id = cost.metering.as_ref().filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS)?;
+    let id = cost.metering.as_ref().filter(|_| state.feature_level() >= limits::release_35::COST_BASIS)?;
     let owners = [completion.tenant.clone(), TenantId::system()];
     let mut meterings =
         owners.into_iter().filter_map(|owner| state.meterings.get(&(owner, id.clone()))).peekable();
@@ -128,8 +128,8 @@ pub(super) fn record_call(
     // A URI or an address can name a person. The call's event has it, where erasure reaches it.
     let level = change.state.feature_level();
     if let Some(cost) = cost.as_mut()
-        && ((cost.kind == ItemKind::Resource && level >= limits::FEATURE_LEVEL_DELEGATION)
-            || (level >= limits::FEATURE_LEVEL_SUCCESSION
+        && ((cost.kind == ItemKind::Resource && level >= limits::release_35::DELEGATION)
+            || (level >= limits::release_35::SUCCESSION
                 && only1mcp_domain::free_text::is_free_name(&cost.item)))
     {
         cost.item = resource_group(change.state, &completion.tenant, cost);
@@ -247,7 +247,7 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
             change.touch(account);
         }
         // The cost record states the refund even then, so that reports do not depend on when accounts are forgotten.
-        let is_recorded = forgotten && change.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+        let is_recorded = forgotten && change.state.feature_level() >= limits::release_24::GROWTH;
         let back = if is_recorded { *amount } else { back };
         if let Some(charge) = recorded_charge(change.state, account, -back) {
             taken_back.push(charge);

@@ -20,7 +20,7 @@ use crate::validate::ensure;
 /// Checks the days for cost records, and returns the settings to store.
 pub(super) fn checked_days(state: &State, days: RetentionDays) -> Result<RetentionDays, Rejection> {
     // Older versions skip the field when they decode the command, and all nodes must compute the same state.
-    if state.feature_level() < limits::FEATURE_LEVEL_GROWTH {
+    if state.feature_level() < limits::release_24::GROWTH {
         return Ok(RetentionDays { costs: 0, ..days });
     }
     let allowed = limits::COST_RETENTION_DAYS_MIN..=limits::RETENTION_DAYS_MAX;
@@ -39,7 +39,7 @@ pub(super) fn expire_due(change: &mut Change<'_>, horizon_before: TimestampMs, i
         return;
     }
     let held = change.state.tenants_with_legal_holds();
-    if !held.is_empty() && change.state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY {
+    if !held.is_empty() && change.state.feature_level() < limits::release_35::AUTHORITY {
         return;
     }
     let kept_back = change.state.tenant_retention.clone();

@@ -1,4 +1,4 @@
-//! Adds what a call records of its declared data to the event of its admission or completion. Feature level 24.
+//! Adds what a call records of its declared data to the event of its admission or completion.
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::data_access::DataAccess;

@@ -16,7 +16,7 @@ use crate::validate::{Check, ensure, list_of};
 use crate::{cost, ledger};
 
 pub(super) fn check(delivered: &DeliveredTokens, level: u32, now: TimestampMs) -> Check {
-    ensure(level >= limits::FEATURE_LEVEL_COST_BASIS, "batch", "needs a higher feature level")?;
+    ensure(level >= limits::release_35::COST_BASIS, "batch", "needs a higher feature level")?;
     list_of("items", delivered.items.len(), DeliveredTokens::ITEMS_MAX)?;
     delivered.items.iter().try_for_each(|(item, _)| check_item(item))?;
     list_of("charges", delivered.settlement.charges.len(), limits::CALL_ACCOUNTS_MAX)?;

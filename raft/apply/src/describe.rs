@@ -17,7 +17,7 @@ pub(super) fn settings(settings: &ClusterSettings) -> String {
         .number("staleness_ms_max", settings.staleness_ms_max)
         .number("stale_wait_ms_max", settings.stale_wait_ms_max)
         .number("feature_level", settings.feature_level);
-    // Nodes below feature level 2 describe settings without these fields, and all nodes must describe them alike.
+    // The first level describes settings without these fields, and its events must stay as they are.
     if settings.feature_level < 2 {
         return fields.bounded();
     }

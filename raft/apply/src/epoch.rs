@@ -51,7 +51,7 @@ fn begin_restored(
     let id = first_node_of_next_epoch(&cluster);
     let (old_id, old_epoch) = (cluster.id, cluster.epoch);
     let lost = remove_members(change, None, ForfeitReason::UnattributedRestart);
-    let is_remembered = change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP;
+    let is_remembered = change.state.feature_level() >= limits::release_24::INTEROP;
     // The newest ones, so that the row stays small. Of equal names the last id counts.
     let nodes = change.state.nodes.values().skip(change.state.nodes.len().saturating_sub(FORMER_NODES_MAX));
     let former_nodes =

@@ -78,7 +78,7 @@ pub(super) fn needed_by(state: &State, entry: &Entry) -> BTreeSet<Permission> {
 
 /// Runs after every accepted entry, and begins the recording once the feature level allows it.
 pub(super) fn record_command(change: &mut Change<'_>, needed: &BTreeSet<Permission>) {
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE;
+    let is_supported = change.state.feature_level() >= limits::RELEASE_24;
     if is_supported && change.state.grant_activity.since.is_none() {
         let row = GrantActivityRow::Since(change.now());
         write(change, row);

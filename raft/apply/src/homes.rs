@@ -99,6 +99,6 @@ fn described(node: Option<&String>, owner: Option<&(TenantId, PrincipalId)>) -> 
 }
 
 fn check_level(change: &Change<'_>) -> Check {
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+    let is_supported = change.state.feature_level() >= limits::RELEASE_36;
     ensure(is_supported, "command", "needs feature level 36: run `ctl cluster upgrade finish`")
 }

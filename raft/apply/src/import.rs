@@ -12,7 +12,7 @@ use crate::change::Change;
 
 /// Appends one event for each tenant into which the applied command has imported something.
 pub(super) fn record(change: &mut Change<'_>) {
-    if change.state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS {
+    if change.state.feature_level() < limits::release_35::COST_BASIS {
         return;
     }
     let only = |tenant, records| BTreeMap::from([(tenant, records)]);

@@ -1,5 +1,5 @@
 //! Builds the events about keys that intrusion watches read: a revoked or decoy key was presented, or an idle key is used
-//! again. Feature level 23.
+//! again.
 
 use only1mcp_domain::activity::{KEY_RESUMED_ACTION, Refusal};
 use only1mcp_domain::audit::{AuditEvent, EventActor, EventKind, EventResource};
@@ -27,7 +27,7 @@ pub(super) fn resumed(
     at: TimestampMs,
 ) -> Option<AuditEvent> {
     let idle_ms = at.since_ms(key.last_used_at.unwrap_or(key.created_at));
-    let is_recorded = change.state.feature_level() >= limits::FEATURE_LEVEL_PROTECTION
+    let is_recorded = change.state.feature_level() >= limits::release_24::PROTECTION
         && idle_ms >= limits::KEY_IDLE_MS_MIN
         && key.login.is_none();
     if !is_recorded {

@@ -37,7 +37,7 @@ pub(super) fn report_postings(
 ) {
     let is_undeclared = cost::undeclared_model(change.state, completion).is_some();
     for posted in posted {
-        let every = change.state.feature_level() >= limits::FEATURE_LEVEL_OVERRUNS;
+        let every = change.state.feature_level() >= limits::RELEASE_7;
         // An amount beyond all that was lent is also beyond the hold.
         let beyond = if every { posted.beyond.max(posted.overrun) } else { posted.overrun };
         // Nothing was held for an undeclared model, even if this call happened to cost less than its hold.
@@ -91,7 +91,7 @@ pub(super) fn report_new_levels(change: &mut Change<'_>, key: &AccountKey, poste
 /// Stores a budget's measure in its account, which outlives the budget.
 pub(super) fn keep_measure(change: &mut Change<'_>, key: &AccountKey) {
     if matches!(key.limit, LimitId::Budget(_))
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
+        && change.state.feature_level() >= limits::release_35::AGENT_SESSIONS
         && let Some(limit) = only1mcp_domain::ledger::limit_of_account(change.state, key)
         && let Some(account) = change.state.ledger.accounts.get_mut(key)
     {

@@ -58,7 +58,7 @@ pub(super) fn unrecorded_costs(
     rows: &[RowChange],
     estimated: &[(AccountKey, i128)],
 ) -> Vec<UnrecordedCost> {
-    if changed.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_UNRECORDED_COSTS {
+    if changed.is_empty() || state.feature_level() < limits::RELEASE_7 {
         return Vec::new();
     }
     let mut recorded: BTreeMap<&AccountKey, i128> = BTreeMap::new();
@@ -242,10 +242,9 @@ mod tests {
         broken.is_some()
     }
 
-    /// FEATURE_LEVEL_UNTOLD_COSTS.
     #[test]
     fn posted_money_without_cost_record_is_reported() {
-        let level = limits::FEATURE_LEVEL_UNRECORDED_COSTS;
+        let level = limits::RELEASE_7;
         assert!(posts(Measure::Cost, level, &[]));
         assert!(posts(Measure::Tokens, level, &[2, 2]));
         assert!(!posts(Measure::Cost, level, &[2, 3]));

@@ -74,7 +74,7 @@ pub(super) fn admit_listed(
     node: &RegisterNode,
     replaces: Option<NodeId>,
 ) -> Result<Report, Rejection> {
-    let is_understood = change.state.feature_level() >= limits::FEATURE_LEVEL_LISTED;
+    let is_understood = change.state.feature_level() >= limits::release_17::LISTED;
     ensure(is_understood, "feature_level", "is below 16, which a list of peers needs")?;
     check(node)?;
     let cluster = change.state.cluster.clone().ok_or(Rejection::NotFormed {})?;
@@ -146,7 +146,7 @@ pub(super) fn with_signers(change: &Change<'_>, report: Report) -> Report {
 }
 
 pub(super) fn is_signing_enabled(change: &Change<'_>) -> bool {
-    change.state.feature_level() >= limits::FEATURE_LEVEL_SIGNING
+    change.state.feature_level() >= limits::release_7::SIGNING
 }
 
 pub(super) fn set_signing_key(

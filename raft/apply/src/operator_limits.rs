@@ -1,5 +1,5 @@
 //! Keeps a tenant's own roles from refilling or lifting the limits that only operators set: its daily cost limit and its
-//! quota of tokens. Feature level 36. INVARIANT: P1
+//! quota of tokens. INVARIANT: P1
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::change::Change;
 use crate::validate::Check;
 
 fn is_by_tenant(change: &Change<'_>) -> bool {
-    change.state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY && !change.actor().tenant.is_system()
+    change.state.feature_level() >= limits::RELEASE_36 && !change.actor().tenant.is_system()
 }
 
 /// Whether the request may lower what is posted on the account.

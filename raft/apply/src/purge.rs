@@ -31,11 +31,11 @@ const STEP_MS: u64 = 250;
 /// Whether a restore repeats a purge that its key table lists. The tenant was closed and its holds were released after
 /// the backup, so neither is required again.
 pub(super) fn is_by_restore(state: &State, actor: &Actor) -> bool {
-    actor.via == Via::LocalSocket && state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+    actor.via == Via::LocalSocket && state.feature_level() >= limits::release_35::SUCCESSION
 }
 
 pub(super) fn begin(change: &mut Change<'_>, id: &TenantId) -> Result<Report, Rejection> {
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+    let is_supported = change.state.feature_level() >= limits::release_35::AUTHORITY;
     ensure(is_supported, "feature_level", "is below 25, which a purge needs")?;
     let is_closed = tenant::find(change.state, id)?.value.status == TenantStatus::Closed;
     let is_repeated = is_by_restore(change.state, change.actor());

@@ -32,7 +32,7 @@ pub(super) fn set(
     check_days(days)?;
     let days = cost_retention::checked_days(change.state, days)?;
     // The record gets a new revision, so an apply that has compared a file with the old days is refused.
-    if change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE
+    if change.state.feature_level() >= limits::RELEASE_24
         && let Ok(id) = RecordId::new(RetentionPolicy::ID)
     {
         change.put(RetentionPolicy::new(TenantId::system(), id, days));
@@ -120,9 +120,7 @@ fn record_details(drop: &PayloadDrop) -> Vec<(String, String)> {
 /// Returns what the proposer of `command` signs instead of the command's digest, if the event will contain all of it.
 pub(super) fn signed_details(state: &State, command: &Command) -> Option<Proposed> {
     match command {
-        Command::DropPayloads { drop, .. }
-            if state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_RECORD =>
-        {
+        Command::DropPayloads { drop, .. } if state.feature_level() >= limits::release_7::SIGNED_RECORD => {
             Some(Proposed::details(&record_details(drop)))
         }
         _ => None,
@@ -134,13 +132,13 @@ pub(super) fn signed_details(state: &State, command: &Command) -> Option<Propose
 fn check_signed(change: &Change<'_>, drop: &PayloadDrop) -> Check {
     let digest = Proposed::details(&record_details(drop)).digest();
     let signed = change.entry.signature.as_ref().is_some_and(|signed| signed.content == digest);
-    let needed = change.state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_RECORD;
+    let needed = change.state.feature_level() >= limits::release_7::SIGNED_RECORD;
     ensure(signed || !needed, "signature", "is missing, or not over what is recorded")
 }
 
 pub(super) fn ensure_supported(state: &State) -> Check {
     ensure(
-        state.feature_level() >= limits::FEATURE_LEVEL_RETENTION,
+        state.feature_level() >= limits::release_7::RETENTION,
         "feature_level",
         "is below 5, which retention needs",
     )
@@ -192,7 +190,7 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
         && drop.rule.held_fingerprints == held_fingerprints;
     ensure(is_current, "held", "are not those under a legal hold now")?;
     let of_calls = &drop.rule.held_call_events;
-    let is_known = state.feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS;
+    let is_known = state.feature_level() >= limits::RELEASE_35;
     ensure(is_known || *of_calls == EventSet::default(), "held_call_events", "need feature level 35")?;
     ensure(of_calls.is_within(drop.first, drop.last), "held_call_events", "are outside the segment")?;
     let newest = state.clock.rewinds.corrected(drop.last, drop.newest);

@@ -56,7 +56,7 @@ pub(super) fn advance(change: &mut Change<'_>, progress: &JobProgress) -> Result
     let old = find(change, &progress.job)?;
     if progress.fence == SingletonJob::TEST_FENCE
         && matches!(progress.job, JobId::Sink { .. })
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS
+        && change.state.feature_level() >= limits::release_35::COST_BASIS
     {
         record_test(change, progress, old);
         return Ok(Report::silent());
@@ -114,8 +114,8 @@ pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
 fn find(change: &Change<'_>, id: &JobId) -> Result<SingletonJob, Rejection> {
     let known = change.state.singleton_jobs.get(id).cloned();
     let is_built_in = (*id == JobId::Retention && retention::ensure_supported(change.state).is_ok())
-        || (*id == JobId::Backup && change.state.feature_level() >= limits::FEATURE_LEVEL_RECOVERY)
-        || (*id == JobId::Controls && change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE);
+        || (*id == JobId::Backup && change.state.feature_level() >= limits::release_35::RECOVERY)
+        || (*id == JobId::Controls && change.state.feature_level() >= limits::RELEASE_24);
     let own = is_built_in.then(SingletonJob::unassigned);
     known.or(own).ok_or_else(|| not_found("duty", &id.to_string()))
 }

@@ -22,8 +22,6 @@ use crate::kinds::{incident_holds, principal};
 use crate::member;
 use crate::validate::{Check, at_most, ensure, erasable_text, invalid, list_of};
 
-/// The feature level from which personal data is encrypted.
-const ENCRYPTION_FEATURE_LEVEL: u32 = 3;
 /// The longest ciphertext of bounded texts, with a margin.
 const SLOT_BYTES_MAX: usize = 4 * limits::LABEL_BYTES_MAX + 2 * limits::EVENT_TEXT_BYTES_MAX;
 const WRAPPED_BYTES_MAX: usize = 256;
@@ -34,7 +32,7 @@ type PersonId = (TenantId, PrincipalId);
 /// because of a limit.
 pub(super) fn check_capacity(state: &State, record: &Principal) -> Check {
     let known = state.subjects.contains_key(&(record.tenant.clone(), record.id.clone()));
-    if known || state.feature_level() < limits::FEATURE_LEVEL_GENERATION_KEYS {
+    if known || state.feature_level() < limits::release_7::GENERATION_KEYS {
         return Ok(());
     }
     let count = state.lookup.subjects_in.get(&record.tenant).copied().unwrap_or(0);
@@ -57,7 +55,7 @@ pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Resu
     let (field, max) =
         if resident { ("attributes", limits::RESIDENT_BYTES_MAX) } else { ("personal", SLOT_BYTES_MAX) };
     // The slot also has the attributes, for events.
-    let has_attributes = change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+    let has_attributes = change.state.feature_level() >= limits::release_35::AUTHORITY;
     let max = if has_attributes { limits::RESIDENT_BYTES_MAX } else { max };
     ensure(slot.ciphertext.len() <= max, field, "take too many bytes in all")?;
     if let (None, Some(key)) = (&known.key, key) {
@@ -274,7 +272,7 @@ pub(super) fn adopt(change: &mut Change<'_>, adopt: &AdoptKeys) -> Result<Report
         let person = (tenant.clone(), principal.clone());
         let known = change.state.subjects.get(&person).cloned().unwrap_or_default();
         // The table may be older than the erasure.
-        if known.erased.is_some() && level >= limits::FEATURE_LEVEL_FINAL_ERASURES {
+        if known.erased.is_some() && level >= limits::release_17::FINAL_ERASURES {
             continue;
         }
         change.put_subject(person, Subject { key: Some(key.clone()), ..known });
@@ -325,7 +323,7 @@ fn check_key(state: &State, key: &SubjectKey) -> Check {
 
 fn ensure_encryption_supported(state: &State) -> Check {
     ensure(
-        state.feature_level() >= ENCRYPTION_FEATURE_LEVEL,
+        state.feature_level() >= limits::release_7::SIGNING,
         "feature_level",
         "is too low for personal data to be sealed",
     )

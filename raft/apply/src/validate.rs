@@ -56,7 +56,7 @@ pub(super) fn filled(field: &str, value: &str, max: usize) -> Check {
 /// Like [`text`], for a text that the proposer may have encrypted.
 pub(super) fn erasable_text(state: &State, field: &str, value: &str, max: usize) -> Check {
     let level = state.feature_level();
-    let whole = Erasable::parse(value).filter(|_| level >= limits::FEATURE_LEVEL_AUTHORITY);
+    let whole = Erasable::parse(value).filter(|_| level >= limits::release_35::AUTHORITY);
     if let Some(bytes) = whole.map(|whole| whole.plain_bytes).filter(|bytes| *bytes > max) {
         return Err(invalid(field, format!("has {bytes} bytes; at most {max} are allowed")));
     }
@@ -68,9 +68,9 @@ pub(super) fn with_erasable_parts(state: &State, field: &str, value: &str, max: 
     text(field, value, max.max(erasable::cut(state.feature_level(), value, max).len()))
 }
 
-/// Checks the label of an API key, which the proposer encrypts from feature level 27.
+/// Checks the label of an API key, which the proposer encrypts since release 35.
 pub(super) fn key_label(state: &State, label: &str) -> Check {
-    if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+    if state.feature_level() < limits::release_35::SUCCESSION {
         return text("label", label, limits::LABEL_BYTES_MAX);
     }
     erasable_text(state, "label", label, limits::LABEL_BYTES_MAX)
@@ -143,20 +143,20 @@ pub(super) fn constraints(state: &State, constraints: &Constraints) -> Check {
     }
     if let Some(servers) = &constraints.allowed_servers {
         ensure(
-            state.feature_level() >= limits::FEATURE_LEVEL_CATALOG,
+            state.feature_level() >= limits::release_17::CATALOG,
             "allowed_servers",
             "needs feature level 14",
         )?;
         list("allowed_servers", servers.len())?;
     }
-    let is_known = constraints.calls.is_none() || state.feature_level() >= limits::FEATURE_LEVEL_POLICY;
+    let is_known = constraints.calls.is_none() || state.feature_level() >= limits::RELEASE_17;
     ensure(is_known, "calls", "needs feature level 17")?;
     let concerns_flow = constraints.calls.as_ref().is_some_and(|calls| calls.concerns_flow());
     ensure(!concerns_flow, "calls", "has labels or exposed_to, which only a deny or a restriction can test")?;
     let cost = constraints.cost_limit_daily_pico_usd;
     ensure(cost.is_none_or(|cost| cost >= 0), "cost_limit_daily", "is negative")?;
     let bounded = cost.is_none_or(|cost| cost <= limits::BUDGET_AMOUNT_MAX);
-    let absurd = !bounded && state.feature_level() >= limits::FEATURE_LEVEL_COST_BOUND;
+    let absurd = !bounded && state.feature_level() >= limits::RELEASE_7;
     ensure(!absurd, "cost_limit_daily", "is more than any budget may hold")
 }
 

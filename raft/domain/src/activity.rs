@@ -87,10 +87,9 @@ pub enum Record {
     },
     /// A read of the audit trail or of costs.
     AuditRead(Box<AuditRead>),
-    /// Feature level 30.
     Delivered(Box<DeliveredTokens>),
     /// Starts a batch of a single-node cluster, whose log replaces its journal: the state tracks the calls that the
-    /// batch admits until they complete. Feature level 12.
+    /// batch admits until they complete.
     Alone {
         /// Whether the journal holds this batch anyway.
         journaled: bool,
@@ -103,7 +102,7 @@ pub enum NoticeKind {
     Shutdown,
     /// Something the operator must look at.
     Alarm,
-    /// The node's data key changed, the key that wraps its keys, or a referenced secret. Feature level 7.
+    /// The node's data key changed, the key that wraps its keys, or a referenced secret.
     Keys,
 }
 
@@ -115,9 +114,9 @@ pub enum ItemKind {
     Resource,
     /// An administrative RPC of the cluster. Nodes report only refusals of these.
     Administration,
-    /// A revoked or decoy key that was presented. Nodes report only refusals of these. Feature level 23.
+    /// A revoked or decoy key that was presented. Nodes report only refusals of these.
     ApiKey,
-    /// A model of a model provider. Feature level 32.
+    /// A model of a model provider.
     Model,
 }
 
@@ -135,10 +134,28 @@ pub struct Caller {
     /// Address and user agent, encrypted before the record was journaled.
     pub personal: Option<EncryptedSlot>,
     pub request_id: String,
-    /// Feature level 31.
     pub agent: Option<AgentId>,
-    /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
+    /// In its [stored form](crate::agent_session); empty if there is none.
     pub agent_session: String,
+}
+
+impl Caller {
+    /// A principal of which nothing else is known.
+    pub fn new(tenant: TenantId, principal: PrincipalId) -> Self {
+        Self {
+            tenant,
+            principal,
+            key: None,
+            session: None,
+            project: None,
+            ip: None,
+            user_agent: String::new(),
+            personal: None,
+            request_id: String::new(),
+            agent: None,
+            agent_session: String::new(),
+        }
+    }
 }
 
 /// The admission of one call (P2): who, what, argument digest, decision, policy revision.
@@ -152,7 +169,7 @@ pub struct Admission {
     /// Exposed name, `upstream__tool`.
     pub item: String,
     pub upstream: UpstreamId,
-    /// SHA3-256 of the arguments as the caller sent them. From level 18 on it is keyed, see [`crate::audit::DigestKey`].
+    /// SHA3-256 of the arguments as the caller sent them. Since release 24 it is keyed, see [`crate::audit::DigestKey`].
     pub argument_digest: Digest,
     pub decision: DecisionId,
     pub grant: GrantId,
@@ -169,12 +186,12 @@ pub struct Admission {
     pub counts: Vec<Hold>,
     /// The tags of the call's cost record. Empty if it has no price.
     pub tags: Tags,
-    /// Who pays for the call, fixed before it is sent. `None` if it has no price, and below feature level 21.
+    /// Who pays for the call, fixed before it is sent. `None` if it has no price, and before release 24.
     pub owner: Option<Arc<CostOwner>>,
     pub rules: RulesMet,
 }
 
-/// The admitting node's results for rules that `apply` cannot evaluate. Feature level 17.
+/// The admitting node's results for rules that `apply` cannot evaluate.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RulesMet {
     /// The approvals that the call uses up. It is sent only when its admission is applied.
@@ -183,17 +200,16 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
-    /// Feature level 23.
     pub flow: CallFlow,
-    /// What inspection rules found in its arguments. Feature level 23.
+    /// What inspection rules found in its arguments.
     pub findings: Vec<Finding>,
-    /// What recording rules ask the node to record of it. Feature level 23.
+    /// What recording rules ask the node to record of it.
     pub recording: Option<Box<RecordingPlan>>,
-    /// `None` unless a data declaration covers its item. It has the subjects in the arguments. Feature level 24.
+    /// `None` unless a data declaration covers its item. It has the subjects in the arguments.
     pub data: Option<Box<DataAccess>>,
-    /// The item as its event shows it, if a part of it is erasable text. Feature level 26.
+    /// The item as its event shows it, if a part of it is erasable text.
     pub encrypted_item: Option<String>,
-    /// The tools that the provider may run for a model call. Feature level 32.
+    /// The tools that the provider may run for a model call.
     pub provider_tools: Vec<ProviderToolAccess>,
 }
 
@@ -207,7 +223,7 @@ pub struct ProviderToolAccess {
 }
 
 impl Admission {
-    /// The `argument_digest` of a delivery. Persisted; proposed from feature level 25.
+    /// The `argument_digest` of a delivery. Persisted; proposed since release 35.
     pub const DELIVERY: Digest = Digest(*b"delivery of an earlier response.");
 
     /// Whether it only exposes its key to content of an earlier call. Nothing is sent, and no completion follows.
@@ -219,17 +235,10 @@ impl Admission {
     pub fn for_ending(&self) -> Self {
         let Caller { tenant, principal, project, .. } = &self.caller;
         let caller = Caller {
-            tenant: tenant.clone(),
-            principal: principal.clone(),
             project: project.clone(),
-            key: None,
-            session: None,
-            ip: None,
-            user_agent: String::new(),
-            personal: None,
-            request_id: String::new(),
             agent: self.caller.agent.clone(),
             agent_session: self.caller.agent_session.clone(),
+            ..Caller::new(tenant.clone(), principal.clone())
         };
         Self {
             caller,
@@ -304,15 +313,14 @@ pub struct Completion {
     pub charges: Vec<Charge>,
     /// The cost with its lines. `None` if the call had no price.
     pub cost: Option<Box<Cost>>,
-    /// What masks removed from the response, as their rules name it, with counts. Feature level 17.
+    /// What masks removed from the response, as their rules name it, with counts.
     pub taken_out: Vec<(String, u64)>,
-    /// `None` if its tenant counts none, or its node stopped during the call. Feature level 30.
+    /// `None` if its tenant counts none, or its node stopped during the call.
     pub tokens: Option<TokenEstimate>,
-    /// What inspection rules found in everything that the upstream sent. Feature level 23.
+    /// What inspection rules found in everything that the upstream sent.
     pub findings: Vec<Finding>,
-    /// As in the admission, with the subjects in the result. Feature level 24.
+    /// As in the admission, with the subjects in the result.
     pub data: Option<Box<DataAccess>>,
-    /// Feature level 36.
     pub model: Option<Box<ModelReport>>,
 }
 
@@ -348,7 +356,7 @@ pub struct Refusal {
     pub reason: Reason,
     /// The limit that was used up, and when its next period begins.
     pub limit: Option<(AccountKey, TimestampMs)>,
-    /// What inspection rules found in the arguments of the first refused call. Feature level 23.
+    /// What inspection rules found in the arguments of the first refused call.
     pub findings: Vec<Finding>,
     pub revision: Revision,
     /// How many this record combines.
@@ -377,9 +385,9 @@ pub enum AuditReadKind {
     /// A report of costs, not of the trail.
     CostReport,
     CostExport,
-    /// A completed evidence pack. The request is the hash of its manifest. Feature level 24.
+    /// A completed evidence pack. The request is the hash of its manifest.
     EvidencePack,
-    /// A read of one call's recorded content. Feature level 23.
+    /// A read of one call's recorded content.
     Recording,
 }
 
@@ -409,12 +417,12 @@ impl AuditRead {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unauthenticated {
-    /// The provider of the attempted login, if any. Feature level 11.
+    /// The provider of the attempted login, if any.
     pub provider: Option<(TenantId, RecordId)>,
     pub count: u64,
     /// At most [`Unauthenticated::SOURCES_MAX`] sources. Failures from others are included in `count` only.
     pub sources: Vec<(IpAddr, u64)>,
-    /// The first [`Unauthenticated::CAUSES_MAX`] distinct reasons of failed logins. Feature level 18.
+    /// The first [`Unauthenticated::CAUSES_MAX`] distinct reasons of failed logins.
     pub causes: Vec<String>,
     pub first_at: TimestampMs,
     pub last_at: TimestampMs,

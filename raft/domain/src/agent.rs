@@ -1,11 +1,11 @@
-//! The agent that acts for a principal: the actor or OAuth client of the caller's token. Feature level 31.
+//! The agent that acts for a principal: the actor or OAuth client of the caller's token.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::hash::sha256;
 use crate::ids::IdError;
-use crate::limits::{FEATURE_LEVEL_INFRASTRUCTURE, LABEL_BYTES_MAX};
+use crate::limits::{LABEL_BYTES_MAX, release_35};
 use crate::model::{ApiKey, Glob};
 use crate::state::State;
 
@@ -120,6 +120,6 @@ impl ApiKey {
 impl State {
     /// Whether nodes may name agents in entries and session ids. Older versions would drop or reject them.
     pub fn records_agents(&self) -> bool {
-        self.feature_level() >= FEATURE_LEVEL_INFRASTRUCTURE
+        self.feature_level() >= release_35::INFRASTRUCTURE
     }
 }

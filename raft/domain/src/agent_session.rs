@@ -1,4 +1,4 @@
-//! The agent session of a call: an id that the caller sends with the model and tool calls of one run. Feature level 33.
+//! The agent session of a call: an id that the caller sends with the model and tool calls of one run.
 //!
 //! It only labels events and cost records: no decision reads it, and the state has no row for it. A UUID is stored as it
 //! is. Any other id is [erasable text](crate::erasable), with the same ciphertext in every call of its principal.

@@ -46,7 +46,7 @@ pub struct Actor {
     pub personal: Option<EncryptedSlot>,
     /// Correlates the event with logs and with the caller's own records.
     pub request_id: String,
-    /// Decides which conditional rights the request can give to others (P10). Feature level 25.
+    /// Decides which conditional rights the request can give to others (P10).
     pub conditions_met: Option<Box<crate::model::ConditionsMet>>,
 }
 
@@ -61,9 +61,9 @@ pub struct Entry {
     /// The proposer's wall clock.
     pub observed_at: TimestampMs,
     pub command: Command,
-    /// The proposer's signature, if the command leaves an event of its own. Feature level 3.
+    /// The proposer's signature, if the command leaves an event of its own.
     pub signature: Option<Signed>,
-    /// The proposer's signature for critical events that the entry may cause. Feature level 7.
+    /// The proposer's signature for critical events that the entry may cause.
     pub origin: Option<Origin>,
 }
 
@@ -154,7 +154,7 @@ pub enum Command {
     RemoveNode {
         node: NodeId,
         lose_journal: bool,
-        /// How many voters the proposer counted when it checked the quorum; 0 if it did not. Feature level 36.
+        /// How many voters the proposer counted when it checked the quorum; 0 if it did not.
         voters: u32,
     },
     /// The addresses, place and version that a node reports at each start.
@@ -167,7 +167,7 @@ pub enum Command {
         zone: String,
         version: String,
     },
-    /// Announces the key with which a node signs from now on. It replaces the node's earlier key. Feature level 3.
+    /// Announces the key with which a node signs from now on. It replaces the node's earlier key.
     SetSigningKey {
         node: NodeId,
         key: PublicKey,
@@ -177,7 +177,7 @@ pub enum Command {
         node: NodeId,
     },
 
-    // clock_adjustment.rs; feature level 27
+    // clock_adjustment.rs
     AdjustClock(crate::model::ClockAdjustment),
 
     // activity.rs
@@ -193,7 +193,7 @@ pub enum Command {
     // records/
     /// Creates, changes or deletes one record.
     Record(RecordCommand),
-    /// Several such changes: all of them, or none. Feature level 9.
+    /// Several such changes: all of them, or none.
     Change(Changes),
 
     // kinds/tenant.rs
@@ -219,7 +219,7 @@ pub enum Command {
         tenant: TenantId,
         key: ApiKeyId,
     },
-    /// Also ends the credentials that requests with the key have produced since then. Feature level 36.
+    /// Also ends the credentials that requests with the key have produced since then.
     RevokeLeakedKey {
         tenant: TenantId,
         key: ApiKeyId,
@@ -232,38 +232,37 @@ pub enum Command {
     },
 
     // people/
-    /// Completes the login of a user who authenticated at an identity provider. Feature level 10.
+    /// Completes the login of a user who authenticated at an identity provider.
     LogIn(Box<NewLogin>),
     RenewLogin(Box<Renewal>),
     /// Feature level 37.
     UpdateLease(Box<crate::model::LeaseUpdate>),
-    /// These three need feature level 11.
     Prove(Box<Proof>),
     ResetCredential(Reset),
     Provision(Box<Provision>),
-    /// Ends a principal's console sessions of API keys, and its external tokens. Feature level 27.
+    /// Ends a principal's console sessions of API keys, and its external tokens.
     EndSessions {
         tenant: TenantId,
         principal: PrincipalId,
     },
 
-    // kinds/tool_pin.rs and upstream_login.rs; feature level 14
+    // kinds/tool_pin.rs and upstream_login.rs
     RecordTools(ToolObservation),
     KeepTokens(Box<TokenChange>),
 
-    // kinds/alert_instance.rs; feature level 15
+    // kinds/alert_instance.rs
     ReportAlertEvaluation(Box<crate::model::AlertEvaluation>),
 
-    // kinds/schedule_state.rs; feature level 21
+    // kinds/schedule_state.rs
     RequestRun(crate::model::RunRequest),
     RecordRun(Box<crate::model::RunResult>),
 
-    // kinds/check_result.rs; feature level 24
+    // kinds/check_result.rs
     RecordChecks(Box<crate::model::CheckReport>),
 
-    // approvals/; feature level 17
+    // approvals/
     Approval(Box<crate::model::ApprovalChange>),
-    // reviews/; feature level 24
+    // reviews/
     Review(crate::model::ReviewCommand),
     // force_close.rs
     /// Posts in full what is lent to a node that is thought lost: from one account, or (`None`) from all.
@@ -303,13 +302,13 @@ pub enum Command {
         enabled: bool,
     },
 
-    // homes.rs; feature level 36
+    // homes.rs
     ClaimHome(Box<crate::model::ClaimHome>),
     DeleteHomes(Box<crate::model::DeleteHomes>),
 
     // kinds/webhook.rs
     /// Disables a webhook because its receiver refuses deliveries. Sent by the holder of the webhook's job; `fence` is
-    /// the `assigned_at` of its assignment. Feature level 8.
+    /// the `assigned_at` of its assignment.
     DisableWebhook {
         tenant: TenantId,
         webhook: WebhookId,
@@ -360,7 +359,7 @@ pub enum Command {
     AdoptKeys(Box<AdoptKeys>),
 
     // retention.rs
-    /// Sets how many days each class of audit events is kept. Feature level 5.
+    /// Sets how many days each class of audit events is kept.
     SetRetention {
         days: RetentionDays,
         if_revision: Option<u64>,
@@ -375,7 +374,7 @@ pub enum Command {
     },
 
     // purge.rs
-    /// Begins to delete the data of a closed tenant. Feature level 25.
+    /// Begins to delete the data of a closed tenant.
     PurgeTenant {
         tenant: TenantId,
     },
@@ -449,7 +448,7 @@ pub enum RecordCommand {
         price: Box<PriceEntry>,
         if_revision: Option<u64>,
     },
-    /// Like `PutPrice`, for a price from a provider's price list. Feature level 30.
+    /// Like `PutPrice`, for a price from a provider's price list.
     ImportPrice {
         price: Box<PriceEntry>,
         if_revision: Option<u64>,
@@ -493,7 +492,7 @@ pub enum RecordCommand {
         keep_key: bool,
         if_revision: Option<u64>,
         /// How long replaced keys still sign, at most. `None`: earlier ones keep their end, and the key that this
-        /// command replaces stops signing at once. Feature level 8.
+        /// command replaces stops signing at once.
         overlap_ms: Option<u64>,
     },
     DeleteWebhook {

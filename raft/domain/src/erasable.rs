@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use crate::audit::AuditEvent;
 use crate::ids::TenantId;
-use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION};
+use crate::limits::release_35;
 
 const START: &str = "[encrypted:";
 /// The ciphertext that a text may hold beyond its own bound: enough for the longest reason and the longest answer.
@@ -69,7 +69,7 @@ pub fn replace(mut text: &str, show: impl Fn(Erasable<'_>) -> String) -> String 
 /// Cuts a text to `bytes_max`. From the feature level that has them, erasable texts do not count and are never split.
 pub fn cut(level: u32, text: &str, bytes_max: usize) -> &str {
     let (mut rest, mut left, mut extra) = (text, bytes_max, 0);
-    while let Some((before, _, after)) = split(rest).filter(|_| level >= FEATURE_LEVEL_AUTHORITY) {
+    while let Some((before, _, after)) = split(rest).filter(|_| level >= release_35::AUTHORITY) {
         extra += rest.len() - before.len() - after.len();
         if before.len() > left || extra > EXTRA_BYTES_MAX {
             left = left.min(before.len());
@@ -84,7 +84,7 @@ pub fn cut(level: u32, text: &str, bytes_max: usize) -> &str {
 /// Whether a text from a call has at most `bytes_max`. From the feature level that encrypts it, ciphertext does not count.
 pub fn caller_text_fits(level: u32, text: &str, bytes_max: usize) -> bool {
     text.len() <= bytes_max
-        || (level >= FEATURE_LEVEL_DELEGATION && cut(level, text, bytes_max).len() == text.len())
+        || (level >= release_35::DELEGATION && cut(level, text, bytes_max).len() == text.len())
 }
 
 impl AuditEvent {

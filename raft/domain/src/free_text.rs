@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::limits::{FEATURE_LEVEL_AUTHORITY, FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_SUCCESSION};
+use crate::limits::release_35;
 
 /// Stands for a value that was removed.
 pub const OMITTED: &str = "…";
@@ -55,12 +55,12 @@ fn next_token(text: &str) -> Option<(&str, &str)> {
 
 /// Returns a record's query as events show it at a feature level.
 pub fn recorded_query(level: u32, query: &str) -> String {
-    if level >= FEATURE_LEVEL_AUTHORITY { sql_shape(query) } else { query.to_owned() }
+    if level >= release_35::AUTHORITY { sql_shape(query) } else { query.to_owned() }
 }
 
 /// Returns a value as events show it at a feature level.
 pub fn recorded_value(level: u32, value: &str) -> &str {
-    if level >= FEATURE_LEVEL_AUTHORITY && !value.is_empty() { OMITTED } else { value }
+    if level >= release_35::AUTHORITY && !value.is_empty() { OMITTED } else { value }
 }
 
 /// Does the same for named values.
@@ -70,7 +70,7 @@ pub fn recorded_values(level: u32, values: &BTreeMap<String, String>) -> BTreeMa
 
 /// Returns a record's description as events show it. That of a record for one person is about that person.
 pub fn recorded_description(level: u32, is_for_one_person: bool, description: &str) -> &str {
-    if is_for_one_person && level >= FEATURE_LEVEL_DELEGATION {
+    if is_for_one_person && level >= release_35::DELEGATION {
         recorded_value(level, description)
     } else {
         description
@@ -90,9 +90,5 @@ pub fn is_free_name(item: &str) -> bool {
 
 /// Returns a requested item as the events show it that have no encrypted copy.
 pub fn recorded_item(level: u32, item: &str) -> &str {
-    if level >= FEATURE_LEVEL_SUCCESSION && is_free_item(item) && !item.contains('*') {
-        OMITTED
-    } else {
-        item
-    }
+    if level >= release_35::SUCCESSION && is_free_item(item) && !item.contains('*') { OMITTED } else { item }
 }

@@ -11,6 +11,7 @@ mod incidents;
 mod inspection;
 mod intrusion;
 mod leases;
+mod levels;
 mod model_providers;
 mod network;
 mod privacy;
@@ -30,6 +31,7 @@ pub use incidents::*;
 pub use inspection::*;
 pub use intrusion::*;
 pub use leases::*;
+pub use levels::*;
 pub use model_providers::*;
 pub use network::*;
 pub use privacy::*;
@@ -66,7 +68,7 @@ pub const ROLE_PATHS_MAX: usize = 256;
 /// In a cluster restored from a backup, node ids start above the next multiple of this. The old cluster may have
 /// registered nodes after the backup.
 pub const EPOCH_NODE_IDS: u64 = 1_000;
-/// API keys of one principal, without revoked ones and, from [`FEATURE_LEVEL_GROWTH`], expired ones.
+/// API keys of one principal, without revoked ones and, from [`release_24::GROWTH`], expired ones.
 pub const KEYS_PER_PRINCIPAL_MAX: usize = 32;
 /// The most self-service keys that a login policy can allow each user. The rest of the user's keys is left for logins.
 pub const OWN_KEYS_MAX: u32 = 16;
@@ -159,12 +161,12 @@ pub const LEVELS_REPORTED_MAX: usize = 1_024;
 pub const SHORT_ACCOUNT_AGE_MS: u64 = 3_600_000;
 /// The same for longer periods: thirteen months and some days.
 pub const LONG_ACCOUNT_AGE_MS: u64 = 400 * 24 * 3_600_000;
-/// The same for longer periods of a single principal, tool or other subject, from feature level 9 on.
+/// The same for longer periods of a single principal, tool or other subject, since release 17.
 pub const EACH_ACCOUNT_AGE_MS: u64 = 8 * 24 * 3_600_000;
-/// From [`FEATURE_LEVEL_GROWTH`], a tenant with more accounts of single subjects than this loses the closed ones early,
+/// From [`release_24::GROWTH`], a tenant with more accounts of single subjects than this loses the closed ones early,
 /// oldest first. The same holds, separately, for its other accounts.
 pub const ACCOUNTS_KEPT_PER_TENANT_MAX: usize = 50_000;
-/// How long a record is kept after it has expired, was revoked or was superseded, from [`FEATURE_LEVEL_GROWTH`].
+/// How long a record is kept after it has expired, was revoked or was superseded, from [`release_24::GROWTH`].
 pub const ENDED_RECORD_AGE_MS: u64 = 30 * 24 * 3_600_000;
 /// Networks of one IP allowlist.
 pub const NETWORKS_MAX: usize = 64;
@@ -278,120 +280,15 @@ pub const PINS_PER_UPSTREAM_MAX: usize = 10_000;
 pub const REFRESH_CLAIM_MS: u64 = 30_000;
 /// The longest timeout of one call, in milliseconds.
 pub const CALL_TIMEOUT_MS_MAX: u64 = 24 * 3_600_000;
-/// The same below [`FEATURE_LEVEL_HANDLING`].
+/// The same below [`release_17::HANDLING`].
 pub const EARLIER_CALL_TIMEOUT_MS_MAX: u64 = 3_600_000;
 /// Bounds of the replicated timing settings, in milliseconds.
 pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
-/// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 37;
-/// The feature level from which nodes have signing keys, and events name the signers.
-pub const FEATURE_LEVEL_SIGNING: u32 = 3;
-/// The feature level from which the number of users is limited, and members report when a destroyed generation key is
-/// beyond recovery.
-pub const FEATURE_LEVEL_GENERATION_KEYS: u32 = 4;
-/// The feature level from which payloads of audit events are dropped after their retention time.
-pub const FEATURE_LEVEL_RETENTION: u32 = 5;
-/// The feature level from which a tenant's data stays in its region, under a key of its own.
-pub const FEATURE_LEVEL_RESIDENCY: u32 = 6;
 /// The encrypted data of a principal in a tenant whose data stays in a region, including attributes, in bytes. An event
 /// contains it twice.
 pub const RESIDENT_BYTES_MAX: usize = 16 << 10;
-/// The feature level from which the record of dropped payloads is signed in a form that a reader of the event can
-/// verify.
-pub const FEATURE_LEVEL_SIGNED_RECORD: u32 = 6;
-/// The feature level from which every level that a budget reaches is reported, whatever caused it.
-pub const FEATURE_LEVEL_BUDGET_LEVELS: u32 = 6;
-/// The feature level from which every call that used more than was held for it is reported.
-pub const FEATURE_LEVEL_OVERRUNS: u32 = 7;
-/// The feature level from which the event of a refused call names the limit that was used up.
-pub const FEATURE_LEVEL_REFUSED_LIMITS: u32 = 7;
-/// The feature level from which changes of a node's data keys are recorded in the chain.
-pub const FEATURE_LEVEL_KEY_NOTICES: u32 = 7;
-/// The feature level from which `cost_limit_daily` is bounded as budgets are.
-pub const FEATURE_LEVEL_COST_BOUND: u32 = 7;
-/// The feature level from which every critical event is signed, even if its proposer could not foresee it.
-pub const FEATURE_LEVEL_SIGNED_CRITICAL: u32 = 7;
-/// The feature level from which a budget in money refuses calls without a price.
-pub const FEATURE_LEVEL_UNPRICED: u32 = 7;
-/// The feature level from which an entry that posts money or tokens without a matching cost record is reported as a
-/// bug.
-pub const FEATURE_LEVEL_UNRECORDED_COSTS: u32 = 7;
-/// The feature level from which events show addresses and commands without parts that may be secret.
-pub const FEATURE_LEVEL_REDACTED_ADDRESSES: u32 = 8;
-/// The feature level from which a receiver can stop its webhook, replaced secrets keep signing for a while, and
-/// deliveries are identified by the hash of their event.
-pub const FEATURE_LEVEL_STANDARD_WEBHOOKS: u32 = 8;
-/// The feature level from which several changes of records are one entry, records remember who applied them, every
-/// record fits into a row, and nobody adds to a role of their own what they do not hold.
-pub const FEATURE_LEVEL_RECORDS: u32 = 9;
-/// The feature level from which tokens can prove an API key, and users log in through an external identity
-/// provider.
-pub const FEATURE_LEVEL_TOKENS: u32 = 10;
-/// The level from which there are providers of all types, credentials, SCIM and run-as, and idle logins are ended.
-pub const FEATURE_LEVEL_PEOPLE: u32 = 11;
-/// The level from which the log of a single-node cluster replaces its journal.
-pub const FEATURE_LEVEL_ALONE: u32 = 12;
-/// The level from which upstreams may be stateful or warm, limit silence, and take a day for a call.
-pub const FEATURE_LEVEL_HANDLING: u32 = 13;
-/// The level from which there are virtual servers, catalogs, pinned tools, upstreams with OAuth or OpenAPI, tasks, and
-/// clients without a session.
-pub const FEATURE_LEVEL_CATALOG: u32 = 14;
-/// The level from which there are sinks and alerts.
-pub const FEATURE_LEVEL_SINKS: u32 = 15;
-/// The level from which listed peers join and replace themselves, and tenants' isolation is enforced.
-pub const FEATURE_LEVEL_LISTED: u32 = 16;
-/// The level from which there are conditions on calls, masks and approvals, and earlier policy is kept.
-pub const FEATURE_LEVEL_POLICY: u32 = 17;
-/// The level from which digests of arguments and results are keyed, conditions can test directories and hosts, and
-/// providers, upstreams, sinks and senders have the settings that third-party software needs.
-pub const FEATURE_LEVEL_INTEROP: u32 = 18;
-/// The level from which cost records are stored in segments and can expire, segments can be archived, and expired
-/// records do not count against limits.
-pub const FEATURE_LEVEL_GROWTH: u32 = 19;
-/// The level from which superseded prices and discounts are deleted only to make room.
-pub const FEATURE_LEVEL_KEPT_PRICES: u32 = 20;
-/// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
-pub const FEATURE_LEVEL_ANALYTICS: u32 = 21;
-/// The level from which users create their own API keys and disconnect upstreams, and a login policy has a logo.
-pub const FEATURE_LEVEL_CONSOLE: u32 = 22;
-/// The level from which calls are inspected, and the other protection rules exist.
-pub const FEATURE_LEVEL_PROTECTION: u32 = 23;
-/// The level from which there are compliance frameworks, control checks, access reviews, data declarations and incidents.
-pub const FEATURE_LEVEL_COMPLIANCE: u32 = 24;
-/// The level from which no change gives more than its request may give (P10), what has ended stays ended, and closed
-/// tenants can be erased and purged.
-pub const FEATURE_LEVEL_AUTHORITY: u32 = 25;
-/// The level from which P10 covers rules and scopes, sessions without a record stay ended, and what callers write is
-/// erasable.
-pub const FEATURE_LEVEL_DELEGATION: u32 = 26;
-/// The level from which a deleted principal passes on no usage, and P10 covers what the conditions of rules test.
-pub const FEATURE_LEVEL_SUCCESSION: u32 = 27;
-/// The level from which irreversible actions follow the horizon, and the cluster takes backups.
-pub const FEATURE_LEVEL_RECOVERY: u32 = 27;
-/// The level from which setting log time back also redates principals, shared logins and the use of grants.
-pub const FEATURE_LEVEL_REDATING: u32 = 28;
-/// The level from which inspection rules have exemptions, and say how they treat placeholders and unchecked content.
-pub const FEATURE_LEVEL_CONTENT: u32 = 29;
-/// The level from which costs state their basis and can be repriced, and tenants have token counting and a fiscal year.
-pub const FEATURE_LEVEL_COST_BASIS: u32 = 30;
-/// The level from which upstreams have replicas and TLS settings, secrets can be references, and calls name their agent.
-pub const FEATURE_LEVEL_INFRASTRUCTURE: u32 = 31;
-/// The level from which upstreams can be model providers, with their permissions, meters and prices.
-pub const FEATURE_LEVEL_MODELS: u32 = 32;
-/// The level from which calls record their agent session.
-pub const FEATURE_LEVEL_AGENT_SESSIONS: u32 = 33;
-/// The level from which login grants follow a group to an inheriting role, and tests of unsaved records have own actions.
-pub const FEATURE_LEVEL_GROUP_ROLES: u32 = 34;
-/// The level from which a legal hold also keeps the completions of the person's calls.
-pub const FEATURE_LEVEL_HELD_CALLS: u32 = 35;
-/// The level from which stdio upstreams keep people apart, and a new cluster gives tenants no quotas.
-pub const FEATURE_LEVEL_TRANSPARENCY: u32 = 36;
-/// The level from which groups are records, rights from an identity provider are a lease, and stops last (P12).
-pub const FEATURE_LEVEL_DEFAULTS: u32 = 37;
-/// The feature level from which an adopted key table never returns the key of an erased user.
-pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
 pub const NOTE_BYTES_MAX: usize = 64 << 10;
 /// Signatures of one note: of all nodes, of some of their earlier keys, and of witnesses.
@@ -482,9 +379,9 @@ pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.
 pub const DISCOUNTS_PER_TENANT_MAX: usize = 1_000;
 
-/// Below feature level 36, discounts had neither earlier versions nor providers.
+/// Before release 36, discounts had neither earlier versions nor providers.
 pub const fn discounts_per_tenant_max(feature_level: u32) -> usize {
-    if feature_level >= FEATURE_LEVEL_TRANSPARENCY { DISCOUNTS_PER_TENANT_MAX } else { 32 }
+    if feature_level >= RELEASE_36 { DISCOUNTS_PER_TENANT_MAX } else { 32 }
 }
 /// A JSON pointer to a number in a response, in bytes.
 pub const POINTER_BYTES_MAX: usize = 512;

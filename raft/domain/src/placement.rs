@@ -43,7 +43,7 @@ impl State {
 
     /// Returns the tenant's dedicated placement; `None` if its record names nothing that can be enforced.
     pub fn own_place(&self, tenant: &Tenant) -> Option<TenantPlacement> {
-        if self.feature_level() < limits::FEATURE_LEVEL_LISTED || tenant.status == TenantStatus::Closed {
+        if self.feature_level() < limits::release_17::LISTED || tenant.status == TenantStatus::Closed {
             return None;
         }
         match &tenant.isolation_mode {

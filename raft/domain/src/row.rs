@@ -418,7 +418,7 @@ pub enum RowValue {
         tenant: TenantId,
         record: AuditIndex,
         part: u32,
-        /// When the record was posted; 0 if it was corrected below feature level 19.
+        /// When the record was posted; 0 if it was corrected before release 24.
         posted_at: TimestampMs,
     },
     Cost(Box<CostRecord>),

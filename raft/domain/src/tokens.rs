@@ -1,4 +1,4 @@
-//! The tokens that nodes estimate for what clients send and receive. Feature level 30.
+//! The tokens that nodes estimate for what clients send and receive.
 //! Source: specification, "Cost Attribution Engine", `count_tokens`.
 
 use crate::activity::{Caller, Completion};

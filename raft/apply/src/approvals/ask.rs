@@ -136,7 +136,7 @@ pub fn offer_for<'s>(
 }
 
 fn encrypted_item<'r>(state: &State, request: &'r ApprovalChange) -> Option<&'r String> {
-    request.encrypted_item.as_ref().filter(|_| state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION)
+    request.encrypted_item.as_ref().filter(|_| state.feature_level() >= limits::release_35::SUCCESSION)
 }
 
 fn waiting(

@@ -24,7 +24,7 @@ impl Dependencies {
     /// `None` if there are no approvals, or the feature level allows so few that all are checked.
     pub(crate) fn of(state: &State) -> Option<Self> {
         let is_needed =
-            !state.plain.approvals.is_empty() && state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+            !state.plain.approvals.is_empty() && state.feature_level() >= limits::release_24::GROWTH;
         is_needed.then(|| Self {
             principals: state.principals.clone(),
             grants: state.grants.clone(),

@@ -165,7 +165,7 @@ pub(crate) fn has_requested_text(role: &Role) -> bool {
 /// Deletes the unused roles that hold a requester's free text, so that none outlives its requester.
 pub(crate) fn remove_requested_texts(change: &mut Change<'_>, tenant: &TenantId) {
     let state = &*change.state;
-    if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+    if state.feature_level() < limits::release_35::SUCCESSION {
         return;
     }
     let unused: Vec<_> = only1mcp_domain::lookup::records_of_tenant(&state.roles, tenant)

@@ -17,7 +17,7 @@ use crate::validate::ensure;
 
 pub(crate) fn take_step(change: &mut Change<'_>, request: &ApprovalChange) -> Result<Report, Rejection> {
     let (state, actor) = (&*change.state, change.actor());
-    ensure(state.feature_level() >= limits::FEATURE_LEVEL_POLICY, "approval", "needs feature level 17")?;
+    ensure(state.feature_level() >= limits::RELEASE_17, "approval", "needs feature level 17")?;
     ensure_open(state, &request.tenant)?;
     // INVARIANT: P4 (a node has verified the actor, perhaps on an older state)
     let caller = CallerId { tenant: &actor.tenant, principal: &actor.principal, key: actor.key.as_ref() };

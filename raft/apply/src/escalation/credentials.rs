@@ -51,7 +51,7 @@ impl<'s> Entitlement<'s> {
     }
 }
 
-/// Finds a deny, mask or inspection rule that the issuer would escape by acting as `owner`. Feature level 25 only.
+/// Finds a deny, mask or inspection rule that the issuer would escape by acting as `owner`. Only at `release_35::AUTHORITY`.
 fn escaped_rule<'s>(rights: Rights<'s>, issuer: &PrincipalId, owner: &PrincipalId) -> Option<&'s str> {
     let Rights { state, tenant, .. } = rights;
     let [own, others] = [issuer, owner].map(|id| Holdings::roles(state, tenant, id, state.log_time));

@@ -1,5 +1,4 @@
 //! Enabling a principal gives all its rights back, so it needs them. But a help desk can undo what it did itself.
-//! Feature level 36.
 
 use only1mcp_domain::model::{Permission, Principal};
 use only1mcp_domain::query::holdings::Holdings;

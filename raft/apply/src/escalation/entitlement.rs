@@ -55,19 +55,19 @@ pub(super) enum Recipient {
     Other,
 }
 
-/// Whether the checks of feature level 26 apply.
+/// Whether P10 covers rules and scopes.
 pub(super) fn checks_delegation(state: &State) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    state.feature_level() >= limits::release_35::DELEGATION
 }
 
-/// Whether the checks of feature level 27 apply to what issuers give to themselves.
+/// Whether P10 covers what issuers give to themselves.
 pub(super) fn checks_own_gains(state: &State) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+    state.feature_level() >= limits::release_35::SUCCESSION
 }
 
-/// Whether the rules of feature level 36 apply to keys, invitations, offers and upstreams.
+/// Whether the rules of release 36 apply to keys, invitations, offers and upstreams.
 pub(crate) fn follows_holders(state: &State) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
+    state.feature_level() >= limits::RELEASE_36
 }
 
 /// Returns the hourly and daily limits that a role needs, so that the actor can give these permissions by it.
@@ -92,7 +92,7 @@ impl Change<'_> {
     /// Whether P10 applies to the entry. Nodes act on what administrators have configured.
     pub(crate) fn checks_escalation(&self) -> bool {
         self.is_judged
-            && self.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
+            && self.state.feature_level() >= limits::release_35::AUTHORITY
             && matches!(self.actor().via, Via::ApiKey | Via::ClientCertificate)
     }
 

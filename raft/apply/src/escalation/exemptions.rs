@@ -1,4 +1,4 @@
-//! The terms on which a principal has, or can take, a role that a mask or inspection rule exempts. Feature level 27.
+//! The terms on which a principal has, or can take, a role that a mask or inspection rule exempts.
 
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::{Approval, Grant, Permission};

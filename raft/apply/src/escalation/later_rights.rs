@@ -1,5 +1,5 @@
 //! Whoever issued a key has seen its secret, and would gain all that its owner gets later. So when the owner's grants or
-//! roles change, the key keeps what it had, and gets only what its issuer could give. Feature level 36.
+//! roles change, the key keeps what it had, and gets only what its issuer could give.
 
 use std::collections::{BTreeMap, BTreeSet};
 

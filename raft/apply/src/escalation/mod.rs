@@ -1,5 +1,5 @@
 //! Keeps a request from giving anybody more rights, fewer conditions, a wider scope or a longer life than it is entitled
-//! to give. Feature level 25. INVARIANT: P10
+//! to give. INVARIANT: P10
 //!
 //! Start at `entitlement.rs`, which compares what a change gives with what its issuer holds. `rights.rs` finds both
 //! sides. `records.rs`, `credentials.rs`, `offers.rs`, `scopes.rs`, `own_rules.rs` and `rule_inputs.rs` say what each

@@ -118,8 +118,7 @@ pub(crate) fn check_redemption(change: &Change<'_>, approval: &Approval, grant: 
     let tenant = &approval.tenant;
     let offer = change.state.plain.access_offers.get(&(tenant.clone(), (&approval.rule).into()));
     let offer = offer.map(|offer| &offer.value).filter(|offer| offer.offers(&approval.wanted));
-    let Some(offer) = offer.filter(|_| change.state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY)
-    else {
+    let Some(offer) = offer.filter(|_| change.state.feature_level() >= limits::release_35::AUTHORITY) else {
         return Ok(());
     };
     let is_own = |author: &Issuer| is_issuer(author, tenant, &approval.principal);

@@ -1,6 +1,6 @@
 //! Denies, masks and inspection rules that name a principal or one of its roles. They are conditions of that principal's
 //! rights, so it cannot lift them, even with `RoleAssign`. Rules for everybody are the tenant's policy, which
-//! `RoleAssign` maintains. Feature level 26.
+//! `RoleAssign` maintains.
 
 use std::collections::{BTreeMap, BTreeSet};
 

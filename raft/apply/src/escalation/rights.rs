@@ -374,7 +374,7 @@ impl<'s> Rights<'s> {
     /// Whether the tenant can use a model provider whose items `pattern` may match.
     pub(super) fn reaches_provider(self, pattern: &Glob) -> Result<bool, Rejection> {
         let Self { state, tenant, steps } = self;
-        if state.feature_level() < limits::FEATURE_LEVEL_MODELS {
+        if state.feature_level() < limits::release_35::MODELS {
             return Ok(false);
         }
         if pattern.named_upstream().is_some() {

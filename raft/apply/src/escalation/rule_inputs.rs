@@ -1,5 +1,5 @@
 //! A deny's `when` tests environments, labels and exposures. Whoever the deny names cannot change those in their own
-//! favor, as they cannot change the deny (`own_rules.rs`). Feature level 27.
+//! favor, as they cannot change the deny (`own_rules.rs`).
 
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
@@ -56,7 +56,7 @@ fn check(
     input: &str,
     is_lifted: impl Fn(&PrincipalId, &CallConditions) -> bool,
 ) -> Check {
-    if change.state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
+    if change.state.feature_level() < limits::release_35::SUCCESSION {
         return Ok(());
     }
     let entitled = change.entitlement(tenant)?;

@@ -1,5 +1,5 @@
 //! Rights and rules can be limited to an environment or a virtual server. Moving tools into or out of one changes who
-//! can call them, although no role changes. Feature level 26.
+//! can call them, although no role changes.
 
 use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::TenantId;
@@ -59,8 +59,7 @@ fn check_models(change: &Change<'_>, old: &Upstream, new: &Upstream) -> Check {
         })
         .map(|model| format!("{}__{}", new.id, model.name))
         .collect();
-    if added.is_empty()
-        || change.state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS
+    if added.is_empty() || change.state.feature_level() < only1mcp_domain::limits::release_35::AGENT_SESSIONS
     {
         return Ok(());
     }

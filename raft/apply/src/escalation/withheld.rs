@@ -1,4 +1,4 @@
-//! Withholds grants from issued keys. Up to feature level 35, a new grant counts for such a key only if its issuer could
+//! Withholds grants from issued keys. Up to release 35, a new grant counts for such a key only if its issuer could
 //! have given all of it. From then on, `later_rights.rs` decides.
 
 use imbl::OrdMap;
@@ -20,7 +20,7 @@ use crate::validate::Check;
 
 /// Runs after every entry, so that it sees the grants of logins, SCIM and approvals too.
 pub(crate) fn follow_grants(change: &mut Change<'_>, before: &OrdMap<(TenantId, GrantId), Versioned<Grant>>) {
-    if before.ptr_eq(&change.state.grants) || change.state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY {
+    if before.ptr_eq(&change.state.grants) || change.state.feature_level() < limits::release_35::AUTHORITY {
         return;
     }
     let after = change.state.grants.clone();

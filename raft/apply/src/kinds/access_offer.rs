@@ -21,7 +21,7 @@ impl Kind for AccessOffer {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
+    const SINCE_LEVEL: u32 = limits::RELEASE_17;
 
     type Options = ();
 
@@ -39,7 +39,7 @@ impl Kind for AccessOffer {
     }
 
     fn since_level(&self) -> u32 {
-        if self.issued_by.is_some() { limits::FEATURE_LEVEL_AUTHORITY } else { Self::SINCE_LEVEL }
+        if self.issued_by.is_some() { limits::release_35::AUTHORITY } else { Self::SINCE_LEVEL }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {

@@ -44,7 +44,7 @@ impl Kind for AccessReview {
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     /// Reviewers revoke grants on behalf of whoever writes the record.
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

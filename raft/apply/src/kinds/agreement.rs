@@ -18,7 +18,7 @@ const REPEATS_MS: [u64; 3] = [7 * DAY_MS, DAY_MS, 0];
 
 impl Kind for Agreement {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

@@ -137,14 +137,14 @@ pub fn check_for_replay(alert: &Alert, state: &State) -> Result<(), Rejection> {
 
 impl Kind for Alert {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
+    const SINCE_LEVEL: u32 = limits::release_17::SINKS;
     type Options = ();
 
     fn since_level(&self) -> u32 {
         if self.revoke_key || self.learning_ms > 0 || self.bytes_min > 0 {
-            return limits::FEATURE_LEVEL_PROTECTION;
+            return limits::release_24::PROTECTION;
         }
-        if self.increase_min.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_ANALYTICS }
+        if self.increase_min.is_empty() { Self::SINCE_LEVEL } else { limits::release_24::ANALYTICS }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -83,7 +83,7 @@ pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
 
 impl Kind for AlertInstance {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
+    const SINCE_LEVEL: u32 = limits::release_17::SINKS;
     type Options = ();
 
     fn describe(&self, _level: u32) -> String {

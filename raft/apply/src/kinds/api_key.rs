@@ -65,15 +65,15 @@ impl Kind for ApiKey {
 
     fn since_level(&self) -> u32 {
         if self.run().is_some() {
-            return limits::FEATURE_LEVEL_TRANSPARENCY;
+            return limits::RELEASE_36;
         }
         if self.terms.is_some() {
-            return limits::FEATURE_LEVEL_AUTHORITY;
+            return limits::release_35::AUTHORITY;
         }
         if self.self_service.is_some() {
-            return limits::FEATURE_LEVEL_CONSOLE;
+            return limits::release_24::CONSOLE;
         }
-        if self.run_as.is_some() { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
+        if self.run_as.is_some() { limits::release_17::PEOPLE } else { 0 }
     }
 
     fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
@@ -217,7 +217,7 @@ pub(crate) fn rotate(
 /// INVARIANT: P1
 fn with_origin(change: &Change<'_>, source: Option<&ApiKeyId>, key: ApiKey) -> Result<ApiKey, Rejection> {
     let state = &*change.state;
-    if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY {
+    if state.feature_level() < limits::RELEASE_36 {
         return Ok(key);
     }
     let first_key = source.and_then(|id| state.first_key(&key.tenant, id)).cloned();
@@ -255,7 +255,7 @@ pub(crate) fn revoke(
     let level = change.state.feature_level();
     let report = Report::changed(Some(old.describe(level)), Some(new.describe(level)));
     let report = if old.login.is_some() { report.kind(EventKind::LogoutUser) } else { report };
-    let report = match old.login.as_ref().filter(|_| level >= limits::FEATURE_LEVEL_PEOPLE) {
+    let report = match old.login.as_ref().filter(|_| level >= limits::release_17::PEOPLE) {
         Some(login) => report.detail("provider", login.provider.as_str()),
         None => report,
     };
@@ -337,7 +337,7 @@ pub(crate) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> Result<Rep
 /// delete a stolen key's record by rotating it quickly.
 pub(crate) fn check_capacity(change: &mut Change<'_>, key: &ApiKey, replaced: Option<&ApiKeyId>) -> Check {
     let now = change.now();
-    let counts_expired = change.state.feature_level() < limits::FEATURE_LEVEL_GROWTH;
+    let counts_expired = change.state.feature_level() < limits::release_24::GROWTH;
     let (mut live, mut dead) = (0usize, Vec::new());
     let lineage = key.terms.as_deref().map(|terms| terms.made_with.as_slice()).unwrap_or_default();
     for id in change.state.lookup.keys_of(&key.tenant, &key.principal) {

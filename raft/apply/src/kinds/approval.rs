@@ -12,7 +12,7 @@ use crate::validate::{Check, invalid};
 
 impl Kind for Approval {
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
+    const SINCE_LEVEL: u32 = limits::RELEASE_17;
 
     type Options = ();
 

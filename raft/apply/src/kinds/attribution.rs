@@ -58,9 +58,7 @@ fn check_target(attribution: &Attribution, state: &State, target: AttributionTar
             let id = PrincipalId::new(id).map_err(|_| malformed_id())?;
             principal::find(state, &attribution.tenant, &id).map(drop)
         }
-        AttributionTarget::Group(_) if state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY => {
-            Err(malformed_id())
-        }
+        AttributionTarget::Group(_) if state.feature_level() < limits::RELEASE_36 => Err(malformed_id()),
         AttributionTarget::Group(_) => {
             filled("group", &attribution.group, limits::LABEL_BYTES_MAX)?;
             ensure(!attribution.group.contains('*'), "group", "must be the name of one group, without *")?;
@@ -82,12 +80,12 @@ fn malformed_id() -> Rejection {
 impl Kind for Attribution {
     /// An attribution decides which budgets count a call.
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
 
     type Options = ();
 
     fn since_level(&self) -> u32 {
-        if self.group.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_TRANSPARENCY }
+        if self.group.is_empty() { Self::SINCE_LEVEL } else { limits::RELEASE_36 }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -16,7 +16,7 @@ pub(super) fn least(tenant: &TenantId) -> Required {
 
 /// Returns the authority to replace the attribution at `key` with `new`, or to delete it.
 pub(super) fn needed(state: &State, key: &(TenantId, RecordId), new: Option<&Attribution>) -> Required {
-    if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS
+    if state.feature_level() < limits::release_35::COST_BASIS
         || reveals_attribute(state, key, new)
         || can_leave_budget(state, key, new)
         || can_leave_team_budget(state, key, new)
@@ -48,9 +48,7 @@ fn can_leave_budget(state: &State, key: &(TenantId, RecordId), new: Option<&Attr
         return false;
     }
     let Some(target) = AttributionTarget::parse(id.as_str()) else { return false };
-    if matches!(target, AttributionTarget::Group(_))
-        && state.feature_level() < limits::FEATURE_LEVEL_TRANSPARENCY
-    {
+    if matches!(target, AttributionTarget::Group(_)) && state.feature_level() < limits::RELEASE_36 {
         return false;
     }
     let (budgets, each, from) = (&state.lookup.hard_budgets_by_cost_center, String::new(), old.0.to_owned());

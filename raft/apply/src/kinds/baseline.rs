@@ -40,7 +40,7 @@ pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
 
 impl Kind for Baseline {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 

@@ -23,9 +23,9 @@ impl Kind for Budget {
     fn since_level(&self) -> u32 {
         let by_key = self.scope.key.is_some() || self.per == Some(Dimension::Key);
         if by_key || self.group_pattern().is_some() || self.depends_on_team() {
-            return limits::FEATURE_LEVEL_TRANSPARENCY;
+            return limits::RELEASE_36;
         }
-        if self.earlier.is_some() { limits::FEATURE_LEVEL_COST_BASIS } else { Self::SINCE_LEVEL }
+        if self.earlier.is_some() { limits::release_35::COST_BASIS } else { Self::SINCE_LEVEL }
     }
 
     fn describe(&self, level: u32) -> String {
@@ -155,7 +155,7 @@ fn check_no_earlier_usage(state: &State, new: &Budget) -> Check {
     let is_reused = is_vacant || state.earlier_holders(tenant, id) > 0;
     if !is_reused
         || new.per == Some(Dimension::Principal)
-        || state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION
+        || state.feature_level() < limits::release_35::SUCCESSION
     {
         return Ok(());
     }

@@ -19,7 +19,7 @@ use crate::validate::{Check, ensure, filled, invalid};
 impl Kind for BudgetOverride {
     const TITLE: &'static str = "budget override";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TRANSPARENCY;
+    const SINCE_LEVEL: u32 = limits::RELEASE_36;
 
     type Options = ();
 

@@ -22,7 +22,7 @@ pub(super) fn check_search(tools_max: u32, most_used: u32) -> Check {
 impl Kind for Catalog {
     /// A catalog publishes to unauthenticated clients, and can turn pinning off.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
+    const SINCE_LEVEL: u32 = limits::release_17::CATALOG;
 
     type Options = ();
 

@@ -138,7 +138,7 @@ fn event(change: &Change<'_>, action: &str, tenant: &TenantId, check: &str) -> A
 impl Kind for CheckResult {
     const TITLE: &'static str = "check result";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

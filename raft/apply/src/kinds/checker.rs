@@ -14,7 +14,7 @@ impl Kind for Checker {
     /// A checker receives the content of calls.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 

@@ -27,7 +27,7 @@ const TEMPLATE_PART_BYTES: usize = 8_000;
 /// Checks everything before the first event is appended, because events cannot be rolled back.
 pub(crate) fn close(change: &mut Change<'_>, command: &CloseMonth) -> Result<Report, Rejection> {
     let CloseMonth { month, issued_before, template, statements } = command;
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+    let is_supported = change.state.feature_level() >= limits::release_24::ANALYTICS;
     ensure(is_supported, ClosedMonth::NAME, "needs feature level 21")?;
     let mut record = match change.state.plain.closed_months.get(&month.key()) {
         Some(stored) => continued(&stored.value, command)?,
@@ -154,7 +154,7 @@ fn sweep_expired(change: &mut Change<'_>, newest: &ClosedMonth) {
 impl Kind for ClosedMonth {
     const TITLE: &'static str = "closed month";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
 
     type Options = ();
 

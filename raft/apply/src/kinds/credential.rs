@@ -11,7 +11,7 @@ use crate::validate::{Check, invalid};
 
 impl Kind for Credential {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
+    const SINCE_LEVEL: u32 = limits::release_17::PEOPLE;
 
     type Options = ();
 

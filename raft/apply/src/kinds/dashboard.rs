@@ -57,7 +57,7 @@ fn check_not_in_framework(dashboard: &Dashboard, state: &State) -> Check {
 
 impl Kind for Dashboard {
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
     type Options = ();
 
     fn describe(&self, level: u32) -> String {

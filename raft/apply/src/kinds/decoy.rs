@@ -56,7 +56,7 @@ fn check_key_digest(decoy: &Decoy, state: &State) -> Check {
 impl Kind for Decoy {
     /// An alert may revoke the key of whoever calls a decoy.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 

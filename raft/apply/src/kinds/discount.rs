@@ -46,7 +46,7 @@ impl Kind for Arc<Discount> {
 
     fn since_level(&self) -> u32 {
         let is_older = self.provider.is_empty() && self.validity == Validity::default();
-        if is_older { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_TRANSPARENCY }
+        if is_older { Self::SINCE_LEVEL } else { limits::RELEASE_36 }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {

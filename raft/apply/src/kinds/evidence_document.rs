@@ -28,7 +28,7 @@ pub(super) fn check_controls(controls: &[String]) -> Check {
 impl Kind for EvidenceDocument {
     const TITLE: &'static str = "evidence document";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

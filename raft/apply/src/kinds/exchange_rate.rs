@@ -61,8 +61,7 @@ impl Kind for ExchangeRate {
         if rates_of(state, self.currency).nth(1).is_some() {
             return Ok(());
         }
-        let is_past =
-            |price| state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY && state.is_past(price);
+        let is_past = |price| state.feature_level() >= limits::RELEASE_36 && state.is_past(price);
         match state
             .prices
             .values()

@@ -64,7 +64,7 @@ fn check_reports(framework: &Framework, state: &State) -> Check {
 
 impl Kind for Framework {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
     type Options = ();
 
     fn describe(&self, _level: u32) -> String {

@@ -136,7 +136,7 @@ pub(crate) fn replaceable<'s>(
     tenant: &TenantId,
     principal: &PrincipalId,
 ) -> Vec<&'s Grant> {
-    if state.feature_level() < limits::FEATURE_LEVEL_GROWTH {
+    if state.feature_level() < limits::release_24::GROWTH {
         return Vec::new();
     }
     let ids = state.lookup.grants_of(tenant, principal);

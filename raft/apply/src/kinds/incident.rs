@@ -21,7 +21,7 @@ impl Kind for Incident {
     const PUT_EVENT: EventKind = EventKind::SecurityAlert;
     /// An incident places and lifts legal holds.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 
@@ -98,7 +98,7 @@ impl Kind for Incident {
     /// Otherwise pruning a file would lift legal holds, or make a failed control met.
     fn check_unused(&self, state: &State) -> Check {
         ensure(!self.is_open(), Self::NAME, "is open: close it first")?;
-        if state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS {
+        if state.feature_level() < limits::release_35::COST_BASIS {
             return Ok(());
         }
         ensure(
@@ -117,7 +117,7 @@ impl Kind for Incident {
 fn check_texts(incident: &Incident, state: &State) -> Check {
     let check = |field: &str, value: &str, max: usize, as_plaintext: fn(&str, &str, usize) -> Check| {
         let is_encrypted =
-            state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION && Erasable::parse(value).is_some();
+            state.feature_level() >= limits::release_35::DELEGATION && Erasable::parse(value).is_some();
         if is_encrypted { erasable_text(state, field, value, max) } else { as_plaintext(field, value, max) }
     };
     check("title", &incident.title, limits::LABEL_BYTES_MAX, filled)?;

@@ -21,7 +21,7 @@ impl Kind for InspectionExemption {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = InspectionRule::PERMISSION;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CONTENT;
+    const SINCE_LEVEL: u32 = limits::release_35::CONTENT;
 
     type Options = ();
 

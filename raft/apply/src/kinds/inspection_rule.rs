@@ -23,16 +23,16 @@ impl Kind for InspectionRule {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 
     fn since_level(&self) -> u32 {
         if self.only.is_some() {
-            return limits::FEATURE_LEVEL_AGENT_SESSIONS;
+            return limits::release_35::AGENT_SESSIONS;
         }
         let has_newer_fields = self.not_checked.is_some() || self.allow_placeholders;
-        if has_newer_fields { limits::FEATURE_LEVEL_CONTENT } else { Self::SINCE_LEVEL }
+        if has_newer_fields { limits::release_35::CONTENT } else { Self::SINCE_LEVEL }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -16,7 +16,7 @@ use crate::validate::Check;
 impl Kind for Link {
     /// Reassigning a link allows impersonating its user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;
+    const SINCE_LEVEL: u32 = limits::release_17::TOKENS;
 
     type Options = ();
 

@@ -14,7 +14,7 @@ use crate::validate::{Check, distinct, document, ensure, invalid, list, safe_url
 impl Kind for LoginPolicy {
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
+    const SINCE_LEVEL: u32 = limits::release_17::PEOPLE;
 
     type Options = ();
 
@@ -23,10 +23,10 @@ impl Kind for LoginPolicy {
             return limits::FEATURE_LEVEL_DEFAULTS;
         }
         if self.runs_disabled {
-            return limits::FEATURE_LEVEL_TRANSPARENCY;
+            return limits::RELEASE_36;
         }
         let is_earlier = self.logo.is_empty() && self.own_keys_max == 0 && self.own_key_lifetime_ms == 0;
-        if is_earlier { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_CONSOLE }
+        if is_earlier { Self::SINCE_LEVEL } else { limits::release_24::CONSOLE }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -15,7 +15,7 @@ impl Kind for Mask {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
+    const SINCE_LEVEL: u32 = limits::RELEASE_17;
 
     type Options = ();
 

@@ -47,9 +47,9 @@ impl Kind for Arc<Metering> {
 
     fn since_level(&self) -> u32 {
         if self.needs_models_level() {
-            return limits::FEATURE_LEVEL_MODELS;
+            return limits::release_35::MODELS;
         }
-        if self.other_models.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_COST_BASIS }
+        if self.other_models.is_empty() { Self::SINCE_LEVEL } else { limits::release_35::COST_BASIS }
     }
 
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {

@@ -12,7 +12,7 @@ use crate::validate::{Check, description, distinct, ensure, list_of};
 
 impl Kind for ModelAlias {
     const PERMISSION: Permission = Permission::ServerModify;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_MODELS;
+    const SINCE_LEVEL: u32 = limits::release_35::MODELS;
 
     type Options = ();
 
@@ -27,7 +27,7 @@ impl Kind for ModelAlias {
 
     fn since_level(&self) -> u32 {
         let is_ordered = self.weights.is_empty() && self.priorities.is_empty();
-        if is_ordered { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_TRANSPARENCY }
+        if is_ordered { Self::SINCE_LEVEL } else { limits::RELEASE_36 }
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
@@ -38,7 +38,7 @@ impl Kind for ModelAlias {
         )?;
         description(&self.description)?;
         ensure(!self.targets.is_empty(), "targets", "is empty: name a model as PROVIDER__MODEL")?;
-        let targets_max = if state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY {
+        let targets_max = if state.feature_level() >= limits::RELEASE_36 {
             limits::MODEL_ALIAS_TARGETS_MAX
         } else {
             limits::EARLIER_MODEL_ALIAS_TARGETS_MAX

@@ -35,7 +35,7 @@ fn check_rates(rule: &NetworkRule) -> Check {
 impl Kind for NetworkRule {
     const TITLE: &'static str = "network rule";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 

@@ -79,8 +79,8 @@ impl Kind for Arc<PriceEntry> {
 
     fn since_level(&self) -> u32 {
         match () {
-            () if self.imported || self.validity != Validity::default() => limits::FEATURE_LEVEL_TRANSPARENCY,
-            () if self.needs_models_level() => limits::FEATURE_LEVEL_MODELS,
+            () if self.imported || self.validity != Validity::default() => limits::RELEASE_36,
+            () if self.needs_models_level() => limits::release_35::MODELS,
             () => Self::SINCE_LEVEL,
         }
     }
@@ -92,7 +92,7 @@ impl Kind for Arc<PriceEntry> {
         let simultaneous = later
             .take_while(|(from, _)| *from == self.valid_from)
             .filter_map(|(_, id)| state.prices.get(&(self.tenant.clone(), PriceId::new(id).ok()?)));
-        let has_ranks = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let has_ranks = state.feature_level() >= limits::RELEASE_36;
         let is_rival =
             |other: &&Self| !has_ranks || (!other.is_retained() && other.is_imported() == self.is_imported());
         Ok(self.check_overlap(simultaneous.map(|other| &other.value).filter(is_rival).map(Arc::as_ref))?)

@@ -1,7 +1,7 @@
-//! Keeps the other versions of a price or discount when one is written or deleted. Feature level 36.
+//! Keeps the other versions of a price or discount when one is written or deleted.
 
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::price::{Dated, Validity, version_at};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -11,7 +11,7 @@ use crate::json::Object;
 use crate::records::Kind;
 
 fn has_history(change: &Change<'_>, record: &impl Dated) -> bool {
-    change.state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY && !record.is_retained()
+    change.state.feature_level() >= RELEASE_36 && !record.is_retained()
 }
 
 fn versions<T: Dated>(change: &Change<'_>, record: &T) -> Vec<T> {
@@ -122,7 +122,7 @@ pub(super) fn is_obsolete<T: Dated>(state: &State, version: &T) -> bool {
             && later.validity().until.is_none()
             && !version.outranks(later)
     };
-    state.feature_level() < FEATURE_LEVEL_TRANSPARENCY
+    state.feature_level() < RELEASE_36
         || version.has_ended(state.log_time)
         || state.series_of(version).any(replaces)
 }

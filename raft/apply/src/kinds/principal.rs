@@ -200,7 +200,7 @@ fn check_return(change: &Change<'_>, new: &Principal, old: Option<&Principal>) -
 /// Checks that no budget of an earlier holder of the id is left. Unlike the records in `references.rs`, a budget may name a
 /// principal that does not exist yet.
 fn check_budgets(state: &State, new: &Principal) -> Check {
-    let is_supported = state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION;
+    let is_supported = state.feature_level() >= limits::release_35::DELEGATION;
     let Some(vacated_at) = state.vacated_at(&new.tenant, &new.id).filter(|_| is_supported) else {
         return Ok(());
     };
@@ -215,10 +215,10 @@ fn check_budgets(state: &State, new: &Principal) -> Check {
     })
 }
 
-/// Whether a first login can claim the record by its email address. From feature level 36, the proposer's check of a new
+/// Whether a first login can claim the record by its email address. Since release 36, the proposer's check of a new
 /// address is enough.
 fn can_be_claimed(state: &State, person: &Principal) -> bool {
-    (limits::FEATURE_LEVEL_PEOPLE..limits::FEATURE_LEVEL_TRANSPARENCY).contains(&state.feature_level())
+    (limits::release_17::PEOPLE..limits::RELEASE_36).contains(&state.feature_level())
         && person.kind == PrincipalKind::Person
         && of_tenant(&state.plain.providers, &person.tenant).any(|provider| {
             !provider.mail_domains.is_empty() && (provider.enabled || ending::is_supported(state))

@@ -10,7 +10,7 @@ use crate::validate::{Check, distinct, ensure, filled, list, text};
 
 impl Kind for ProcessingActivity {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

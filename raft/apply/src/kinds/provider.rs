@@ -29,18 +29,18 @@ impl Kind for Provider {
     /// Whoever configures the provider can impersonate any user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;
+    const SINCE_LEVEL: u32 = limits::release_17::TOKENS;
 
     type Options = ();
 
     fn since_level(&self) -> u32 {
         if !self.scope_tools.is_empty() {
-            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+            return limits::release_35::INFRASTRUCTURE;
         }
         if !self.service_key.is_empty() || self.idp_initiated {
-            return limits::FEATURE_LEVEL_INTEROP;
+            return limits::release_24::INTEROP;
         }
-        if self.newer_fields().is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_PEOPLE }
+        if self.newer_fields().is_empty() { Self::SINCE_LEVEL } else { limits::release_17::PEOPLE }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -11,7 +11,7 @@ use crate::validate::{Check, description, ensure, list, one_of};
 
 impl Kind for RecordingRule {
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+    const SINCE_LEVEL: u32 = limits::release_24::PROTECTION;
 
     type Options = ();
 

@@ -21,7 +21,7 @@ pub(super) fn check(state: &State, old: Option<&Tenant>, new: &Tenant) -> Check 
         let as_it_was = old.is_some_and(|old| {
             (&old.data_region, &old.encryption_key_id) == (&new.data_region, &new.encryption_key_id)
         });
-        if level < limits::FEATURE_LEVEL_RESIDENCY || as_it_was {
+        if level < limits::release_7::RESIDENCY || as_it_was {
             return Ok(());
         }
         return match region_fields.iter().find(|(value, _)| !value.is_empty()) {
@@ -29,7 +29,7 @@ pub(super) fn check(state: &State, old: Option<&Tenant>, new: &Tenant) -> Check 
             None => Ok(()),
         };
     };
-    ensure(level >= limits::FEATURE_LEVEL_RESIDENCY, "feature_level", "is below 6, which data_region needs")?;
+    ensure(level >= limits::release_7::RESIDENCY, "feature_level", "is below 6, which data_region needs")?;
     region_fields.iter().try_for_each(|(value, field)| ensure(!value.is_empty(), field, "is missing"))?;
     ensure(!new.id.is_system(), "data_region", "is not for the operators' tenant")?;
     text("key.by", &key.by, limits::LABEL_BYTES_MAX)?;

@@ -76,7 +76,7 @@ impl Kind for ToolRestriction {
         ensure(self.require_approval || !says_how_to_approve(self), "approvers", "needs require_approval")?;
         ensure(self.approval_ms <= limits::APPROVAL_MS_MAX, "approval_ms", "is more than 7 days")?;
         check_approvers(&self.approvers, state, &self.tenant)?;
-        let supported = !self.require_approval || state.feature_level() >= limits::FEATURE_LEVEL_RECORDS;
+        let supported = !self.require_approval || state.feature_level() >= limits::release_17::RECORDS;
         ensure(supported, "feature_level", "is below 9, which require_approval needs")
     }
 }

@@ -15,7 +15,7 @@ use crate::{describe, retention};
 impl Kind for RetentionPolicy {
     const TITLE: &'static str = "retention policy";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
     type Options = ();
 
     fn describe(&self, _level: u32) -> String {

@@ -14,7 +14,7 @@ use crate::validate::{Check, invalid};
 impl Kind for ReviewCampaign {
     const TITLE: &'static str = "review campaign";
     const PERMISSION: Permission = Permission::RoleAssign;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_COMPLIANCE;
+    const SINCE_LEVEL: u32 = limits::RELEASE_24;
 
     type Options = ();
 

@@ -30,12 +30,12 @@ impl Kind for Role {
     type Options = ();
 
     fn describe(&self, level: u32) -> String {
-        let permissions: Vec<String> =
-            if level >= limits::FEATURE_LEVEL_SUCCESSION && has_requested_text(self) {
-                vec![format!("ToolExecute({})", only1mcp_domain::free_text::OMITTED)]
-            } else {
-                self.permissions.iter().map(|permission| permission.text()).collect()
-            };
+        let permissions: Vec<String> = if level >= limits::release_35::SUCCESSION && has_requested_text(self)
+        {
+            vec![format!("ToolExecute({})", only1mcp_domain::free_text::OMITTED)]
+        } else {
+            self.permissions.iter().map(|permission| permission.text()).collect()
+        };
         Object::new()
             .text("id", &self.id)
             .text("name", &self.name)
@@ -48,18 +48,18 @@ impl Kind for Role {
 
     fn since_level(&self) -> u32 {
         if self.permissions.iter().any(Permission::is_for_providers) {
-            return limits::FEATURE_LEVEL_MODELS;
+            return limits::release_35::MODELS;
         }
         if self.permissions.contains(&Permission::RecordingView) {
-            return limits::FEATURE_LEVEL_PROTECTION;
+            return limits::release_24::PROTECTION;
         }
         if self.permissions.contains(&Permission::CostViewOwn) {
-            return limits::FEATURE_LEVEL_ANALYTICS;
+            return limits::release_24::ANALYTICS;
         }
         if self.constraints.calls.is_some() {
-            return limits::FEATURE_LEVEL_POLICY;
+            return limits::RELEASE_17;
         }
-        if self.permissions.contains(&Permission::UserImpersonate) { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
+        if self.permissions.contains(&Permission::UserImpersonate) { limits::release_17::PEOPLE } else { 0 }
     }
 
     fn check_key((_, id): &(TenantId, RoleId)) -> Check {

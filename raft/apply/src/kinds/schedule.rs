@@ -57,7 +57,7 @@ fn check_calendar(schedule: &Schedule, state: &State, old: Option<&Schedule>) ->
 
 fn check_report(schedule: &Schedule, state: &State) -> Check {
     use ReportKind::{CostExport, CostReport, Dashboard, PriceImport, Sql, Statements, Tables};
-    let has_imports = state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+    let has_imports = state.feature_level() >= limits::RELEASE_36;
     let known = ReportKind::ALL.iter().filter(|report| has_imports || **report != PriceImport);
     let reports: Vec<&str> = known.map(|report| report.name()).collect();
     required_choice("report", &schedule.report, &reports)?;
@@ -92,7 +92,7 @@ fn check_report(schedule: &Schedule, state: &State) -> Check {
             let key = RecordId::new(&schedule.dashboard).map(|id| (schedule.tenant.clone(), id));
             let exists = key.is_ok_and(|key| state.plain.dashboards.contains_key(&key));
             let is_built_in = schedule.dashboard == only1mcp_domain::model::Dashboard::BUILT_IN_ID
-                && state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
+                && state.feature_level() >= limits::release_35::COST_BASIS;
             if exists || is_built_in { Ok(()) } else { Err(not_found("dashboard", &schedule.dashboard)) }
         }
         Statements => {
@@ -161,11 +161,11 @@ fn check_principal(schedule: &Schedule, state: &State, old: Option<&Schedule>) -
 
 impl Kind for Schedule {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
     type Options = ();
 
     fn since_level(&self) -> u32 {
-        if self.fiscal_year_start == 0 { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_COST_BASIS }
+        if self.fiscal_year_start == 0 { Self::SINCE_LEVEL } else { limits::release_35::COST_BASIS }
     }
 
     fn describe(&self, level: u32) -> String {

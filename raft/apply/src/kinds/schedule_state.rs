@@ -140,7 +140,7 @@ fn with_period(report: Report, from_ms: u64, to_ms: u64) -> Report {
 
 impl Kind for ScheduleState {
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
     type Options = ();
 
     fn describe(&self, _level: u32) -> String {

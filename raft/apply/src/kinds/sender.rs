@@ -21,12 +21,12 @@ fn check_oauth(sender: &Sender) -> Check {
 impl Kind for Sender {
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
+    const SINCE_LEVEL: u32 = limits::release_17::PEOPLE;
 
     type Options = ();
 
     fn since_level(&self) -> u32 {
-        if self.oauth_fields().next().is_some() { limits::FEATURE_LEVEL_INTEROP } else { Self::SINCE_LEVEL }
+        if self.oauth_fields().next().is_some() { limits::release_24::INTEROP } else { Self::SINCE_LEVEL }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -36,12 +36,12 @@ fn check_unscheduled(sink: &Sink, state: &State) -> Check {
 impl Kind for Sink {
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const SECRETS: SecretFields<Self> = Some(Self::secret_fields);
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
+    const SINCE_LEVEL: u32 = limits::release_17::SINKS;
     type Options = ();
 
     fn since_level(&self) -> u32 {
         let is_older = self.framing.is_empty() && self.roles.is_empty() && self.external_id.is_empty();
-        if is_older { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_INTEROP }
+        if is_older { Self::SINCE_LEVEL } else { limits::release_24::INTEROP }
     }
 
     fn describe(&self, _level: u32) -> String {

@@ -30,7 +30,7 @@ fn markup(percent: &str) -> Check {
 impl Kind for StatementPolicy {
     const TITLE: &'static str = "statement policy";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+    const SINCE_LEVEL: u32 = limits::release_24::ANALYTICS;
 
     type Options = ();
 

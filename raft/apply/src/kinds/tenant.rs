@@ -99,11 +99,7 @@ impl Kind for Tenant {
     }
 
     fn since_level(&self) -> u32 {
-        if self.tier == TenantTier::Unlimited {
-            limits::FEATURE_LEVEL_TRANSPARENCY
-        } else {
-            Self::SINCE_LEVEL
-        }
+        if self.tier == TenantTier::Unlimited { limits::RELEASE_36 } else { Self::SINCE_LEVEL }
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
@@ -186,7 +182,7 @@ fn check_fields(state: &State, tenant: &Tenant) -> Check {
     let tools = tenant.tool_seal_modes.keys();
     tools.into_iter().try_for_each(|tool| filled("tool_seal_modes", tool, limits::TOOL_NAME_BYTES_MAX))?;
     check_cost_tags(&tenant.cost_tags)?;
-    let may_count = state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
+    let may_count = state.feature_level() >= limits::release_35::COST_BASIS;
     ensure(may_count || tenant.count_tokens.is_none(), "count_tokens", "needs a higher feature level")?;
     tenant.reporting_zone.iter().try_for_each(|name| zone("reporting_zone", name))?;
     let is_month = tenant.fiscal_year_start.is_none_or(|month| (1..=12).contains(&month));
@@ -241,7 +237,7 @@ pub(crate) fn ensure_open(state: &State, id: &TenantId) -> Check {
 
 /// Checks that the tenant's people can be held, released and erased. These obligations last until it is purged.
 pub(crate) fn ensure_not_purged(state: &State, id: &TenantId) -> Check {
-    if state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY || state.purge_of(id).is_some() {
+    if state.feature_level() < limits::release_35::AUTHORITY || state.purge_of(id).is_some() {
         return ensure_open(state, id);
     }
     find(state, id).map(drop)

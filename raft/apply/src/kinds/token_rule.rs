@@ -16,9 +16,9 @@ pub(super) fn describe_token_rule(rule: &TokenRule) -> Object {
 }
 
 pub(super) fn check_token_rule(rule: &TokenRule, state: &State) -> Check {
-    let supported = state.feature_level() >= limits::FEATURE_LEVEL_TOKENS;
+    let supported = state.feature_level() >= limits::release_17::TOKENS;
     ensure(supported, "token", "needs feature level 10: run `ctl cluster upgrade finish`")?;
-    if rule.jwks.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_PEOPLE {
+    if rule.jwks.is_empty() || state.feature_level() < limits::release_17::PEOPLE {
         url("token.issuer", &rule.issuer)?;
     } else {
         // Nothing is fetched, so it may be a SPIFFE trust domain or a service that signs its own tokens.

@@ -87,12 +87,12 @@ impl Kind for ToolPin {
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerModified;
     const PERMISSION: Permission = Permission::ServerModify;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
+    const SINCE_LEVEL: u32 = limits::release_17::CATALOG;
 
     type Options = ();
 
     fn since_level(&self) -> u32 {
-        if self.kind == PinKind::Tool { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_PROTECTION }
+        if self.kind == PinKind::Tool { Self::SINCE_LEVEL } else { limits::release_24::PROTECTION }
     }
 
     fn describe(&self, _level: u32) -> String {

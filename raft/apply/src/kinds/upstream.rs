@@ -37,7 +37,7 @@ impl Kind for Upstream {
     type Options = ();
 
     fn describe(&self, level: u32) -> String {
-        let redacted = level >= limits::FEATURE_LEVEL_REDACTED_ADDRESSES;
+        let redacted = level >= limits::release_17::REDACTED_ADDRESSES;
         let transport = if redacted { self.transport.redacted() } else { self.transport.clone() };
         let transport = match &transport {
             Transport::Http { url } => Object::new().text("url", without_query(url)),
@@ -121,30 +121,30 @@ impl Kind for Upstream {
             || self.model_provider().is_some_and(|provider| provider.has_extensions())
             || self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow == Flow::ServiceAccount)
         {
-            return limits::FEATURE_LEVEL_TRANSPARENCY;
+            return limits::RELEASE_36;
         }
         if self.is_model_provider() {
-            return limits::FEATURE_LEVEL_MODELS;
+            return limits::release_35::MODELS;
         }
         if self.handling.oauth.as_ref().is_some_and(|oauth| oauth.has_extensions()) {
-            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+            return limits::release_35::INFRASTRUCTURE;
         }
         if self.handling.tls.is_some() || !self.handling.replicas.is_empty() {
-            return limits::FEATURE_LEVEL_INFRASTRUCTURE;
+            return limits::release_35::INFRASTRUCTURE;
         }
         if self.handling.sandbox.is_some() {
-            return limits::FEATURE_LEVEL_PROTECTION;
+            return limits::release_24::PROTECTION;
         }
         if self.handling.has_caller_headers() {
-            return limits::FEATURE_LEVEL_INTEROP;
+            return limits::release_24::INTEROP;
         }
         if self.environment != Environment::Production {
-            return limits::FEATURE_LEVEL_POLICY;
+            return limits::RELEASE_17;
         }
         if self.handling.oauth.is_some() || !self.handling.openapi.is_empty() {
-            return limits::FEATURE_LEVEL_CATALOG;
+            return limits::release_17::CATALOG;
         }
-        if self.handling == Handling::default() { 0 } else { limits::FEATURE_LEVEL_HANDLING }
+        if self.handling == Handling::default() { 0 } else { limits::release_17::HANDLING }
     }
 
     /// An upstream over stdio starts a process on every node, one with OpenAPI sends any request into the nodes' network,
@@ -190,7 +190,7 @@ impl Kind for Upstream {
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         let mut new = Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..self.clone() };
         new.keep_reset_of(old);
-        let has_times = change.state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let has_times = change.state.feature_level() >= limits::RELEASE_36;
         new.keep_declaration_times(old, if has_times { change.entry.observed_at.0 } else { 0 });
         Ok(new)
     }
@@ -225,7 +225,7 @@ impl Kind for Upstream {
         upstream_login::forget(change, |state, login| {
             // A shared upstream of the same id may take its place.
             let is_own =
-                login.tenant == self.tenant && state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
+                login.tenant == self.tenant && state.feature_level() >= limits::release_35::AUTHORITY;
             login.upstream == self.id && (is_own || upstream_in(state, &login.tenant, &self.id).is_none())
         });
         report
@@ -273,7 +273,7 @@ pub(crate) fn reset(
     tenant: &TenantId,
     id: &UpstreamId,
 ) -> Result<Report, Rejection> {
-    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE;
+    let supported = change.state.feature_level() >= limits::release_35::INFRASTRUCTURE;
     ensure(supported, "command", "needs feature level 31: run `ctl cluster upgrade finish`")?;
     let old = find(change, tenant, id)?;
     let new = upstream_sandbox::reset(&old, change.entry.observed_at)?;
@@ -334,7 +334,7 @@ fn check_fields(upstream: &Upstream, level: u32) -> Check {
         .try_for_each(|tool| filled("disabled_tools", tool, limits::TOOL_NAME_BYTES_MAX))?;
     let calls = (1..=limits::UPSTREAM_CONCURRENCY_MAX).contains(&upstream.concurrency_max);
     ensure(calls, "concurrency_max", &format!("is not from 1 to {}", limits::UPSTREAM_CONCURRENCY_MAX))?;
-    let ms_max = if level >= limits::FEATURE_LEVEL_HANDLING {
+    let ms_max = if level >= limits::release_17::HANDLING {
         limits::CALL_TIMEOUT_MS_MAX
     } else {
         limits::EARLIER_CALL_TIMEOUT_MS_MAX
@@ -388,7 +388,7 @@ fn has_secrets(upstream: &Upstream) -> bool {
 /// nothing of the value, not even its length, because it is a secret.
 /// Errors: `Invalid`.
 pub fn header_values(upstream: &Upstream) -> Result<(), Rejection> {
-    literal_header_values(&with_stand_ins(upstream, limits::FEATURE_LEVEL_INFRASTRUCTURE))
+    literal_header_values(&with_stand_ins(upstream, limits::release_35::INFRASTRUCTURE))
 }
 
 fn literal_header_values(upstream: &Upstream) -> Check {

@@ -68,7 +68,7 @@ pub(crate) fn forget_of(change: &mut Change<'_>, tenant: &TenantId, principal: &
 pub(super) fn forget_unused(change: &mut Change<'_>, old: Option<&Upstream>, new: &Upstream) {
     let flow = |upstream: &Upstream| upstream.handling.oauth.as_ref().map(|oauth| oauth.flow);
     let has_changed = old.and_then(flow).is_some_and(|old| old.is_interactive() && Some(old) != flow(new));
-    if has_changed && change.state.feature_level() >= limits::FEATURE_LEVEL_INFRASTRUCTURE {
+    if has_changed && change.state.feature_level() >= limits::release_35::INFRASTRUCTURE {
         forget(change, |state, login| {
             login.upstream == new.id
                 && upstream_in(state, &login.tenant, &new.id).is_some_and(|used| used.tenant == new.tenant)
@@ -86,7 +86,7 @@ pub(super) fn forget(change: &mut Change<'_>, goes: impl Fn(&State, &UpstreamLog
 impl Kind for UpstreamLogin {
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::UserModify;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
+    const SINCE_LEVEL: u32 = limits::release_17::CATALOG;
 
     type Options = ();
 

@@ -96,7 +96,7 @@ fn check_no_mcp_settings(upstream: &Upstream, level: u32) -> Check {
         ("session_mode", upstream.session_mode != SessionMode::PerSession),
         ("stateful", *stateful),
         ("warm", *warm),
-        ("oauth", oauth.is_some() && level < limits::FEATURE_LEVEL_TRANSPARENCY),
+        ("oauth", oauth.is_some() && level < limits::RELEASE_36),
         ("openapi", !openapi.is_empty()),
         ("forward_headers", !forward_headers.is_empty()),
         ("identity_header", !identity_header.is_empty()),

@@ -14,7 +14,7 @@ use crate::validate::{Check, description, distinct, ensure, filled, invalid, lis
 
 impl Kind for VirtualServer {
     const PERMISSION: Permission = Permission::ServerModify;
-    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOG;
+    const SINCE_LEVEL: u32 = limits::release_17::CATALOG;
 
     type Options = ();
 

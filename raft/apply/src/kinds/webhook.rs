@@ -45,7 +45,7 @@ impl Kind for Webhook {
     type Options = Secret;
 
     fn since_level(&self) -> u32 {
-        if self.key_reference.is_empty() { 0 } else { limits::FEATURE_LEVEL_INFRASTRUCTURE }
+        if self.key_reference.is_empty() { 0 } else { limits::release_35::INFRASTRUCTURE }
     }
 
     fn switches(&mut self) -> Switches<'_> {
@@ -55,7 +55,7 @@ impl Kind for Webhook {
     }
 
     fn describe(&self, level: u32) -> String {
-        let redacted = level >= limits::FEATURE_LEVEL_REDACTED_ADDRESSES;
+        let redacted = level >= limits::release_17::REDACTED_ADDRESSES;
         let url = if redacted { redact::address(&self.url) } else { without_query(&self.url) };
         Object::new()
             .text("id", &self.id)
@@ -147,7 +147,7 @@ fn job_of(webhook: &Webhook) -> JobId {
 }
 
 fn ensure_supported(state: &State) -> Check {
-    let level = state.feature_level() >= limits::FEATURE_LEVEL_STANDARD_WEBHOOKS;
+    let level = state.feature_level() >= limits::release_17::STANDARD_WEBHOOKS;
     ensure(level, "feature_level", "is below 8, which this needs")
 }
 

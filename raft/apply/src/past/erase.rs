@@ -1,5 +1,4 @@
 //! Removes from the policy history the URIs for which erased people asked. Approvals put them into roles and grants.
-//! Feature level 27.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +16,7 @@ use crate::change::Change;
 pub(super) fn follow_erasures(change: &mut Change<'_>) {
     let state = &*change.state;
     let versions: Vec<&Arc<Version>> = match &change.entry.command {
-        _ if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION => return,
+        _ if state.feature_level() < limits::release_35::SUCCESSION => return,
         Command::EraseSubject { tenant, .. } => state.past.of_tenant(tenant).collect(),
         Command::AdoptKeys(table) if !table.erased.is_empty() => state.past.versions.values().collect(),
         _ => return,

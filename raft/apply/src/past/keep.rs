@@ -102,7 +102,7 @@ fn compare<T: PolicyRecord>(
 pub(crate) fn keep(change: &mut Change<'_>, before: Option<Before>, is_accepted: bool) {
     let (log_index, until) = (change.log_index, change.now());
     let Some(before) = before else {
-        if change.state.feature_level() >= limits::FEATURE_LEVEL_POLICY {
+        if change.state.feature_level() >= limits::RELEASE_17 {
             put(change, PolicyHistoryRow::Since(until));
         }
         return;

@@ -56,7 +56,7 @@ pub(crate) fn keep_one_key(change: &Change<'_>) -> Check {
         _ => false,
     };
     let is_guarded = ends_system_key
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP
+        && change.state.feature_level() >= limits::release_24::INTEROP
         && change.actor().via != Via::ClientCertificate;
     if is_guarded && !can_one_authenticate(change.state) && can_one_authenticate(change.judged_by()) {
         return Err(Rejection::LastAdministrator {});

@@ -18,7 +18,7 @@ pub(crate) type PersonRef<'p> = (&'p TenantId, &'p PrincipalId);
 
 /// Whether the feature level has the rules of this module and of `withdrawal.rs`.
 pub(crate) fn is_supported(state: &State) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
+    state.feature_level() >= limits::release_35::AUTHORITY
 }
 
 /// Revokes the principal's valid keys that `ends` chooses. Returns their number.
@@ -56,7 +56,7 @@ pub(super) fn cut_off_at(change: &mut Change<'_>, whose: PersonRef<'_>, at: Time
 
 /// Ends the sessions without a record on request.
 pub(crate) fn log_out(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) -> Result<Report, Rejection> {
-    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION;
+    let supported = change.state.feature_level() >= limits::release_35::SUCCESSION;
     ensure(supported, "command", "needs feature level 27: run `ctl cluster upgrade finish`")?;
     principal::find(change.state, tenant, id)?;
     cut_off(change, (tenant, id));
@@ -120,7 +120,7 @@ fn void_certificates(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
 
 /// Gives a new principal its own accounts if the id had a holder. Those who create themselves again keep their usage.
 pub(crate) fn count_new_holder(change: &mut Change<'_>, (tenant, id): PersonRef<'_>) {
-    if change.state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
+    if change.state.feature_level() >= limits::release_35::SUCCESSION
         && change.state.vacated_at(tenant, id).is_some()
         && (&change.actor().tenant, &change.actor().principal) != (tenant, id)
     {

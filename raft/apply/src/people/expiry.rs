@@ -14,7 +14,7 @@ use crate::records::Kind as _;
 
 /// How long the user's login may go unused; 0: until it expires.
 pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) -> u64 {
-    if state.feature_level() < limits::FEATURE_LEVEL_PEOPLE || provider.protocol() == Protocol::Tokens {
+    if state.feature_level() < limits::release_17::PEOPLE || provider.protocol() == Protocol::Tokens {
         return 0;
     }
     state.idle_timeout_ms(&provider.tenant, person, Some(provider)).unwrap_or(0)
@@ -22,8 +22,7 @@ pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) 
 
 /// Runs after every entry; there is at least one per second. INVARIANT: P4
 pub(crate) fn expire_due(change: &mut Change<'_>) {
-    if change.state.lookup.keys_by_end.is_empty()
-        || change.state.feature_level() < limits::FEATURE_LEVEL_PEOPLE
+    if change.state.lookup.keys_by_end.is_empty() || change.state.feature_level() < limits::release_17::PEOPLE
     {
         return;
     }

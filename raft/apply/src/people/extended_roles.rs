@@ -1,4 +1,4 @@
-//! Gives a group's members its new role without another login, if that inherits from the previous one. Feature level 34.
+//! Gives a group's members its new role without another login, if that inherits from the previous one.
 
 use only1mcp_domain::ids::{PrincipalId, RoleId};
 use only1mcp_domain::limits;

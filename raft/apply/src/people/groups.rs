@@ -190,7 +190,7 @@ pub(super) fn give_roles(
             change.remove::<Grant>(&(grant.tenant, grant.id));
         }
     }
-    // At level 25 a changed mapping leaves grants that expire unless a login confirms them, see `withdrawal.rs`.
+    // At `AUTHORITY` a changed mapping leaves grants that expire unless a login confirms them, see `withdrawal.rs`.
     let confirms = source == GroupSource::AtLogin && ending::is_supported(change.state);
     let is_held = |role: &RoleId| {
         held.iter().any(|grant| grant.role == *role && !(confirms && grant.expires_at.is_some()))

@@ -1,4 +1,4 @@
-//! Revokes a leaked key with all that a thief could have produced with it. Feature level 36. INVARIANT: P4
+//! Revokes a leaked key with all that a thief could have produced with it. INVARIANT: P4
 
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};

@@ -1,5 +1,4 @@
-//! Runs when a cluster reaches feature level 25 or 26: ends what earlier levels kept of disabled and deleted providers
-//! and people.
+//! Runs when a cluster reaches release 35: ends what earlier ones kept of disabled and deleted providers and people.
 
 use only1mcp_domain::limits;
 use only1mcp_domain::lookup::of_tenant;
@@ -21,12 +20,12 @@ pub(crate) fn end_all(
     level_before: u32,
     report: Report,
 ) -> Result<Report, Rejection> {
-    if level_before < limits::FEATURE_LEVEL_DELEGATION
-        && change.state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    if level_before < limits::release_35::DELEGATION
+        && change.state.feature_level() >= limits::release_35::DELEGATION
     {
         cut_off_sessions(change);
     }
-    if level_before >= limits::FEATURE_LEVEL_AUTHORITY || !ending::is_supported(change.state) {
+    if level_before >= limits::release_35::AUTHORITY || !ending::is_supported(change.state) {
         return Ok(report);
     }
     let before = change.state.clone();

@@ -160,7 +160,7 @@ fn is_idle(state: &State, provider: &Provider, key: &ApiKey, login: &Login) -> b
     if login.idle_ms > 0 {
         return key.ends_at().is_some_and(|at| at <= now);
     }
-    // Logins of feature level 10 track activity only through renewals.
+    // Logins from before `release_17::PEOPLE` track activity only through renewals.
     let used_until = login.renewed_at.plus_ms(limits::ACCESS_TOKEN_MS);
     provider.idle_ms > 0 && now > used_until.plus_ms(provider.idle_ms)
 }
@@ -173,7 +173,7 @@ fn is_repeated(login: &Login, renewals: u64, now: only1mcp_domain::time::Timesta
 }
 
 fn ensure_supported(state: &State) -> Check {
-    let supported = state.feature_level() >= limits::FEATURE_LEVEL_TOKENS;
+    let supported = state.feature_level() >= limits::release_17::TOKENS;
     ensure(supported, "login", "needs feature level 10: run `ctl cluster upgrade finish`")
 }
 
@@ -210,7 +210,7 @@ fn settle_link(
             && known != owner
     };
     let known = change.state.linked_person(tenant, id).filter(|known| !is_replaced(known)).cloned();
-    let may_change = change.state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+    let may_change = change.state.feature_level() >= limits::release_17::PEOPLE;
     // A record with another creation time belongs to someone else, and the new user's id collided with it.
     let stored = principal::find(change.state, tenant, owner).ok().map(|stored| stored.value.created_at);
     let (report, new) = match person {
@@ -273,7 +273,7 @@ fn join(change: &mut Change<'_>, provider: &Provider, person: &PrincipalId) -> b
     !accounts.is_empty() && accounts.iter().all(|(is_earlier, _)| !is_earlier)
 }
 
-/// Whether the link's provider was deleted below feature level 25, which kept links.
+/// Whether the link's provider was deleted before release 35, which kept links.
 fn is_orphaned(state: &State, tenant: &TenantId, link: &RecordId) -> bool {
     let link = state.plain.links.get(&(tenant.clone(), link.clone()));
     link.is_some_and(|link| {
@@ -287,7 +287,7 @@ fn evict_logins(change: &mut Change<'_>, key: &ApiKey) -> Check {
     let own = change.state.lookup.keys_of(&key.tenant, &key.principal);
     let own: Vec<&ApiKey> =
         own.filter_map(|id| change.state.api_keys.get(id)).map(|record| &record.value).collect();
-    let counts_invalid = change.state.feature_level() < limits::FEATURE_LEVEL_GROWTH;
+    let counts_invalid = change.state.feature_level() < limits::release_24::GROWTH;
     let counted = own.iter().filter(|key| counts_invalid || key.login.is_some() || key.check(now).is_ok());
     let surplus = (counted.count() + 1).saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
     let mut logins: Vec<_> = own

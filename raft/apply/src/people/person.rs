@@ -15,7 +15,7 @@ use crate::records::{self, WriteConditions, WriteMode};
 use crate::validate::{Check, ensure};
 
 pub(super) fn ensure_supported(state: &State, tenant: &TenantId) -> Check {
-    let supported = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+    let supported = state.feature_level() >= limits::release_17::PEOPLE;
     ensure(supported, "command", "needs feature level 11: run `ctl cluster upgrade finish`")?;
     ensure_open(state, tenant)
 }
@@ -42,13 +42,13 @@ pub(super) fn update_profile(
     records::put(change, &new, WriteConditions { must: WriteMode::Change, if_revision: None }, &())
 }
 
-/// Changes the fields of a subject that feature level 26 adds. Does nothing below that level.
+/// Changes the fields of a subject that release 35 adds. Does nothing before it.
 pub(crate) fn update_subject(
     change: &mut Change<'_>,
     (tenant, id): (&TenantId, &PrincipalId),
     update: impl FnOnce(&mut Subject),
 ) {
-    if change.state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
+    if change.state.feature_level() < limits::release_35::DELEGATION {
         return;
     }
     let key = (tenant.clone(), id.clone());

@@ -74,7 +74,7 @@ fn put_user(
     let stored = stored.map(|stored| stored.value);
     let is_final = ending::is_supported(change.state);
     ensure(!(is_final && change.state.is_deleted_by(provider, id)), "user", "was deleted: create a new one")?;
-    let will_count = active || change.state.feature_level() < limits::FEATURE_LEVEL_INFRASTRUCTURE;
+    let will_count = active || change.state.feature_level() < limits::release_35::INFRASTRUCTURE;
     if will_count && change.state.has_departed(&person.key()) {
         records::check_capacity::<Principal>(change.state, tenant)?;
     }
@@ -215,7 +215,7 @@ fn put_group(
     Ok(with_members(with_members(report, "joined", joined), "left", left))
 }
 
-/// Takes the name of `group` from the groups that once had it, and from their members what it maps to. Only feature level
+/// Takes the name of `group` from the groups that once had it, and from their members what it maps to. Only release
 /// 36 does. INVARIANT: P4
 fn take_name(change: &mut Change<'_>, provider: &Provider, group: &ScimGroup) -> Check {
     let ids = lookup::of(&change.state.lookup.renamed_groups, &group.tenant, &group.name)
@@ -241,7 +241,7 @@ fn former_names(state: &State, provider: &Provider, old: &ScimGroup, name: &str)
     if old.name != name
         && (is_mapped || !state.has_group_records())
         && !former.contains(&old.name)
-        && state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY
+        && state.feature_level() >= limits::RELEASE_36
     {
         former.truncate(limits::LIST_MAX - 1);
         former.push(old.name.clone());

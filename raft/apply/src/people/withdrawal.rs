@@ -121,7 +121,7 @@ pub(crate) fn follow_link(change: &mut Change<'_>, link: &Link) {
 type Transition<'p> = (&'p Provider, Option<&'p Provider>);
 
 fn knows_groups(state: &State) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+    state.feature_level() >= limits::release_35::DELEGATION
 }
 
 /// Providers with the same issuer share a link, which names only one of them.
@@ -173,7 +173,7 @@ fn end_logins(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &Princip
     })
 }
 
-/// Feature level 25 does not store the groups of a login. There, if a role loses one of several groups, its grant ends with
+/// `AUTHORITY` does not store the groups of a login. There, if a role loses one of several groups, its grant ends with
 /// the person's current logins, unless a login or refresh confirms it.
 fn end_grants(change: &mut Change<'_>, (old, kept): Transition<'_>, id: &PrincipalId) -> usize {
     let mut count = 0;

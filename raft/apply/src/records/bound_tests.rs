@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{Digest, NodeId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
+use only1mcp_domain::limits::release_24;
 use only1mcp_domain::model::*;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::price::{ExchangeRate, Metering, PriceEntry};
@@ -33,7 +33,7 @@ fn at_level(feature_level: u32) -> State {
 #[track_caller]
 fn assert_bound<T: Kind>(earlier: usize, raised: usize) {
     let tenant = TenantId::system();
-    for (level, max) in [(FEATURE_LEVEL_INTEROP, earlier), (FEATURE_LEVEL_GROWTH, raised)] {
+    for (level, max) in [(release_24::INTEROP, earlier), (release_24::GROWTH, raised)] {
         let mut state = at_level(level);
         state.lookup.records_in.insert((T::NAME, tenant.clone()), max as u64 - 1);
         assert_eq!(check_capacity::<T>(&state, &tenant), Ok(()));
@@ -120,7 +120,7 @@ fn bounds_of_access_reviews_hold_on_both_sides() {
 
 #[test]
 fn settings_and_unbounded_kinds_are_not_reported() {
-    let mut state = at_level(FEATURE_LEVEL_GROWTH);
+    let mut state = at_level(release_24::GROWTH);
     for kind in [LoginPolicy::NAME, Sender::NAME, Grant::NAME] {
         state.lookup.records_in.insert((kind, TenantId::system()), 1);
     }

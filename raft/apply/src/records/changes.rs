@@ -46,7 +46,7 @@ pub(crate) fn apply_all(change: &mut Change<'_>, changes: &Changes) -> Result<Ou
 }
 
 fn run_all(change: &mut Change<'_>, changes: &Changes, reports: &mut Vec<Report>) -> Result<(), Rejection> {
-    let supported = change.state.feature_level() >= limits::FEATURE_LEVEL_RECORDS;
+    let supported = change.state.feature_level() >= limits::release_17::RECORDS;
     ensure(supported, "feature_level", "is below 9, which several changes at once need")?;
     ensure(!changes.list.is_empty(), "changes", "are none")?;
     at_most(changes.list.len(), limits::CHANGES_MAX, "changes at once")?;

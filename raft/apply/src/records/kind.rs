@@ -28,7 +28,7 @@ pub(crate) trait Kind: Record {
     /// The permission to create, change and delete the records of a tenant.
     const PERMISSION: Permission;
     /// The feature level from which a record must fit into a row.
-    const SIZED_FROM_LEVEL: u32 = limits::FEATURE_LEVEL_RECORDS;
+    const SIZED_FROM_LEVEL: u32 = limits::release_17::RECORDS;
     /// The feature level from which there are such records.
     const SINCE_LEVEL: u32 = 0;
     /// Whether such records can grant or revoke administrator access.
@@ -47,8 +47,7 @@ pub(crate) trait Kind: Record {
     /// [`Kind::since_level`], raised by call conditions that were introduced at a later level.
     fn required_level(&self) -> u32 {
         let of_conditions = self.call_conditions().map(CallConditions::since_level);
-        let of_conditions =
-            of_conditions.filter(|level| *level > only1mcp_domain::limits::FEATURE_LEVEL_POLICY);
+        let of_conditions = of_conditions.filter(|level| *level > only1mcp_domain::limits::RELEASE_17);
         self.since_level().max(of_conditions.unwrap_or(0))
     }
 

@@ -17,14 +17,14 @@ fn observer(state: &State, tenant: &TenantId, kind: &str, id: &str) -> Option<St
     let by = referrer(state, tenant, &format!("{OBSERVED} {kind}"), id)?;
     let had_holder = kind != Principal::NAME
         || PrincipalId::new(id).is_ok_and(|id| state.vacated_at(tenant, &id).is_some());
-    (had_holder && state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION).then_some(by)
+    (had_holder && state.feature_level() >= limits::release_35::SUCCESSION).then_some(by)
 }
 
 /// Checks that no record still names a former holder of a new record's id.
 /// Errors: `InUse`.
 pub(super) fn check_vacant(state: &State, tenant: &TenantId, kind: &str, id: String) -> Check {
     match referrer(state, tenant, kind, &id).or_else(|| observer(state, tenant, kind, &id)) {
-        Some(by) if state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY => Err(Rejection::InUse {
+        Some(by) if state.feature_level() >= limits::release_35::AUTHORITY => Err(Rejection::InUse {
             kind: format!("the id of the deleted {kind}"),
             id,
             by: format!("{by}: remove it there first, or choose another id"),

@@ -47,7 +47,7 @@ pub(crate) fn displaced_by<T: Kind>(state: &State, written: &T, count_max: usize
 }
 
 fn is_due(state: &State, end: TimestampMs) -> bool {
-    state.feature_level() >= limits::FEATURE_LEVEL_GROWTH
+    state.feature_level() >= limits::release_24::GROWTH
         && end.plus_ms(limits::ENDED_RECORD_AGE_MS) <= state.horizon()
 }
 

@@ -24,7 +24,7 @@ use crate::validate::{Check, ensure, erasable_text, invalid, list_of};
 
 /// Appends events of its own, and only after every check has passed.
 pub(crate) fn take_step(change: &mut Change<'_>, command: &ReviewCommand) -> Result<Report, Rejection> {
-    let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_COMPLIANCE;
+    let is_supported = change.state.feature_level() >= limits::RELEASE_24;
     ensure(is_supported, AccessReview::NAME, "needs feature level 24")?;
     ensure_open(change.state, &command.tenant)?;
     erasable_text(change.state, "reason", &command.reason, limits::LABEL_BYTES_MAX)?;

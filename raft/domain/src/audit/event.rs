@@ -207,13 +207,13 @@ pub struct AuditEvent<T = String> {
     /// The record before the change, as JSON text of bounded size.
     pub before_state: Option<T>,
     pub after_state: Option<T>,
-    /// The fields in which the two states differ, as JSON text. Feature level 30.
+    /// The fields in which the two states differ, as JSON text.
     pub diff: Option<T>,
     /// Further facts (digests, durations, role path), sorted and without duplicates.
     pub details: Vec<(T, T)>,
     /// Personal data, each part encrypted for the user it is about.
     pub personal: Vec<(SlotPart, EncryptedSlot)>,
     /// The signature of the node that proposed the event, over [`crate::audit::Statement`]: the node's number (8 bytes,
-    /// big-endian), then 64 bytes. From feature level 3 on every event of an administrative command has one.
+    /// big-endian), then 64 bytes. Since release 7 every event of an administrative command has one.
     pub signature: Option<Vec<u8>>,
 }

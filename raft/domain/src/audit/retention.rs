@@ -119,13 +119,13 @@ pub struct DropRule {
     pub classes: Vec<RetentionClass>,
     /// Users under a legal hold, ascending. Events that concern them are kept.
     pub held: Vec<(TenantId, PrincipalId)>,
-    /// Tenants with too many holds to list, ascending. All their events are kept. Feature level 25.
+    /// Tenants with too many holds to list, ascending. All their events are kept.
     pub held_tenants: Vec<TenantId>,
-    /// Replaces `held_tenants` if those are too many to list by id. Ascending. Feature level 26.
+    /// Replaces `held_tenants` if those are too many to list by id. Ascending.
     pub held_fingerprints: Vec<TenantFingerprint>,
-    /// Purged tenants, whose events are dropped whatever their class. Feature level 25.
+    /// Purged tenants, whose events are dropped whatever their class.
     pub purged: Vec<TenantId>,
-    /// The events of one segment that are kept because they belong to a held call. Feature level 35.
+    /// The events of one segment that are kept because they belong to a held call.
     pub held_call_events: EventSet,
 }
 

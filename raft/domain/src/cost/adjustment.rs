@@ -1,4 +1,4 @@
-//! Corrections that state their own amount, and the command that posts many of them. Feature level 30.
+//! Corrections that state their own amount, and the command that posts many of them.
 
 use crate::cost::{CostBasis, CostCharge, CostPosition, CostRecord, PricedLine};
 use crate::ids::{DiscountId, TenantId};
@@ -14,7 +14,7 @@ pub enum AdjustmentKind {
     Restore,
     /// Posts earlier usage on a budget. It corrects no record and changes no cost.
     OpeningBalance,
-    /// Moves a call to another cost center or team. Feature level 36.
+    /// Moves a call to another cost center or team.
     Reassign,
 }
 
@@ -47,8 +47,7 @@ pub struct Adjustment {
     pub model: Option<(String, String)>,
     /// In an opening balance, the calls that it adds to the budget under `basis`.
     pub earlier_calls: i64,
-    /// The cost center and team that it counts under, if they are not those of the corrected record. Feature level 36, like
-    /// the next field.
+    /// The cost center and team that it counts under, if they are not those of the corrected record.
     pub owner: Option<(String, String)>,
     /// `amount` by meter and currency.
     pub parts: Vec<PricedLine>,

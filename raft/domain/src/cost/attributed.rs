@@ -24,7 +24,7 @@ pub struct PricedLine {
     /// 0 for USD.
     pub exchange_version: u64,
     pub pico_usd: PicoUsd,
-    /// `None` for a price in USD, and below feature level 36.
+    /// `None` for a price in USD, and before release 36.
     pub exchange: Option<Exchange>,
 }
 
@@ -50,15 +50,14 @@ pub struct Cost {
     pub principal: PrincipalId,
     pub project: Option<ProjectId>,
     pub cost_center: String,
-    /// Empty below feature level 21.
+    /// Empty before release 24.
     pub team: String,
-    /// See [`crate::State::first_key`]. Feature level 36.
+    /// See [`crate::State::first_key`].
     pub key: Option<ApiKeyId>,
-    /// See [`crate::State::runs_of_call`]. Feature level 36.
+    /// See [`crate::State::runs_of_call`].
     pub runs: Vec<ApiKeyId>,
-    /// Feature level 31.
     pub agent: Option<AgentId>,
-    /// In its [stored form](crate::agent_session); empty if there is none. Feature level 33.
+    /// In its [stored form](crate::agent_session); empty if there is none.
     pub agent_session: String,
     pub kind: ItemKind,
     /// Exposed name.
@@ -79,14 +78,14 @@ pub struct Cost {
     pub held: PicoUsd,
     /// True if a meter or the model is unknown, and is charged as it was held.
     pub at_hold: bool,
-    /// True if token counts are estimates. False below feature level 30.
+    /// True if token counts are estimates. False before release 35.
     pub estimated: bool,
-    /// True for tool definitions and task results, which arrive outside a call. False below feature level 30.
+    /// True for tool definitions and task results, which arrive outside a call. False before release 35.
     pub delivered: bool,
-    /// True if a line combines the rates of several iterations, or includes fees of provider tools. Feature level 33.
+    /// True if a line combines the rates of several iterations, or includes fees of provider tools.
     pub composite: bool,
-    /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty below
-    /// feature level 30.
+    /// The models whose budgets counted the call, unless that was just `model` or every declared one. Empty before
+    /// release 35.
     pub budget_models: Vec<String>,
     /// How the provider served a model API request, which selects the variants of its price.
     pub service: ServiceMode,

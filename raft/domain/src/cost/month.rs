@@ -1,6 +1,6 @@
 //! The monthly usage of each meter by each tenant. Price tiers and volume discounts depend on it.
 //!
-//! From feature level 36 it is counted by *scope*: for the tenant, for each provider, and for the subject of each price. A
+//! Since release 36 it is counted by *scope*: for the tenant, for each provider, and for the subject of each price. A
 //! month that began below that level has only the empty scope, which then stands for all of them.
 
 use imbl::OrdMap;

@@ -2,7 +2,7 @@
 
 use crate::agent::AgentId;
 use crate::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId};
-use crate::limits::{FEATURE_LEVEL_TRANSPARENCY, LABEL_BYTES_MAX};
+use crate::limits::{LABEL_BYTES_MAX, RELEASE_36};
 use crate::model::{Attribution, AttributionTarget, Tags};
 use crate::state::State;
 
@@ -11,9 +11,9 @@ use crate::state::State;
 pub struct CostOwner {
     pub cost_center: String,
     pub team: String,
-    /// See [`State::first_key`]. Feature level 36.
+    /// See [`State::first_key`].
     pub key: Option<ApiKeyId>,
-    /// See [`State::runs_of_call`]. Feature level 36.
+    /// See [`State::runs_of_call`].
     pub runs: Vec<ApiKeyId>,
     /// Replaces the caller's agent in the cost record. No decision reads it. Feature level 37.
     pub declared_agent: Option<AgentId>,
@@ -40,7 +40,7 @@ impl CostOwner {
         spender: Spender<'_>,
         attributes: impl FnOnce() -> Option<Tags>,
     ) -> Self {
-        let key = spender.key.filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
+        let key = spender.key.filter(|_| state.feature_level() >= RELEASE_36);
         let mut owner = Self {
             key: key.and_then(|key| state.first_key(payer, key)).cloned(),
             runs: state.runs_of_call(key),

@@ -102,7 +102,7 @@ pub struct CostRecord {
     pub charges: Vec<CostCharge>,
     /// The record that is corrected.
     pub corrects: Option<CostPosition>,
-    /// What a correction changes. Without it, a correction refunds its charges. Feature level 30.
+    /// What a correction changes. Without it, a correction refunds its charges.
     pub adjustment: Option<Box<super::Adjustment>>,
 }
 

@@ -27,7 +27,7 @@ pub struct DataAccess {
     pub classes: BTreeMap<DataClass, BTreeSet<SubjectHash>>,
     /// Empty if the caller stated none that is declared.
     pub purpose: String,
-    /// The classes in which the caller may have got data of subjects that are not listed. Feature level 29.
+    /// The classes in which the caller may have got data of subjects that are not listed.
     pub incomplete: BTreeSet<DataClass>,
 }
 

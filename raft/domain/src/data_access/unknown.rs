@@ -29,7 +29,7 @@ pub fn unknown_classes<T: Deref<Target = str>>(
         event.outcome == EventOutcome::Unknown || (has_answer && event.outcome != EventOutcome::Denied)
     };
     let is_marked = |class: &DataClass| classes_in(details, INCOMPLETE_DETAIL).any(|one| one == *class);
-    // Events below feature level 29 have no mark, and neither have those that a restart wrote.
+    // Events before release 35 have no mark, and neither have those that a restart wrote.
     let names_nobody =
         |class: &DataClass| !in_arguments.contains(class) && !named_classes(event).contains(class);
     classes_in(details, CLASSES_DETAIL)

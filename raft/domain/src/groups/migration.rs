@@ -1,4 +1,4 @@
-//! Derives the records of the groups of feature level 36, which were names in SCIM groups, mappings and budgets.
+//! Derives the records of the groups of release 36, which were names in SCIM groups, mappings and budgets.
 //!
 //! No grant, budget, attribution or account changes: each group gets the texts under which those know it.
 
@@ -10,7 +10,7 @@ use crate::lookup::{self, of_tenant};
 use crate::model::{Group, Provider, Role};
 use crate::state::{State, Versioned};
 
-/// A group of feature level 36.
+/// A group of release 36.
 struct Earlier<'s> {
     provider: Option<&'s Provider>,
     /// The current names, of which the first is its label.

@@ -26,7 +26,7 @@ pub struct Account {
     pub level: u8,
     /// By node, ascending. Nodes that have nothing are left out.
     pub lent: Vec<(NodeId, Lent)>,
-    /// Set for a budget's account when it changes, from feature level 33 on.
+    /// Set for a budget's account when it changes, since release 35.
     pub measure: Option<Measure>,
 }
 

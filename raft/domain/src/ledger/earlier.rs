@@ -1,4 +1,4 @@
-//! Budgets that count the usage from before they were set. Feature level 30.
+//! Budgets that count the usage from before they were set.
 //!
 //! Every call is counted in exactly one way. If it ended before the budget was set, it is in the opening balance, which
 //! a node adds up from the cost records. If it was running then, `apply` posts it when it ends. Any later call has a hold.

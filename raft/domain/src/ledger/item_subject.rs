@@ -13,7 +13,7 @@ use crate::state::State;
 
 /// Returns the subject that stands for an item with free text; `None` for other items.
 pub fn item_pseudonym(state: &State, tenant: &TenantId, item: &str) -> Option<String> {
-    if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION || !is_free_item(item) {
+    if state.feature_level() < limits::release_35::SUCCESSION || !is_free_item(item) {
         return None;
     }
     let (upstream, _) = split_item(item)?;

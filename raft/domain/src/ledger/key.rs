@@ -40,7 +40,7 @@ pub enum LimitId {
     /// home node may continue elsewhere or after a restart, beyond the limit, until the token expires. Sessions that
     /// were opened before the limit was set exceed it too.
     QuotaConnections,
-    /// The budget of a run. Feature level 36.
+    /// The budget of a run.
     Run(ApiKeyId),
 }
 

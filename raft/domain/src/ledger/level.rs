@@ -89,6 +89,6 @@ impl State {
     /// Whether every level is reported, whatever caused it. Below this feature level only calls report, and only the
     /// highest of several levels reached at once.
     pub fn reports_every_level(&self) -> bool {
-        self.feature_level() >= limits::FEATURE_LEVEL_BUDGET_LEVELS
+        self.feature_level() >= limits::release_7::BUDGET_LEVELS
     }
 }

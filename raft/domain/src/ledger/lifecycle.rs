@@ -28,11 +28,11 @@ impl Ledger {
             end.is_some_and(|end| members.iter().all(|node| through(node) >= end))
         };
         // Nodes of one feature level must forget the same accounts.
-        let has_each = feature_level >= limits::FEATURE_LEVEL_RECORDS;
+        let has_each = feature_level >= limits::release_17::RECORDS;
         let oldest = [self.by_age.get_min(), self.each_by_age.get_min().filter(|_| has_each)];
         let found = oldest.into_iter().flatten().find(|(at, key)| *at <= horizon.min(now) && settled(key));
         let surplus =
-            || (feature_level >= limits::FEATURE_LEVEL_GROWTH).then(|| self.surplus(now, members)).flatten();
+            || (feature_level >= limits::release_24::GROWTH).then(|| self.surplus(now, members)).flatten();
         found.map(|(_, key)| key).or_else(surplus).cloned()
     }
 
@@ -183,7 +183,7 @@ mod tests {
         let period = |start: u64| Period { start: TimestampMs(start), end: TimestampMs(start + 1) };
         let open = |ledger: &mut Ledger, key: &AccountKey| {
             ledger
-                .open(key, period(key.start.0), PeriodKind::Minute, key.start, limits::FEATURE_LEVEL_INTEROP)
+                .open(key, period(key.start.0), PeriodKind::Minute, key.start, limits::release_24::INTEROP)
                 .is_some()
         };
         let each = limits::EARLIER_ACCOUNTS_OF_EACH_PER_TENANT_MAX;
@@ -200,7 +200,7 @@ mod tests {
         }
         assert!(!open(&mut ledger, &key("acme", "", 0)));
         assert!(open(&mut ledger, &key("other", "anyone", 1)), "another tenant notices nothing");
-        assert!(ledger.has_capacity(&key("acme", "one more", 1), limits::FEATURE_LEVEL_GROWTH));
+        assert!(ledger.has_capacity(&key("acme", "one more", 1), limits::release_24::GROWTH));
     }
 
     #[test]
@@ -213,7 +213,7 @@ mod tests {
         let raised =
             [limits::ACCOUNTS_MAX, limits::ACCOUNTS_PER_TENANT_MAX, limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX];
         for (level, [all, in_tenant, of_each]) in
-            [(limits::FEATURE_LEVEL_INTEROP, earlier), (limits::FEATURE_LEVEL_GROWTH, raised)]
+            [(limits::release_24::INTEROP, earlier), (limits::release_24::GROWTH, raised)]
         {
             for (each, in_tenant) in [(false, in_tenant), (true, of_each)] {
                 assert!(has_capacity(all - 1, in_tenant - 1, each, level));

@@ -30,7 +30,7 @@ impl Ledger {
 
 impl State {
     pub fn supports_low_priority(&self) -> bool {
-        self.feature_level() >= limits::FEATURE_LEVEL_AGENT_SESSIONS
+        self.feature_level() >= limits::release_35::AGENT_SESSIONS
     }
 
     pub fn has_low_priority(&self, ask: &Ask) -> bool {

@@ -74,7 +74,7 @@ pub struct Ledger {
     pub(crate) in_tenant: OrdMap<TenantId, usize>,
     /// The accounts by the time from which they may be forgotten. Derived.
     pub(crate) by_age: OrdSet<(TimestampMs, AccountKey)>,
-    /// The same for accounts of single subjects, from feature level 9 on. Derived.
+    /// The same for accounts of single subjects, since release 17. Derived.
     pub(crate) each_by_age: OrdSet<(TimestampMs, AccountKey)>,
     /// Derived.
     pub(crate) by_end: surplus::AccountsByEnd,

@@ -9,7 +9,7 @@ use crate::ids::{ApiKeyId, BudgetId, PrincipalId, ProjectId, TenantId, UpstreamI
 use crate::ledger::key::subject;
 use crate::ledger::limit::{Limit, limit_of};
 use crate::ledger::{AccountKey, LimitId};
-use crate::limits::FEATURE_LEVEL_COST_BASIS;
+use crate::limits::release_35;
 use crate::lookup;
 use crate::model::{Budget, Dimension};
 use crate::price::PriceSubject;
@@ -210,7 +210,7 @@ fn budget_subjects<P>(
     };
     // A model's own name may contain slashes, so `PROVIDER/MODEL` is read from its end.
     let is_full_name = |name: &str| {
-        state.feature_level() >= FEATURE_LEVEL_COST_BASIS
+        state.feature_level() >= release_35::COST_BASIS
             && name.strip_suffix(call.model).and_then(|rest| rest.strip_suffix('/')).is_some_and(is_provider)
     };
     let fits = scope.project.as_ref().is_none_or(|project| call.project == Some(project))

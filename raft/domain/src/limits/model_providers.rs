@@ -4,7 +4,7 @@
 pub const MODELS_PER_PROVIDER_MAX: usize = 256;
 /// Targets of one model alias.
 pub const MODEL_ALIAS_TARGETS_MAX: usize = 64;
-/// The same below feature level 36.
+/// The same before release 36.
 pub const EARLIER_MODEL_ALIAS_TARGETS_MAX: usize = 8;
 /// Models that one request tries.
 pub const MODEL_ATTEMPTS_MAX: usize = 8;

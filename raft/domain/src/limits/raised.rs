@@ -1,19 +1,19 @@
-//! The bounds that [`FEATURE_LEVEL_GROWTH`] raised, sized for 50,000 people and 5,000 upstreams over seven years. Each has
+//! The bounds that [`release_24::GROWTH`] raised, sized for 50,000 people and 5,000 upstreams over seven years. Each has
 //! a constant for its current value, one for its earlier value, and a function that chooses by feature level. `apply`
 //! must use the function.
 
-use super::FEATURE_LEVEL_GROWTH;
+use super::release_24;
 
 macro_rules! raised {
     ($($(#[$doc:meta])* $at_level:ident: $max:ident = $value:expr, $earlier:ident = $earlier_value:expr;)*) => {$(
         $(#[$doc])*
         pub const $max: usize = $value;
-        #[doc = concat!("[`", stringify!($max), "`] below [`FEATURE_LEVEL_GROWTH`].")]
+        #[doc = concat!("[`", stringify!($max), "`] below [`release_24::GROWTH`].")]
         pub const $earlier: usize = $earlier_value;
 
         #[doc = concat!("Returns [`", stringify!($max), "`] or its earlier value, whichever the level has.")]
         pub const fn $at_level(feature_level: u32) -> usize {
-            if feature_level >= FEATURE_LEVEL_GROWTH { $max } else { $earlier }
+            if feature_level >= release_24::GROWTH { $max } else { $earlier }
         }
     )*};
 }

@@ -1,4 +1,4 @@
-//! Bounds of runs. Feature level 36.
+//! Bounds of runs.
 
 /// Runs in one chain, from the outermost to the innermost.
 pub const RUN_DEPTH_MAX: usize = 8;

@@ -1,4 +1,4 @@
-//! Tracks departed users: those whom SCIM deleted or, from feature level 31, deactivated, and who are still disabled.
+//! Tracks departed users: those whom SCIM deleted or, since release 35, deactivated, and who are still disabled.
 //! Their records stay for the audit trail, but do not count as users.
 
 use imbl::{OrdMap, OrdSet};
@@ -54,10 +54,10 @@ impl Departed {
 impl State {
     fn leavers(&self) -> Option<&Leavers> {
         let (level, departed) = (self.feature_level(), &self.lookup.departed);
-        if level >= limits::FEATURE_LEVEL_INFRASTRUCTURE {
+        if level >= limits::release_35::INFRASTRUCTURE {
             return Some(&departed.inactive);
         }
-        (level >= limits::FEATURE_LEVEL_GROWTH).then_some(&departed.deleted)
+        (level >= limits::release_24::GROWTH).then_some(&departed.deleted)
     }
 
     /// Whether the principal has departed by deletion, which also ended its grants.

@@ -21,7 +21,7 @@ pub struct AccessOffer {
     /// Its roles are granted immediately, without approval.
     pub break_glass: bool,
     pub description: String,
-    /// Its author. Set by `apply`, from feature level 25.
+    /// Its author. Set by `apply`, since release 35.
     pub issued_by: Option<Box<Issuer>>,
 }
 

@@ -51,15 +51,15 @@ impl AlertSource {
             | Self::SinkLag
             | Self::NodeLost
             | Self::Certificate => 0,
-            Self::Approval | Self::BreakGlass => limits::FEATURE_LEVEL_POLICY,
-            Self::Capacity => limits::FEATURE_LEVEL_GROWTH,
-            Self::Spike | Self::AverageSpike => limits::FEATURE_LEVEL_ANALYTICS,
+            Self::Approval | Self::BreakGlass => limits::RELEASE_17,
+            Self::Capacity => limits::release_24::GROWTH,
+            Self::Spike | Self::AverageSpike => limits::release_24::ANALYTICS,
             Self::Decoy
             | Self::RevokedKey
             | Self::DormantKey
             | Self::RefusedTools
             | Self::NewNetwork
-            | Self::ResultVolume => limits::FEATURE_LEVEL_PROTECTION,
+            | Self::ResultVolume => limits::release_24::PROTECTION,
         }
     }
 
@@ -125,9 +125,9 @@ pub struct Alert {
     pub created_at_ms: u64,
     /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,
-    /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default. Feature level 21.
+    /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default.
     pub increase_min: String,
-    /// For intrusion watches: whether to revoke the key that fired it. This field and those below need feature level 23.
+    /// For intrusion watches: whether to revoke the key that fired it.
     pub revoke_key: bool,
     /// How long a key or principal is observed before it can fire the alert; 0: the default.
     pub learning_ms: u64,

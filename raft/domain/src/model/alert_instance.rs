@@ -48,7 +48,6 @@ pub struct AlertEvaluation {
     pub forgotten: Vec<RecordId>,
     /// The notification step, and the instance after it.
     pub notice: Option<(AlertStep, AlertInstance)>,
-    /// This field and those below need feature level 23.
     pub baselines: Vec<Baseline>,
     pub forgotten_baselines: Vec<RecordId>,
     /// An evaluation leaves one event, so it has either this or a notification.

@@ -115,11 +115,11 @@ pub struct Approval {
     pub grant: Option<GrantId>,
     /// The call's arguments as sent. They are deleted on denial, with the record, or when the user is erased.
     pub secrets: Confidential,
-    /// If its rule tests the exposure: the calls that had exposed the key when this one was parked. Feature level 23.
+    /// If its rule tests the exposure: the calls that had exposed the key when this one was parked.
     pub exposed_by: Vec<ExposingCall>,
-    /// The agent that made the call. No other can use the approval. Feature level 31.
+    /// The agent that made the call. No other can use the approval.
     pub agent: Option<AgentId>,
-    /// The item as events and readers get it, if a part of it is erasable text. Feature level 27.
+    /// The item as events and readers get it, if a part of it is erasable text.
     pub encrypted_item: Option<String>,
     /// The [`crate::model::ApiKey::issued_id`] of the key that asked. No other issued key can use the approval. Feature level 37.
     pub issued_key: Option<ApiKeyId>,

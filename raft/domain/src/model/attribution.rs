@@ -18,7 +18,7 @@ pub struct Attribution {
     /// Only for the tenant: the attributes of principals that hold their cost center and team.
     pub cost_center_attribute: String,
     pub team_attribute: String,
-    /// Only for a group: its name, which the id cannot always hold. Feature level 36.
+    /// Only for a group: its name, which the id cannot always hold.
     pub group: String,
 }
 

@@ -1,4 +1,4 @@
-//! What the cluster knows about its scheduled backups. Feature level 27.
+//! What the cluster knows about its scheduled backups.
 
 use crate::hash::Sha3;
 use crate::ids::{Digest, NodeId};

@@ -108,7 +108,7 @@ pub enum Dimension {
     Upstream,
     Model,
     CostCenter,
-    /// A call counts for each of its caller's groups. Feature level 36, like the following ones.
+    /// A call counts for each of its caller's groups.
     Group,
     Team,
     /// An API key with its successors. A principal's calls without a lasting key count together.
@@ -154,7 +154,7 @@ pub struct BudgetScope {
     pub upstream: Option<UpstreamId>,
     pub model: Option<String>,
     pub cost_center: Option<String>,
-    /// See [`crate::model::Group::is_selected_by`]. Feature level 36, like the following fields.
+    /// See [`crate::model::Group::is_selected_by`].
     pub group: Option<String>,
     pub team: Option<String>,
     /// Stored as [`crate::model::ApiKey::first_id`], so that it covers all successors.

@@ -1,4 +1,4 @@
-//! Budget overrides: another amount for one subject of a budget that counts each separately. Feature level 36.
+//! Budget overrides: another amount for one subject of a budget that counts each separately.
 
 use crate::ids::{ApiKeyId, BudgetId, RecordId, TenantId};
 use crate::ledger::principal_of;

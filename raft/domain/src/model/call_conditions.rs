@@ -46,11 +46,11 @@ pub struct CallConditions {
     pub destructive: Option<bool>,
     pub open_world: Option<bool>,
     pub arguments: Vec<ArgumentCondition>,
-    /// The item has one of these labels. This condition and the next are for rules only, from feature level 23.
+    /// The item has one of these labels. This condition and the next are for rules only, since release 24.
     pub labels: FlowLabels,
     /// The caller's key is exposed to all of these.
     pub exposed_to: FlowLabels,
-    /// An agent acts, and matches one of these. This condition and the next need feature level 31.
+    /// An agent acts, and matches one of these.
     pub agents: Vec<Glob>,
     /// No agent acts that matches one of these.
     pub except_agents: Vec<Glob>,
@@ -65,11 +65,11 @@ impl CallConditions {
     /// The lowest feature level that supports them.
     pub fn since_level(&self) -> u32 {
         let own = if self.concerns_agents() {
-            limits::FEATURE_LEVEL_INFRASTRUCTURE
+            limits::release_35::INFRASTRUCTURE
         } else if self.concerns_flow() {
-            limits::FEATURE_LEVEL_PROTECTION
+            limits::release_24::PROTECTION
         } else {
-            limits::FEATURE_LEVEL_POLICY
+            limits::RELEASE_17
         };
         self.arguments.iter().map(ArgumentCondition::since_level).fold(own, u32::max)
     }
@@ -116,7 +116,7 @@ pub struct ArgumentCondition {
     pub pattern: Option<Pattern>,
     /// Holds where the tests do not. A field that cannot be read refuses anyway.
     pub not: bool,
-    /// A directory that contains the path, once `.` and `..` are resolved. This field and those below need level 18.
+    /// A directory that contains the path, once `.` and `..` are resolved.
     pub within: Option<String>,
     /// The URL's host is one of these: names, `*.domain`, IP addresses or CIDR ranges.
     pub hosts: Vec<String>,
@@ -150,9 +150,9 @@ impl ArgumentCondition {
     pub fn since_level(&self) -> u32 {
         let has_location = self.within.is_some() || !self.hosts.is_empty();
         if has_location || self.elements.is_some() || self.if_absent.is_some() {
-            limits::FEATURE_LEVEL_INTEROP
+            limits::release_24::INTEROP
         } else {
-            limits::FEATURE_LEVEL_POLICY
+            limits::RELEASE_17
         }
     }
 }

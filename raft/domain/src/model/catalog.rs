@@ -55,7 +55,7 @@ impl State {
     /// An upstream that identifies callers may list different tools for each, so it is pinned only on request.
     pub fn is_pinned(&self, upstream: &Upstream) -> bool {
         let catalog = self.catalog(&upstream.tenant);
-        self.feature_level() >= limits::FEATURE_LEVEL_CATALOG
+        self.feature_level() >= limits::release_17::CATALOG
             && !upstream.is_model_provider()
             && catalog
                 .and_then(|one| one.pin_tools)

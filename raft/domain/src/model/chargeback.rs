@@ -54,7 +54,7 @@ pub struct ClosedMonth {
     pub part_sizes: Vec<u32>,
     /// The number of events with the template. They precede the first statement.
     pub template_events: u32,
-    /// Later corrections of its calls are on its statements, up to this audit index. 0 below feature level 36.
+    /// Later corrections of its calls are on its statements, up to this audit index. 0 before release 36.
     pub corrections_through: u64,
 }
 

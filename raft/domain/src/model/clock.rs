@@ -11,7 +11,7 @@ use crate::secret::mac;
 use crate::state::State;
 use crate::time::TimestampMs;
 
-/// It keeps its default below feature level 27.
+/// It keeps its default before release 35.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClockState {
     /// How far the horizon is behind log time.

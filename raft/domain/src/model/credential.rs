@@ -27,13 +27,13 @@ pub struct Credential {
     /// The keyed hash of an open invitation; empty if there is none.
     pub invitation: String,
     pub invited_at_ms: u64,
-    /// Who issued the latest invitation, and so may know the password. Feature level 25.
+    /// Who issued the latest invitation, and so may know the password.
     pub issued_by: Option<Box<Issuer>>,
     /// Failures in a row, by the name of their counter.
     pub failures: BTreeMap<String, u32>,
     /// Log time. Units: milliseconds.
     pub locked_until: BTreeMap<String, u64>,
-    /// The latest invitation, until it is accepted. Feature level 36, like the next field.
+    /// The latest invitation, until it is accepted.
     pub open_invitation: Option<Box<Invitation>>,
     /// The one by which the password was set.
     pub accepted_invitation: Option<Box<Invitation>>,

@@ -29,7 +29,7 @@ pub struct Dashboard {
 }
 
 impl Dashboard {
-    /// The id of the dashboard that every tenant has without a record. Schedules can name it from feature level 30.
+    /// The id of the dashboard that every tenant has without a record. Schedules can name it since release 35.
     pub const BUILT_IN_ID: &str = "usage";
 
     /// The id of a saved query's widget.

@@ -84,8 +84,8 @@ impl Detector {
     pub fn since_level(name: &str) -> Option<u32> {
         let first = *Self::select(name).first()?;
         Some(match first.group() {
-            _ if Self::is_high_confidence(name) => limits::FEATURE_LEVEL_TRANSPARENCY,
-            CREDENTIALS => limits::FEATURE_LEVEL_CONTENT,
+            _ if Self::is_high_confidence(name) => limits::RELEASE_36,
+            CREDENTIALS => limits::release_35::CONTENT,
             _ => 0,
         })
     }

@@ -20,7 +20,7 @@ pub struct GrantActivity {
 /// The activity of all grants that have any. An entry is deleted with its grant.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct GrantActivities {
-    /// When the cluster began to record the use of grants; `None` below feature level 24.
+    /// When the cluster began to record the use of grants; `None` before release 24.
     pub since: Option<TimestampMs>,
     pub grants: OrdMap<(TenantId, GrantId), GrantActivity>,
 }

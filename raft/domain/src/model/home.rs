@@ -1,4 +1,4 @@
-//! Which node has the data that a stdio upstream keeps in a home directory. Needs feature level 36.
+//! Which node has the data that a stdio upstream keeps in a home directory.
 
 use crate::State;
 use crate::ids::{PrincipalId, TenantId, UpstreamId};

@@ -82,11 +82,11 @@ pub struct InspectionRule {
     /// How long an approval lasts from the first call; 0: `limits::APPROVAL_MS`. Units: milliseconds.
     pub approval_ms: u64,
     pub description: String,
-    /// `None`: it depends on the cause. Feature level 29.
+    /// `None`: it depends on the cause.
     pub not_checked: Option<NotChecked>,
-    /// The arguments of its tools may contain placeholders of masked values. Feature level 29.
+    /// The arguments of its tools may contain placeholders of masked values.
     pub allow_placeholders: bool,
-    /// `None`: MCP calls and model calls. Feature level 33.
+    /// `None`: MCP calls and model calls.
     pub only: Option<InspectedCalls>,
 }
 

@@ -25,7 +25,7 @@ pub struct Issuer {
     pub conditions_met: ConditionsMet,
     /// The principal's grants that did not count for its credential.
     pub excluded_grants: Vec<GrantId>,
-    /// The parts of those that did count. Feature level 36.
+    /// The parts of those that did count.
     pub kept: Vec<KeptRights>,
     /// The final date of the credential, beyond which it gives nothing.
     pub until: Option<TimestampMs>,
@@ -44,7 +44,7 @@ pub struct KeyTerms {
     pub issued_by: Option<Issuer>,
     /// The owner's grants that have more than the issuer could have given. Only `kept` of them counts for this key.
     pub withheld_grants: Vec<GrantId>,
-    /// The first of the keys that it replaces or was created with. Feature level 36, like the following fields.
+    /// The first of the keys that it replaces or was created with.
     pub first_key: Option<ApiKeyId>,
     pub kept: Vec<KeptRights>,
     /// The key or login whose request got this secret, and those that got that one's.

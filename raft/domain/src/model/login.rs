@@ -11,7 +11,7 @@ use crate::time::TimestampMs;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub provider: RecordId,
-    /// The client's self-reported name. From feature level 27 it is erasable text, and the key then has no label.
+    /// The client's self-reported name. Since release 35 it is erasable text, and the key then has no label.
     pub client: String,
     /// Whether the user showed a second factor, at the provider or here.
     pub second_factor: bool,
@@ -27,7 +27,7 @@ pub struct Login {
     pub idle_ms: u64,
     /// The only granted roles that count, because a token's scopes give them. Empty: all.
     pub roles: Vec<RoleId>,
-    /// The agent to which the login was issued. Feature level 31.
+    /// The agent to which the login was issued.
     pub agent: Option<AgentId>,
 }
 
@@ -66,7 +66,7 @@ pub struct Renewal {
     pub renewals: u64,
     /// The user's current groups at the provider; `None` if it was not queried.
     pub groups: Option<Vec<String>>,
-    /// The provider was queried and no longer accepts the user. Feature level 11.
+    /// The provider was queried and no longer accepts the user.
     pub refused: bool,
     /// Replaces [`Login::provider_token`].
     pub provider_token: Vec<u8>,

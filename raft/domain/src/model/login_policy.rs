@@ -38,7 +38,7 @@ pub struct LoginPolicy {
     pub own_keys_max: u32,
     /// The longest lifetime of a self-service key.
     pub own_key_lifetime_ms: u64,
-    /// Nobody can start a run. Feature level 36.
+    /// Nobody can start a run.
     pub runs_disabled: bool,
     /// Nobody can log in by the device authorization grant. Feature level 37.
     pub device_login_disabled: bool,

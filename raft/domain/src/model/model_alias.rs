@@ -15,7 +15,7 @@ pub struct ModelAlias {
     pub description: String,
     /// Models as `PROVIDER__NAME`.
     pub targets: Vec<String>,
-    /// By target. These two need feature level 36; see [`TargetRank::of`] for their defaults.
+    /// By target. See [`TargetRank::of`] for the defaults of these two.
     pub weights: BTreeMap<String, u32>,
     pub priorities: BTreeMap<String, u32>,
 }

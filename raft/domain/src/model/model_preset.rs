@@ -34,7 +34,7 @@ pub enum ModelPreset {
     OpenAi,
     Anthropic,
     Azure,
-    /// Microsoft Foundry. This preset and the next three need feature level 36.
+    /// Microsoft Foundry.
     Foundry,
     /// Amazon Bedrock's endpoint `bedrock-runtime`.
     Bedrock,

@@ -21,8 +21,7 @@ pub struct ModelProvider {
     pub api_version: String,
     /// The only models that can be called.
     pub models: Vec<DeclaredModel>,
-    /// The tier at which the account serves a request that names none. Empty: the standard one. Feature level 36, like
-    /// the following fields.
+    /// The tier at which the account serves a request that names none. Empty: the standard one.
     pub default_service_tier: String,
     /// The output limit that a hard limit adds to a request without one. 0: it depends on the prompt.
     pub default_output_tokens: u64,
@@ -54,7 +53,7 @@ pub struct DeclaredModel {
     pub context_tokens_max: u64,
     /// 0 if unknown.
     pub output_tokens_max: u64,
-    /// Of several models with one name, the oldest answers. 0 if it was declared below feature level 36.
+    /// Of several models with one name, the oldest answers. 0 if it was declared before release 36.
     pub declared_at_ms: u64,
 }
 
@@ -67,7 +66,7 @@ impl ModelProvider {
         self.served_apis().contains(&api)
     }
 
-    /// Whether it needs feature level 36.
+    /// Whether it needs release 36.
     pub fn has_extensions(&self) -> bool {
         let Self { preset, apis, api_version, models, .. } = self.clone();
         preset.is_cloud() || *self != Self { preset, apis, api_version, models, ..Self::default() }

@@ -25,6 +25,6 @@ pub struct NodeRecord {
     pub version: String,
     pub role: NodeRole,
     pub joined_at: TimestampMs,
-    /// The key with which the node signs checkpoints, exports and its own proposals. Feature level 3.
+    /// The key with which the node signs checkpoints, exports and its own proposals.
     pub signing_key: Option<PublicKey>,
 }

@@ -19,7 +19,7 @@ named! {
         /// Each user enters an API key of their own, which takes the place of a token.
         PersonalKey = "personal_key",
         /// One token for the gateway, from the JSON key of a Google service account in `client_secret`. For model
-        /// providers, from feature level 36.
+        /// providers, since release 36.
         ServiceAccount = "service_account",
     }
 }
@@ -106,7 +106,7 @@ impl OAuth {
         }
     }
 
-    /// Whether it uses settings that need feature level 31.
+    /// Whether it uses settings that need release 35.
     pub fn has_extensions(&self) -> bool {
         self.flow == Flow::PersonalKey
             || self.options != OAuthOptions::default()

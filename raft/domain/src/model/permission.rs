@@ -120,22 +120,22 @@ pub enum Permission {
     /// Runs retention; nothing deletes single events.
     AuditDelete,
     CostView,
-    /// Sets attributions, unless calls could leave a hard budget. Feature level 30.
+    /// Sets attributions, unless calls could leave a hard budget.
     CostAllocate,
     CostBudgetSet,
     UserCreate,
     UserDelete,
     UserModify,
     RoleAssign,
-    /// Acts as a user for a while. Feature level 11.
+    /// Acts as a user for a while.
     UserImpersonate,
-    /// Reports and exports the costs of the holder's own calls. Feature level 21.
+    /// Reports and exports the costs of the holder's own calls.
     CostViewOwn,
-    /// Reads the recorded arguments and results of calls. `GlobalRead` does not include it. Feature level 23.
+    /// Reads the recorded arguments and results of calls. `GlobalRead` does not include it.
     RecordingView,
-    /// Calls and lists matching models. `ToolAll` does not include it. Feature level 32.
+    /// Calls and lists matching models. `ToolAll` does not include it.
     ModelUse(Glob),
-    /// Lets a model provider run matching tools of its own (`provider__tool.TYPE`). Feature level 32.
+    /// Lets a model provider run matching tools of its own (`provider__tool.TYPE`).
     ProviderToolUse(Glob),
 }
 

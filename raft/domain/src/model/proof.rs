@@ -113,7 +113,7 @@ pub struct Reset {
     pub factors: bool,
     /// The id and the keyed hash of a secret with which the user chooses a password.
     pub invitation: Option<(ApiKeyId, Digest)>,
-    /// See [`crate::model::Invitation`]. Feature level 36, like the next field.
+    /// See [`crate::model::Invitation`].
     pub address: String,
     pub is_unseen: bool,
 }

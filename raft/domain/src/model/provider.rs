@@ -39,7 +39,7 @@ pub struct Provider {
     pub session_ms: u64,
     /// The idle timeout of a login; 0: only `session_ms` applies.
     pub idle_ms: u64,
-    /// The name of a [`Protocol`]; empty: `oidc`. This field and those after it need feature level 11.
+    /// The name of a [`Protocol`]; empty: `oidc`.
     pub r#type: String,
     /// The name of a `Preset`; may be empty.
     pub preset: String,
@@ -79,12 +79,11 @@ pub struct Provider {
     /// Tokens: what their `aud` must name.
     pub audience: String,
     /// SAML: an RSA private key and its certificate in PEM, for encrypted assertions and signed requests. Never shown.
-    /// This field and the next need feature level 18.
     pub service_key: String,
     /// SAML: accept logins that start at the provider.
     pub idp_initiated: bool,
     /// The space-separated patterns of the items that each scope of an identity assertion allows; `*` is for every
-    /// assertion. Empty: scopes are ignored. Feature level 31.
+    /// assertion. Empty: scopes are ignored.
     pub scope_tools: BTreeMap<String, String>,
 }
 
@@ -169,7 +168,7 @@ impl Provider {
 
     /// Whether a changed mapping can give roles to earlier logins. An external token starts a login with its new roles.
     pub fn extends_logins(&self, state: &State) -> bool {
-        state.feature_level() >= limits::FEATURE_LEVEL_GROUP_ROLES
+        state.feature_level() >= limits::release_35::GROUP_ROLES
             && self.enabled
             && self.protocol() != Protocol::Tokens
     }

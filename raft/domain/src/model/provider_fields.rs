@@ -25,7 +25,7 @@ impl Provider {
         all.filter(|(_, types)| !types.contains(&self.protocol())).map(|(name, _)| name).collect()
     }
 
-    /// The fields of feature level 11 and later that are set.
+    /// The fields from `release_17::PEOPLE` on that are set.
     pub fn newer_fields(&self) -> Vec<ProviderField> {
         let mut fields = self.all_newer_fields();
         fields.retain(|(_, _, values)| !values.is_empty());

@@ -142,7 +142,7 @@ pub struct Retention {
     pub costs_expired_before: TimestampMs,
 }
 
-/// How a tenant's retention differs from the cluster's. Feature level 25.
+/// How a tenant's retention differs from the cluster's.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TenantRetention {
     /// Replaces [`Retention::costs_expired_before`]. A legal hold has kept it back, or a purge has moved it ahead.
@@ -185,7 +185,7 @@ pub struct PayloadDrop {
     /// ascending.
     pub dropped: u32,
     pub digest: Digest,
-    /// Set if the segment's cost file has records of the purged tenants. Feature level 26.
+    /// Set if the segment's cost file has records of the purged tenants.
     pub costs: Option<CostFileRewrite>,
 }
 

@@ -1,6 +1,5 @@
 //! Runs. A run is a short-lived self-service key for one task of an agent, with a budget and a narrower scope of its own.
 //! Its *parent* is the login, key or run that started it, and its *root* is the login or key above all its runs.
-//! Feature level 36.
 
 use imbl::{OrdMap, OrdSet};
 

@@ -26,7 +26,7 @@ pub enum SandboxMode {
     Disabled,
 }
 
-/// Whose data a home directory holds. Needs feature level 36.
+/// Whose data a home directory holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HomeMode {
     /// Each principal has one, on one node.
@@ -37,8 +37,7 @@ pub enum HomeMode {
     PerNode,
 }
 
-/// What a process may access besides the system's files, its own installation and its home directory. Needs feature
-/// level 23.
+/// What a process may access besides the system's files, its own installation and its home directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Sandbox {
     pub mode: SandboxMode,
@@ -51,7 +50,7 @@ pub struct Sandbox {
     pub deny_https: bool,
     /// When its home directories were last replaced by empty ones; 0 if never. Only `ResetUpstream` changes it.
     pub reset_at_ms: u64,
-    /// `None` in an upstream from before feature level 36: it has a directory per node, and gets its clients' roots.
+    /// `None` in an upstream from before release 36: it has a directory per node, and gets its clients' roots.
     pub home: Option<HomeMode>,
     /// Whether the process may ask a client for its roots.
     pub pass_roots: bool,

@@ -187,7 +187,7 @@ impl Schedule {
 }
 
 impl Sink {
-    /// The form of a bucket that receives the files of schedules, and no events. Feature level 21.
+    /// The form of a bucket that receives the files of schedules, and no events.
     pub const REPORTS: &'static str = "reports";
 
     /// Whether schedules can deliver to it.

@@ -17,7 +17,7 @@ pub struct ScimGroup {
     pub external_id: String,
     pub created_at_ms: u64,
     pub updated_at_ms: u64,
-    /// Its earlier names that the provider's mappings still have, oldest first. At feature level 36: all that no other
+    /// Its earlier names that the provider's mappings still have, oldest first. In release 36: all that no other
     /// group has taken since.
     pub former_names: Vec<String>,
 }

@@ -21,8 +21,7 @@ pub struct Sender {
     /// Secret.
     pub password: String,
     pub from: String,
-    /// Mail: the OAuth token endpoint, for XOAUTH2 with client credentials. `password` is then the client secret. This
-    /// field and those below need feature level 18.
+    /// Mail: the OAuth token endpoint, for XOAUTH2 with client credentials. `password` is then the client secret.
     pub token_url: String,
     pub client_id: String,
     /// Empty: that of Exchange Online.

@@ -26,9 +26,9 @@ pub struct ClusterSettings {
     pub stale_wait_ms_max: u64,
     /// Switches behavior at one log index on all nodes.
     pub feature_level: u32,
-    /// How long a member must have kept up before it is made a voter, or a leader by preference. Feature level 2.
+    /// How long a member must have kept up before it is made a voter, or a leader by preference.
     pub stable_ms: u64,
-    /// The region and zone where the leader should be. Empty: anywhere. Feature level 2.
+    /// The region and zone where the leader should be. Empty: anywhere.
     pub leader_region: String,
     pub leader_zone: String,
 }
@@ -42,7 +42,7 @@ impl ClusterSettings {
         u8::from(in_region) + u8::from(in_zone)
     }
 
-    /// Whether a setting is used that nodes below feature level 2 do not understand.
+    /// Whether a setting is used that the first level does not have.
     pub fn needs_level_2(&self) -> bool {
         let Self { stable_ms, leader_region, leader_zone, .. } = self;
         *stable_ms != limits::STABLE_MS_DEFAULT || !leader_region.is_empty() || !leader_zone.is_empty()

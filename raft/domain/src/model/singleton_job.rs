@@ -8,19 +8,19 @@ use crate::time::TimestampMs;
 pub enum JobId {
     /// Delivering events to a webhook.
     Webhook { tenant: TenantId, webhook: WebhookId },
-    /// Taking scheduled backups. A node whose configuration has a schedule creates it. Feature level 27.
+    /// Taking scheduled backups. A node whose configuration has a schedule creates it.
     Backup,
-    /// Checking the controls of all tenants that have a framework, and verifying the chain. Feature level 24.
+    /// Checking the controls of all tenants that have a framework, and verifying the chain.
     Controls,
     /// Checking the leases of an identity provider. Feature level 37.
     Provider { tenant: TenantId, provider: RecordId },
-    /// Dropping payloads of audit events after their retention time. Feature level 5.
+    /// Dropping payloads of audit events after their retention time.
     Retention,
-    /// Running the reports of a schedule. Feature level 21.
+    /// Running the reports of a schedule.
     Schedule { tenant: TenantId, schedule: RecordId },
-    /// Delivering events to a sink. Feature level 15.
+    /// Delivering events to a sink.
     Sink { tenant: TenantId, sink: RecordId },
-    /// Evaluating an alert. Feature level 15.
+    /// Evaluating an alert.
     Watch { tenant: TenantId, alert: RecordId },
 }
 
@@ -59,7 +59,7 @@ pub struct SingletonJob {
 }
 
 impl SingletonJob {
-    /// In place of a fence, this marks progress as the result of a sink's test, which any node can report. Feature level 30.
+    /// In place of a fence, this marks progress as the result of a sink's test, which any node can report.
     pub const TEST_FENCE: u64 = 0;
     /// The `last_error` of a sink from a failed test until the next delivery or passed test.
     pub const TEST_FAILED: &'static str = "the last test failed: `ctl sink test` shows why";

@@ -79,8 +79,7 @@ pub struct Sink {
     pub fields: BTreeMap<String, String>,
     /// Those that are set when it is closed.
     pub closing_fields: BTreeMap<String, String>,
-    /// How syslog messages are delimited on a stream: `newline` or `octet_counting`. Empty: the latter. This field and
-    /// those below need feature level 18.
+    /// How syslog messages are delimited on a stream: `newline` or `octet_counting`. Empty: the latter.
     pub framing: String,
     /// The IAM role to assume for each OCSF class that is written to Security Lake.
     pub roles: BTreeMap<String, String>,

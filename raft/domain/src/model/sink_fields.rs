@@ -21,7 +21,7 @@ const WITH_TLS: &[SinkType] = &[
 type SinkField = (&'static str, &'static [SinkType], Vec<String>);
 
 impl SinkType {
-    /// Whether the type has gained the field with [`crate::limits::FEATURE_LEVEL_INTEROP`].
+    /// Whether the type has gained the field with [`crate::limits::release_24::INTEROP`].
     pub fn has_interop_field(self, name: &str) -> bool {
         (self == ServiceNow && name == "header") || (!self.takes_trail() && name == "personal")
     }

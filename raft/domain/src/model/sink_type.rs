@@ -55,7 +55,7 @@ impl Sink {
         SinkType::parse(&self.r#type).unwrap_or(Webhook)
     }
 
-    /// Whether it receives each cost record in place of events. Feature level 36.
+    /// Whether it receives each cost record in place of events.
     pub fn takes_cost_records(&self) -> bool {
         self.kind() == Postgres && self.form == Self::COSTS
     }

@@ -128,7 +128,7 @@ pub struct Personal {
     pub slot: EncryptedSlot,
     /// The wrapped key of a new user, in the command that creates the user. It is then stored in the user's own row.
     pub key: Option<WrappedKey>,
-    /// In a command: the email address is not the one to which the open invitation went. Feature level 36.
+    /// In a command: the email address is not the one to which the open invitation went.
     pub ends_invitation: bool,
 }
 
@@ -147,17 +147,17 @@ pub struct Subject {
     /// The reason of a legal hold, which keeps the user from being erased. Empty if there is none.
     pub hold: String,
     pub erased: Option<Erased>,
-    /// When the id last lost its holder, by deletion or by adoption. Feature level 25.
+    /// When the id last lost its holder, by deletion or by adoption.
     pub vacated_at: Option<TimestampMs>,
-    /// Console sessions and external tokens from before this time are refused. Feature level 26.
+    /// Console sessions and external tokens from before this time are refused.
     pub sessions_ended_at: Option<TimestampMs>,
-    /// Fingerprints of the groups that the latest login or refresh reported. Feature level 26.
+    /// Fingerprints of the groups that the latest login or refresh reported.
     pub login_groups: Vec<u64>,
-    /// SCIM matched the user by address alone, and no login has confirmed the match yet. Feature level 26.
+    /// SCIM matched the user by address alone, and no login has confirmed the match yet.
     pub is_match_unconfirmed: bool,
-    /// How often the id was created again after a deletion. Feature level 27.
+    /// How often the id was created again after a deletion.
     pub earlier_holders: u32,
-    /// The principal of the same tenant who disabled it, unless that was an administrator. Feature level 36.
+    /// The principal of the same tenant who disabled it, unless that was an administrator.
     pub disabled_by: Option<PrincipalId>,
 }
 

@@ -18,7 +18,7 @@ pub enum TenantTier {
     Starter,
     Professional,
     Enterprise,
-    /// Has no quotas. Needs feature level 36.
+    /// Has no quotas.
     Unlimited,
 }
 
@@ -154,7 +154,7 @@ pub struct Tenant {
     /// The key-encryption key of that data, as the key provider of the region's nodes names it.
     pub encryption_key_id: String,
     /// The tenant's wrapped key, made by the node that proposes the tenant. Without it region and key id have no
-    /// effect, as in tenants that had them before [`crate::limits::FEATURE_LEVEL_RESIDENCY`].
+    /// effect, as in tenants that had them before [`crate::limits::release_7::RESIDENCY`].
     pub key: Option<TenantKey>,
     /// The host name under which the gateway accepts requests for this tenant. It is unique in the cluster.
     pub custom_domain: Option<String>,
@@ -174,7 +174,7 @@ pub struct Tenant {
     pub constraints: Constraints,
     /// The sources of the tags on the tenant's cost records.
     pub cost_tags: CostTags,
-    /// Whether [`crate::tokens`] are estimated. `None`, as in tenants from before feature level 30, means that they are not.
+    /// Whether [`crate::tokens`] are estimated. `None`, as in tenants from before release 35, means that they are not.
     pub count_tokens: Option<bool>,
     /// The time zone in which the days of reports begin. `None`: UTC.
     pub reporting_zone: Option<String>,

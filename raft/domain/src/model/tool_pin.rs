@@ -10,7 +10,7 @@ use crate::records::{CountBound, Record, sum, texts};
 use crate::state::State;
 
 named! {
-    /// What a pin holds. Tools came first, so their name is empty. The others need feature level 23.
+    /// What a pin holds. Tools came first, so their name is empty.
     PinKind {
         Tool = "",
         Prompt = "prompt",
@@ -109,14 +109,14 @@ impl State {
 
     /// Whether the upstream's definitions of this kind are pinned.
     pub fn pins_kind(&self, upstream: &Upstream, kind: PinKind) -> bool {
-        (kind == PinKind::Tool || self.feature_level() >= limits::FEATURE_LEVEL_PROTECTION)
+        (kind == PinKind::Tool || self.feature_level() >= limits::release_24::PROTECTION)
             && self.is_pinned(upstream)
     }
 
     /// Whether an initial listing of the upstream holds back definitions with marks. It does not for an upstream that was
-    /// pinned below feature level 23, whose prompts and instructions clients have been getting since.
+    /// pinned before release 24, whose prompts and instructions clients have been getting since.
     pub fn holds_marked(&self, tenant: &TenantId, upstream: &UpstreamId) -> bool {
-        self.feature_level() >= limits::FEATURE_LEVEL_PROTECTION
+        self.feature_level() >= limits::release_24::PROTECTION
             && self.tool_pin(tenant, upstream, "").is_none_or(|first| first.holds_marked)
     }
 }

@@ -54,16 +54,16 @@ pub struct Handling {
     pub oauth: Option<Box<OAuth>>,
     /// The OpenAPI document whose operations are its tools, or the address of that; empty for an MCP server.
     pub openapi: String,
-    /// Request headers of the caller that are passed on with its calls. This field and the next need feature level 18.
+    /// Request headers of the caller that are passed on with its calls.
     pub forward_headers: Vec<String>,
     /// The header in which calls carry a signed JWT that identifies the caller; empty for none.
     pub identity_header: String,
-    /// Further URLs that serve the same as the transport's. Needs feature level 31.
+    /// Further URLs that serve the same as the transport's.
     pub replicas: Vec<String>,
-    /// What its process may access. `None` for a stdio upstream from before feature level 23, which runs unrestricted.
+    /// What its process may access. `None` for a stdio upstream from before release 24, which runs unrestricted.
     pub sandbox: Option<Box<Sandbox>>,
     pub tls: Option<Box<super::UpstreamTls>>,
-    /// Set for a model provider, which MCP never lists or calls. Needs feature level 32.
+    /// Set for a model provider, which MCP never lists or calls.
     pub models: Option<Box<super::ModelProvider>>,
     /// The secret fields whose values came from a secret manager. Only a node's resolved copy has any, so it is never stored.
     pub resolved_fields: Vec<String>,

@@ -1,4 +1,4 @@
-//! The TLS settings of one upstream. They need feature level 31.
+//! The TLS settings of one upstream.
 
 use crate::model::Upstream;
 use crate::records::{sum, texts};

@@ -52,7 +52,7 @@ pub struct Webhook {
     pub url: String,
     /// The key that signs deliveries. Secret: it is shown once, when it is created.
     pub key: Secret32,
-    /// A stored secret reference whose value signs in place of `key`; empty for none. Feature level 31.
+    /// A stored secret reference whose value signs in place of `key`; empty for none.
     pub key_reference: String,
     pub events: Vec<WebhookEvent>,
     /// While a webhook is disabled its cursor is kept. Later events are delivered once it is enabled again.
@@ -62,7 +62,7 @@ pub struct Webhook {
     pub created_by: String,
     /// Replaced keys, oldest first. Only `apply` sets this field and the next one.
     pub old_keys: Vec<OldKey>,
-    /// `None` while it is enabled, or if it was disabled below feature level 8.
+    /// `None` while it is enabled, or if it was disabled before release 17.
     pub disabled: Option<Disabled>,
 }
 

@@ -294,7 +294,7 @@ impl PriceBook {
 }
 
 fn states_currency(state: &State) -> bool {
-    state.feature_level() >= crate::limits::FEATURE_LEVEL_TRANSPARENCY
+    state.feature_level() >= crate::limits::RELEASE_36
 }
 
 impl TenantRecords {

@@ -103,7 +103,7 @@ impl Record for ExchangeRate {
         Some(Lifetime::UntilSuperseded {
             subject: self.currency.to_string(),
             valid_from: self.valid_from,
-            kept_from_level: limits::FEATURE_LEVEL_TRANSPARENCY,
+            kept_from_level: limits::RELEASE_36,
         })
     }
 }

@@ -57,7 +57,7 @@ pub struct Discount {
     /// The tenant whose calls get it. Discounts of `system` are for tenants without a discount of that kind.
     pub tenant: TenantId,
     pub kind: DiscountKind,
-    /// The provider, or the upstream of tools without a metering, whose calls get it. Empty: all. Feature level 36.
+    /// The provider, or the upstream of tools without a metering, whose calls get it. Empty: all.
     pub provider: String,
     pub valid_from: TimestampMs,
     pub validity: Validity,
@@ -265,7 +265,7 @@ impl Record for Arc<Discount> {
         Some(Lifetime::UntilSuperseded {
             subject: self.series_name(),
             valid_from: self.valid_from,
-            kept_from_level: limits::FEATURE_LEVEL_KEPT_PRICES,
+            kept_from_level: limits::release_24::KEPT_PRICES,
         })
     }
 }

@@ -46,7 +46,7 @@ pub struct PriceEntry {
     pub currency: Currency,
     pub valid_from: TimestampMs,
     pub validity: Validity,
-    /// It comes from a price map. Feature level 36: see [`Self::is_imported`].
+    /// It comes from a price map. See [`Self::is_imported`].
     pub imported: bool,
     /// Set by `apply`.
     pub version: u64,
@@ -54,7 +54,6 @@ pub struct PriceEntry {
     pub lines: Vec<PriceLine>,
     /// Meters that cost nothing. They are listed, because a price of zero is more likely a mistake.
     pub free: Vec<Meter>,
-    /// Feature level 32, like `token_limits`.
     pub variants: Vec<PriceVariant>,
     pub token_limits: TokenLimits,
 }
@@ -73,7 +72,7 @@ impl PriceEntry {
             && self.lines.is_empty()
     }
 
-    /// Whether it yields to prices that somebody set. Below feature level 36 an import left no mark, but gave each price
+    /// Whether it yields to prices that somebody set. Before release 36 an import left no mark, but gave each price
     /// the name of its model and a unit of 1.
     pub fn is_imported(&self) -> bool {
         let PriceSubject::Model { provider, model } = &self.subject else { return false };
@@ -214,7 +213,7 @@ impl Record for Arc<PriceEntry> {
         Some(Lifetime::UntilSuperseded {
             subject: series_name(&self.subject),
             valid_from: self.valid_from,
-            kept_from_level: limits::FEATURE_LEVEL_KEPT_PRICES,
+            kept_from_level: limits::release_24::KEPT_PRICES,
         })
     }
 }

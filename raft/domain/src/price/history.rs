@@ -1,4 +1,4 @@
-//! The dated versions of a price or discount. Feature level 36.
+//! The dated versions of a price or discount.
 //!
 //! The version that was written last has the record's id. Each other one is a record `ID@revVERSION`.
 
@@ -22,7 +22,7 @@ const STEM_BYTES_MAX: usize = limits::NAME_BYTES_MAX - MARK.len() - 20;
 pub struct Validity {
     /// The end, exclusive.
     pub until: Option<TimestampMs>,
-    /// Whether its author chose the start, which is otherwise the time of the write. `None` below feature level 36.
+    /// Whether its author chose the start, which is otherwise the time of the write. `None` before release 36.
     pub is_dated: Option<bool>,
 }
 
@@ -174,7 +174,7 @@ impl State {
         let owners = [tenant.clone(), TenantId::system()];
         let newest =
             owners.iter().filter_map(|owner| self.prices.get(&(owner.clone(), id.clone()))).find(is_it);
-        let has_history = self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let has_history = self.feature_level() >= limits::RELEASE_36;
         let older = || owners.iter().flat_map(|owner| self.versions_of(owner, id.as_str())).find(is_it);
         newest.or_else(|| has_history.then(older).flatten())
     }

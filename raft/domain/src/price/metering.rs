@@ -54,7 +54,7 @@ pub struct Metering {
     /// The provider and the model whose prices apply, unless the response names another.
     pub provider: String,
     pub model: String,
-    /// Further models that may serve a call, as provider and model. Empty below feature level 30.
+    /// Further models that may serve a call, as provider and model. Empty before release 35.
     pub other_models: Vec<(String, String)>,
     /// Where the response names the model that served it, which sets the price.
     pub model_pointer: Option<String>,

@@ -38,7 +38,7 @@ pub struct QuoteRate {
     pub usd_per_unit: Exact,
     /// 0 for USD.
     pub exchange_version: u64,
-    /// `None` for USD, and below feature level 36.
+    /// `None` for USD, and before release 36.
     pub currency: Option<Currency>,
 }
 

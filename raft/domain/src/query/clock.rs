@@ -21,9 +21,9 @@ pub fn voters_time(state: &State) -> Option<TimestampMs> {
 }
 
 impl State {
-    /// Returns the voters' time if it has fallen behind log time. Feature level 36.
+    /// Returns the voters' time if it has fallen behind log time.
     pub fn slewing_toward(&self) -> Option<TimestampMs> {
-        let is_supported = self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let is_supported = self.feature_level() >= limits::RELEASE_36;
         voters_time(self).filter(|at| is_supported && self.log_time.since_ms(*at) > limits::CLOCK_LEAD_MS)
     }
 

@@ -21,7 +21,7 @@ impl State {
 
     /// Returns the audit index before which records can only be corrected by `CorrectCosts`; 0 if there is none.
     pub fn batch_corrected_before(&self, tenant: &TenantId) -> AuditIndex {
-        if self.feature_level() < limits::FEATURE_LEVEL_COST_BASIS {
+        if self.feature_level() < limits::release_35::COST_BASIS {
             return AuditIndex(0);
         }
         self.correction_marks(tenant)

@@ -126,7 +126,7 @@ impl Holdings {
 
     /// Returns the first permission of `other` that is not held, as the feature level compares them.
     pub fn lacks<'o>(&self, other: &'o Self, level: u32) -> Option<&'o Permission> {
-        let is_part = |permission| level >= limits::FEATURE_LEVEL_DELEGATION && self.has_wider(permission);
+        let is_part = |permission| level >= limits::release_35::DELEGATION && self.has_wider(permission);
         other.0.iter().find(|permission| !self.has(permission) && !is_part(*permission))
     }
 }

@@ -87,7 +87,7 @@ impl State {
             let provider = self.plain.providers.get(&(used.tenant.clone(), login.provider.clone()));
             !login.waits && provider.is_some_and(|provider| provider.value.protocol() != Protocol::Tokens)
         });
-        let passes_on_limits = self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
+        let passes_on_limits = self.feature_level() >= limits::RELEASE_36;
         is_interactive
             && !used.is_scoped()
             && (passes_on_limits || used.withheld_grants().is_empty())

@@ -34,7 +34,7 @@ impl State {
     pub fn exemptions(&self) -> DropRule {
         let mut held = self.persons_under_legal_hold();
         let mut whole = BTreeSet::new();
-        if self.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY {
+        if self.feature_level() >= limits::release_35::AUTHORITY {
             let mut by_tenant: Vec<_> = held.chunk_by(|one, next| one.0 == next.0).collect();
             by_tenant.sort_by_key(|persons| Reverse(persons.len()));
             let mut listed = held.len();
@@ -47,8 +47,7 @@ impl State {
             held.retain(|(tenant, _)| !whole.contains(tenant));
         }
         // With that many tenants, each of them is exempt as a whole.
-        if whole.len() > limits::RETENTION_HOLDS_MAX
-            && self.feature_level() >= limits::FEATURE_LEVEL_DELEGATION
+        if whole.len() > limits::RETENTION_HOLDS_MAX && self.feature_level() >= limits::release_35::DELEGATION
         {
             let fingerprints: BTreeSet<_> =
                 whole.iter().map(|id: &TenantId| DropRule::fingerprint(id.as_str())).collect();

@@ -49,7 +49,7 @@ impl State {
             !own.names.is_empty() || own.is_invited(self.log_time)
         };
         self.lookup.links_of(tenant, person).next().is_none()
-            && (self.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY || !has_password())
+            && (self.feature_level() >= limits::RELEASE_36 || !has_password())
     }
 
     /// Returns the providers at which the person has an account, each with its link.

@@ -43,7 +43,7 @@ impl State {
     /// repetitions do, so that one tenant's changing holds cannot keep the events of others.
     pub fn is_drop_bounded(&self, first: AuditIndex, rule: &DropRule) -> bool {
         let earlier = || self.drops_of(first).map(|dropped| &dropped.drop.rule);
-        self.feature_level() < limits::FEATURE_LEVEL_AUTHORITY
+        self.feature_level() < limits::release_35::AUTHORITY
             || (rule.classes.iter().all(|class| earlier().any(|rule| rule.classes.contains(class)))
                 && rule.purged.iter().all(|tenant| earlier().any(|rule| rule.purged.contains(tenant))))
     }

@@ -11,7 +11,7 @@ use crate::state::State;
 /// The tenant of a referenced record, and `KIND ID`.
 pub type Reference = (TenantId, String);
 
-/// Precedes the kind in the references of records that only observe. Those count from feature level 27.
+/// Precedes the kind in the references of records that only observe. Those count since release 35.
 pub const OBSERVED: &str = "observed";
 /// The fields of filters that contain a principal's id.
 const PRINCIPAL_FIELDS: [&str; 3] = ["actor", "impersonator", "principal"];

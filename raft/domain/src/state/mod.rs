@@ -100,7 +100,7 @@ pub struct State {
     pub raised: OrdMap<(TenantId, MeteringId), Amounts>,
     pub month_usage: MonthUsage,
     /// The cost records that were corrected, by tenant, audit index and part, with the time at which each was posted.
-    /// The time is 0 for corrections below feature level 19. Batches share one mark: see `raft/apply/src/corrections.rs`.
+    /// The time is 0 for corrections before release 24. Batches share one mark: see `raft/apply/src/corrections.rs`.
     pub corrected: OrdMap<(TenantId, AuditIndex, u32), TimestampMs>,
     pub webhooks: OrdMap<(TenantId, WebhookId), Versioned<Webhook>>,
     /// Records of the kinds without a table of their own.
@@ -159,10 +159,10 @@ pub struct Cluster {
     /// The epoch: 1 when the cluster is formed, and one more after each restore from a backup and each recovery without
     /// a majority. A node that knows a greater epoch knows that this state is outdated.
     pub epoch: u64,
-    /// The names of the nodes before the last restore, with their last ids. Feature level 18.
+    /// The names of the nodes before the last restore, with their last ids.
     pub former_nodes: std::collections::BTreeMap<String, NodeId>,
-    /// Oldest first. Feature level 31.
+    /// Oldest first.
     pub archive_keys: Vector<crate::model::ArchiveKey>,
-    /// The tier of a tenant that names none. `None`, in a cluster that was formed below feature level 36, means starter.
+    /// The tier of a tenant that names none. `None`, in a cluster that was formed before release 36, means starter.
     pub default_tier: Option<crate::model::TenantTier>,
 }

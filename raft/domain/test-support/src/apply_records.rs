@@ -281,17 +281,12 @@ pub fn put_upstream(upstream: Upstream) -> Command {
 
 pub fn caller(tenant: &str, principal: &str) -> Caller {
     Caller {
-        tenant: tenant_id(tenant),
-        principal: principal_id(principal),
         key: Some(key_id(&format!("key-{principal}"))),
         session: Some(McpSessionId([5; 16])),
-        project: None,
         ip: "198.51.100.4".parse().ok(),
         user_agent: "agent/2".to_owned(),
-        personal: None,
         request_id: "7".to_owned(),
-        agent: None,
-        agent_session: String::new(),
+        ..Caller::new(tenant_id(tenant), principal_id(principal))
     }
 }
 

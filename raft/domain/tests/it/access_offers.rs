@@ -97,7 +97,7 @@ fn an_offer_is_checked_and_gives_no_more_than_its_author_holds() {
     );
     by_boss(AccessOffer { roles: Vec::new(), tools: vec![glob("vault__read")], ..offer() }).unwrap();
     let early = put(AccessOffer { approvers: Approvers::default(), ..offer() });
-    assert!(at_level(FEATURE_LEVEL_POLICY - 1).refused(early).to_string().contains("level"));
+    assert!(at_level(RELEASE_17 - 1).refused(early).to_string().contains("level"));
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn voided_approvals_end_the_same_at_every_level() {
         (put(principal("acme", "dev")), 0),
     ];
     for (change, count) in changes {
-        let ended = [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH].map(|level| {
+        let ended = [release_24::INTEROP, release_24::GROWTH].map(|level| {
             let mut world = before.clone();
             crate::logins::set_level(&mut world, level);
             world.must(change.clone());
@@ -281,7 +281,7 @@ fn voided_approvals_end_the_same_at_every_level() {
 #[test]
 fn role_of_an_extended_grant_is_swept_with_it() {
     let mut world = offered();
-    crate::logins::set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    crate::logins::set_level(&mut world, release_24::GROWTH);
     let roles = world.state.roles.len();
     ask(&mut world, "dev", "a1", tool("vault__read"), HOUR_MS).unwrap();
     take(&mut world, &by("boss"), "a1", yes()).unwrap();
@@ -299,7 +299,7 @@ fn role_of_an_extended_grant_is_swept_with_it() {
 fn requested_uri_is_in_no_event_and_goes_with_its_requester() {
     use only1mcp_domain::command::Command;
 
-    for (level, is_kept) in [(FEATURE_LEVEL_DELEGATION, true), (FEATURE_LEVEL_SUCCESSION, false)] {
+    for (level, is_kept) in [(release_35::DELEGATION, true), (release_35::SUCCESSION, false)] {
         let mut world = world();
         crate::logins::set_level(&mut world, level);
         world.must(put(offer()));

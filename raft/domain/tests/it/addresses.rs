@@ -3,7 +3,7 @@
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::WebhookId;
-use only1mcp_domain::limits::FEATURE_LEVEL_REDACTED_ADDRESSES;
+use only1mcp_domain::limits::release_17;
 use only1mcp_domain::model::*;
 
 use crate::apply_world::*;
@@ -39,13 +39,13 @@ fn events_at(level: u32) -> String {
     format!("{:?}", &world.events[from..])
 }
 
-/// FEATURE_LEVEL_REDACTED_ADDRESSES.
+/// release_17::REDACTED_ADDRESSES.
 #[test]
 fn events_redact_addresses_from_feature_level_8() {
-    let before = events_at(FEATURE_LEVEL_REDACTED_ADDRESSES - 1);
+    let before = events_at(release_17::REDACTED_ADDRESSES - 1);
     assert!(before.contains(r#"https://h.example/s/PATHKEY/mcp?[redacted]"#), "{before}");
     assert!(before.contains("--token=ARGKEY") && !before.contains("ENVKEY"), "{before}");
-    let after = events_at(FEATURE_LEVEL_REDACTED_ADDRESSES);
+    let after = events_at(release_17::REDACTED_ADDRESSES);
     assert!(after.contains("https://h.example/[redacted]/[redacted]/mcp?[redacted]"), "{after}");
     assert!(after.contains("npx") && after.contains("TOKEN"), "{after}");
     for secret in ["PATHKEY", "QUERYKEY", "ARGKEY", "ENVKEY"] {

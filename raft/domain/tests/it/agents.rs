@@ -18,7 +18,7 @@ use crate::logins::{at_level, provider, put, set_level};
 use crate::oracle_rule_records::acme;
 use crate::oracle_world::TestZones;
 
-const LEVEL: u32 = FEATURE_LEVEL_INFRASTRUCTURE;
+const LEVEL: u32 = release_35::INFRASTRUCTURE;
 
 fn conditions(agents: &[&str], except: &[&str]) -> CallConditions {
     let [agents, except_agents] = [agents, except].map(|all| all.iter().map(|one| glob(one)).collect());
@@ -166,7 +166,7 @@ fn session_ids_are_short_and_plain() {
 
 #[test]
 fn events_name_a_bounded_session_from_its_feature_level() {
-    let (level, max) = (FEATURE_LEVEL_AGENT_SESSIONS, STORED_BYTES_MAX);
+    let (level, max) = (release_35::AGENT_SESSIONS, STORED_BYTES_MAX);
     for (level, bytes, expected) in [(level - 1, 1, None), (level, max, Some(max)), (level, max + 1, None)] {
         let mut world = at_level(level);
         let incarnation = world.open(1);

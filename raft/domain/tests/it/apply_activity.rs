@@ -413,7 +413,7 @@ fn grants_expire_by_log_time() {
 
 #[test]
 fn test_of_an_unsaved_record_has_its_own_action() {
-    let level = limits::FEATURE_LEVEL_GROUP_ROLES;
+    let level = limits::release_35::GROUP_ROLES;
     for (level, kind, action) in [
         (level - 1, "sink", "audit.query"),
         (level, "sink", "admin.sink.test"),

@@ -299,7 +299,7 @@ fn rejected_command_is_audited_with_its_reason() {
     assert_eq!(event.reason, "ALREADY_EXISTS");
 }
 
-/// FEATURE_LEVEL_SIGNING: from there on each node has a signing key, and events that change the signers list all of
+/// release_7::SIGNING: from there on each node has a signing key, and events that change the signers list all of
 /// them.
 #[test]
 fn events_that_change_signers_list_all_signers() {
@@ -314,8 +314,7 @@ fn events_that_change_signers_list_all_signers() {
     world.must(Command::SetNodeRole { node: n2, role: NodeRole::Voter });
     let listed = |world: &World| Signers::signers_announced_by(world.last_event());
     assert_eq!(listed(&world), None, "below feature level 3 events list no signers");
-    let level =
-        ClusterSettings { feature_level: limits::FEATURE_LEVEL_SIGNING, ..ClusterSettings::new("test") };
+    let level = ClusterSettings { feature_level: limits::release_7::SIGNING, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings: level, if_revision: None });
 
     let first = world.submit(&node(1), key(1, 1));

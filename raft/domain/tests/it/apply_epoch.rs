@@ -78,13 +78,13 @@ fn restored_cluster_keeps_records_and_has_one_member() {
 
 #[test]
 fn restored_cluster_remembers_node_names_from_level_18() {
-    for level in [limits::FEATURE_LEVEL_POLICY, limits::FEATURE_LEVEL_INTEROP] {
+    for level in [limits::RELEASE_17, limits::release_24::INTEROP] {
         let mut world = crate::logins::at_level(level);
         let second = voter(&mut world, "n2");
         assert!(world.state.cluster.as_ref().unwrap().former_nodes.is_empty());
         world.submit(&local(), begin(2, restored("n9"))).outcome.unwrap();
         let mut expected = vec![("n1".to_owned(), NodeId(1)), ("n2".to_owned(), second)];
-        expected.retain(|_| level == limits::FEATURE_LEVEL_INTEROP);
+        expected.retain(|_| level == limits::release_24::INTEROP);
         assert_eq!(Vec::from_iter(world.state.cluster.clone().unwrap().former_nodes), expected);
         world.assert_mirrored();
     }
@@ -92,7 +92,7 @@ fn restored_cluster_remembers_node_names_from_level_18() {
 
 #[test]
 fn restore_is_also_an_import() {
-    let mut world = crate::logins::at_level(limits::FEATURE_LEVEL_COST_BASIS);
+    let mut world = crate::logins::at_level(limits::release_35::COST_BASIS);
     world.submit(&local(), begin(2, restored("n9"))).outcome.unwrap();
     let newest: Vec<_> = world.events.iter().rev().take(2).map(|event| event.kind).collect();
     assert_eq!(newest, [EventKind::BackupRestored, EventKind::DataImport]);

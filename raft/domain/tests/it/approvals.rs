@@ -52,7 +52,7 @@ pub fn add_person(world: &mut World, id: &str, role: Option<&str>) {
 
 /// `acme`, where calls of `files` need an approval by `boss`, who is a `lead`, or by `eve`.
 pub fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     world.must(put_role("acme", "lead", &[], &[]));
     add_person(&mut world, "boss", Some("lead"));
     add_person(&mut world, "eve", None);
@@ -320,7 +320,7 @@ fn keys_of_others_and_keys_for_tools_decide_nothing() {
 #[test]
 fn self_service_key_of_an_approver_decides_and_ends_nothing() {
     let mut world = parked();
-    set_level(&mut world, FEATURE_LEVEL_CONSOLE);
+    set_level(&mut world, release_24::CONSOLE);
     world.must(put(LoginPolicy { own_keys_max: 1, ..policy() }));
     let expires_at = Some(TimestampMs(START_MS + HOUR_MS));
     let own = ApiKey { self_service: Some(Box::default()), expires_at, ..key("acme", "boss", "own") };
@@ -484,10 +484,10 @@ fn are_bounded_for_each_principal_and_tenant() {
     park(&mut world, "dev", "more", 4).unwrap();
 }
 
-/// FEATURE_LEVEL_POLICY
+/// RELEASE_17
 #[test]
 fn wait_for_their_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY - 1);
+    let mut world = at_level(RELEASE_17 - 1);
     let named = ToolRestriction {
         approvers: Approvers { roles: vec![role_id("admin")], ..Default::default() },
         ..rule()

@@ -1,7 +1,7 @@
 //! Rotation of the archive's key.
 
 use only1mcp_domain::command::{Command, Secret32};
-use only1mcp_domain::limits::{ARCHIVE_ROTATIONS_MAX, FEATURE_LEVEL_INFRASTRUCTURE};
+use only1mcp_domain::limits::{ARCHIVE_ROTATIONS_MAX, release_35};
 
 use crate::apply_world::node;
 use crate::logins::at_level;
@@ -12,8 +12,8 @@ fn rotation(number: u32) -> Command {
 
 #[test]
 fn each_key_covers_the_events_from_its_rotation_on() {
-    assert!(at_level(FEATURE_LEVEL_INFRASTRUCTURE - 1).submit(&node(1), rotation(2)).outcome.is_err());
-    let mut world = at_level(FEATURE_LEVEL_INFRASTRUCTURE);
+    assert!(at_level(release_35::INFRASTRUCTURE - 1).submit(&node(1), rotation(2)).outcome.is_err());
+    let mut world = at_level(release_35::INFRASTRUCTURE);
     world.refused(rotation(2));
     let before = world.state.chain.index;
     world.submit(&node(1), rotation(2)).outcome.unwrap();
@@ -29,7 +29,7 @@ fn each_key_covers_the_events_from_its_rotation_on() {
 
 #[test]
 fn rotations_are_bounded() {
-    let mut world = at_level(FEATURE_LEVEL_INFRASTRUCTURE);
+    let mut world = at_level(release_35::INFRASTRUCTURE);
     let accepted = (2..2_000).take_while(|number| world.submit(&node(1), rotation(*number)).outcome.is_ok());
     assert_eq!(accepted.count(), ARCHIVE_ROTATIONS_MAX);
 }

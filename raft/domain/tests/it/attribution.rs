@@ -48,7 +48,7 @@ fn ids(world: &World) -> Vec<&str> {
 
 #[test]
 fn each_field_comes_from_the_most_specific_source_that_sets_it() {
-    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let mut world = at_level(release_24::ANALYTICS);
     world.must(put(Tenant { cost_center: "company".into(), ..tenant("acme") }));
     assert_eq!(
         owner(&world, "acme", "key-dev", "u1"),
@@ -78,7 +78,7 @@ fn each_field_comes_from_the_most_specific_source_that_sets_it() {
 
 #[test]
 fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
-    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let mut world = at_level(release_24::ANALYTICS);
     for id in ["key/key-dev", "principal/dev", "project/apollo"] {
         world.must(put(attribution(id, id, "")));
     }
@@ -96,7 +96,7 @@ fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
 
 #[test]
 fn self_service_key_takes_the_attribution_of_the_key_that_created_it() {
-    let mut world = at_level(FEATURE_LEVEL_CONSOLE);
+    let mut world = at_level(release_24::CONSOLE);
     world.must(put(LoginPolicy { own_keys_max: 1, ..policy() }));
     world.must(put(attribution("key/key-dev", "build", "ci")));
     let expires_at = Some(TimestampMs(START_MS + OWN_KEY_MS_MIN));
@@ -149,7 +149,7 @@ fn cost_allocate_takes_no_call_out_of_a_hard_budget() {
         (put(attribution("key/key-dev", "mars", "")), false, false),
         (delete("project/apollo"), false, false),
     ] {
-        let level = FEATURE_LEVEL_COST_BASIS;
+        let level = release_35::COST_BASIS;
         for (budget, expected) in [(&whole, true), (&soft, true), (&moon, under_moon), (&each, under_each)] {
             assert_eq!(
                 may(level, "CostAllocate", budget, command.clone()),
@@ -165,7 +165,7 @@ fn cost_allocate_takes_no_call_out_of_a_hard_budget() {
 
 #[test]
 fn ids_of_every_length_can_have_an_attribution() {
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_ANALYTICS), tenant_id("acme"));
+    let (mut world, acme) = (at_level(release_24::ANALYTICS), tenant_id("acme"));
     for bytes in [NAME_BYTES_MAX - 10, NAME_BYTES_MAX - 9, NAME_BYTES_MAX] {
         let name = "p".repeat(bytes);
         let id = AttributionTarget::Principal(&name).id().unwrap();
@@ -189,7 +189,7 @@ fn ids_of_every_length_can_have_an_attribution() {
 
 #[test]
 fn invalid_attributions_are_refused_with_the_reason() {
-    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let mut world = at_level(release_24::ANALYTICS);
     let longest = "x".repeat(LABEL_BYTES_MAX);
     world.must(put(attribution("project/p", &longest, &longest)));
     for (record, reason) in [
@@ -214,7 +214,7 @@ fn invalid_attributions_are_refused_with_the_reason() {
 #[test]
 fn seeing_all_costs_is_enough_to_let_others_see_their_own() {
     for (held, may) in [("CostView", true), ("GlobalRead", true), ("ServerView", false)] {
-        let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+        let mut world = at_level(release_24::ANALYTICS);
         world.must(put_role("acme", "manager", &["RoleAssign", held], &[]));
         world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "manager"))));
         world.must(Command::Record(RecordCommand::CreateGrant(grant("acme", "g-m", "manager", "manager"))));
@@ -230,14 +230,14 @@ fn spike() -> Alert {
 #[test]
 fn attributions_own_costs_and_spikes_wait_for_their_level() {
     for command in [put(from_attributes()), put_role("acme", "own", &["CostViewOwn"], &[]), put(spike())] {
-        at_level(FEATURE_LEVEL_ANALYTICS - 1).refused(command.clone());
-        at_level(FEATURE_LEVEL_ANALYTICS).must(command);
+        at_level(release_24::ANALYTICS - 1).refused(command.clone());
+        at_level(release_24::ANALYTICS).must(command);
     }
 }
 
 #[test]
 fn spike_alerts_name_dimensions_of_costs() {
-    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let mut world = at_level(release_24::ANALYTICS);
     let filter = [("team".to_owned(), "search|ads".to_owned())].into();
     let by_team = Alert { group_by: vec!["team".into()], filter, title: "{team}: {spent}".into(), ..spike() };
     world.must(put(Alert { threshold: 101, increase_min: "0.5".into(), ..by_team.clone() }));
@@ -265,7 +265,7 @@ fn cost_allocate_reveals_no_attribute() {
         Attribution { team_attribute: "home".into(), ..empty.clone() },
         Attribution { cost_center_attribute: "home".into(), ..empty },
     ] {
-        assert!(!may(FEATURE_LEVEL_COST_BASIS, "CostAllocate", &budget, put(named.clone())));
-        assert!(may(FEATURE_LEVEL_COST_BASIS, "CostBudgetSet", &budget, put(named)));
+        assert!(!may(release_35::COST_BASIS, "CostAllocate", &budget, put(named.clone())));
+        assert!(may(release_35::COST_BASIS, "CostBudgetSet", &budget, put(named)));
     }
 }

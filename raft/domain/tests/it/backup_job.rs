@@ -3,7 +3,7 @@
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::FEATURE_LEVEL_RECOVERY;
+use only1mcp_domain::limits::release_35;
 use only1mcp_domain::model::{BackupReport, BackupStatus, JobId};
 
 use crate::apply_world::node;
@@ -18,8 +18,8 @@ fn report(fence: u64, is_running: Option<bool>, error: &str) -> Command {
 
 #[test]
 fn holder_records_runs_until_the_schedule_ends() {
-    assert!(at_level(FEATURE_LEVEL_RECOVERY - 1).submit(&node(1), ASSIGN).outcome.is_err());
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    assert!(at_level(release_35::RECOVERY - 1).submit(&node(1), ASSIGN).outcome.is_err());
+    let mut world = at_level(release_35::RECOVERY);
     world.submit(&node(1), ASSIGN).outcome.unwrap();
     let fence = world.state.singleton_jobs[&JobId::Backup].assigned_at;
     let late = world.submit(&node(1), report(fence - 1, Some(false), ""));

@@ -7,9 +7,7 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{Account, AccountKey, AskPart, Level};
-use only1mcp_domain::limits::{
-    FEATURE_LEVEL_BUDGET_LEVELS, FEATURE_LEVEL_OVERRUNS, FEATURE_LEVEL_REFUSED_LIMITS, LEVELS_REPORTED_MAX,
-};
+use only1mcp_domain::limits::{LEVELS_REPORTED_MAX, RELEASE_7, release_7};
 use only1mcp_domain::model::*;
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::row::RowValue;
@@ -45,7 +43,7 @@ fn level_events(world: &World, from: usize) -> Vec<&AuditEvent> {
 
 #[test]
 fn call_passing_several_budget_levels_reports_each() {
-    let mut books = books(FEATURE_LEVEL_BUDGET_LEVELS, &[budget("b", 100)]);
+    let mut books = books(release_7::BUDGET_LEVELS, &[budget("b", 100)]);
     books.post(1, vec![ask(true, 1, vec![part(account("b"), 100, 100)])]);
     assert_eq!(reported_levels(&books.post(1, vec![ended(1, account("b"), 70, true)])), []);
     let from = books.world.events.len();
@@ -68,7 +66,7 @@ fn commands_that_fill() -> Vec<(&'static str, Command)> {
 #[test]
 fn levels_are_reported_once_whatever_fills_the_budget() {
     for (way, command) in commands_that_fill() {
-        for level in [FEATURE_LEVEL_BUDGET_LEVELS - 1, FEATURE_LEVEL_BUDGET_LEVELS] {
+        for level in [release_7::BUDGET_LEVELS - 1, release_7::BUDGET_LEVELS] {
             let mut books = books(level, &[budget("b", 100)]);
             books.post(2, vec![ask(true, 1, vec![part(account("b"), 96, 96)])]);
             let from = books.world.events.len();
@@ -76,7 +74,7 @@ fn levels_are_reported_once_whatever_fills_the_budget() {
             assert!(applied.outcome.is_ok(), "{way}: {:?}", applied.outcome);
             books.world.assert_mirrored();
             assert_eq!(books.account("b").posted, 96, "{way}");
-            let expected = if level < FEATURE_LEVEL_BUDGET_LEVELS { &[][..] } else { &ALL[..2] };
+            let expected = if level < release_7::BUDGET_LEVELS { &[][..] } else { &ALL[..2] };
             assert_eq!(reported_levels(&applied.effects), expected, "{way} at level {level}");
             let events = level_events(&books.world, from);
             assert_eq!(events.len(), expected.len(), "{way}");
@@ -97,7 +95,7 @@ fn levels_are_reported_once_whatever_fills_the_budget() {
 
 #[test]
 fn unattributed_restart_reports_budget_levels() {
-    let mut books = books(FEATURE_LEVEL_BUDGET_LEVELS, &[budget("b", 100)]);
+    let mut books = books(release_7::BUDGET_LEVELS, &[budget("b", 100)]);
     books.post(1, vec![ask(true, 1, vec![part(account("b"), 100, 100)])]);
     books.reopen(1);
     let from = books.world.events.len();
@@ -108,7 +106,7 @@ fn unattributed_restart_reports_budget_levels() {
 
 #[test]
 fn lowering_a_budget_reports_the_levels_it_reaches() {
-    for level in [FEATURE_LEVEL_BUDGET_LEVELS - 1, FEATURE_LEVEL_BUDGET_LEVELS] {
+    for level in [release_7::BUDGET_LEVELS - 1, release_7::BUDGET_LEVELS] {
         let mut books = books(level, &[budget("b", 100)]);
         books.post(1, vec![ask(true, 1, vec![part(account("b"), 50, 50)]), ended(1, account("b"), 50, true)]);
         let lower = |books: &mut Books, amount| {
@@ -118,8 +116,7 @@ fn lowering_a_budget_reports_the_levels_it_reaches() {
             reported_levels(&applied.effects)
         };
         assert_eq!(lower(&mut books, 67), [], "74 %");
-        let at =
-            |levels: &'static [Level]| if level < FEATURE_LEVEL_BUDGET_LEVELS { &[][..] } else { levels };
+        let at = |levels: &'static [Level]| if level < release_7::BUDGET_LEVELS { &[][..] } else { levels };
         assert_eq!(lower(&mut books, 60), at(&ALL[..1]), "83 %");
         assert_eq!(lower(&mut books, 50), at(&ALL[1..]));
         assert_eq!(lower(&mut books, 200), []);
@@ -136,7 +133,7 @@ fn lowering_a_budget_reports_the_levels_it_reaches() {
 fn changed_limit_reports_nothing_for_ended_periods() {
     const MINUTE: u64 = 60_000;
     let minute = |amount| Budget { period: PeriodKind::Minute, ..budget("m", amount) };
-    let mut books = books(FEATURE_LEVEL_BUDGET_LEVELS, &[minute(100)]);
+    let mut books = books(release_7::BUDGET_LEVELS, &[minute(100)]);
     let start = TimestampMs(START_MS - START_MS % MINUTE);
     let key = AccountKey { start, ..account("m") };
     let of = |need| AskPart { account: key.clone(), end: start.plus_ms(MINUTE), need, want: need };
@@ -158,7 +155,7 @@ fn changed_limit_reports_nothing_for_ended_periods() {
 fn levels_reported_max() {
     let each = |amount| Budget { per: Some(Dimension::Tool), ..budget("each", amount) };
     for more in [0, 1] {
-        let books = books(FEATURE_LEVEL_BUDGET_LEVELS, &[each(100)]);
+        let books = books(release_7::BUDGET_LEVELS, &[each(100)]);
         let of = |n: usize| AccountKey { subject: format!("t{n:05}").into(), ..account("each") };
         let mut full = with_rows(
             &books.world,
@@ -182,10 +179,10 @@ fn levels_reported_max() {
     }
 }
 
-/// FEATURE_LEVEL_OVERRUNS: below it, only usage beyond the node's whole allowance is reported.
+/// RELEASE_7: below it, only usage beyond the node's whole allowance is reported.
 #[test]
 fn each_call_that_exceeds_its_hold_is_reported() {
-    for level in [FEATURE_LEVEL_OVERRUNS - 1, FEATURE_LEVEL_OVERRUNS] {
+    for level in [RELEASE_7 - 1, RELEASE_7] {
         let mut books = books(level, &[budget("b", 1_000), Budget { hard: false, ..budget("soft", 1_000) }]);
         books.post(1, vec![ask(true, 1, vec![part(account("b"), 10, 10)])]);
         let overruns = |effects: &[Effect], events: &[AuditEvent]| {
@@ -207,7 +204,7 @@ fn each_call_that_exceeds_its_hold_is_reported() {
             overruns(&effects, &books.world.events[from..])
         };
         let text = |amount: i128| Some(amount.to_string());
-        let every = level >= FEATURE_LEVEL_OVERRUNS;
+        let every = level >= RELEASE_7;
         // 5 were held and 6 used. The node's allowance has 4 left.
         let small = post(ended_beyond(1, account("b"), (6, 1), true));
         assert_eq!(small, if every { (vec![1], text(1), text(0)) } else { (vec![], None, None) });
@@ -218,10 +215,10 @@ fn each_call_that_exceeds_its_hold_is_reported() {
     }
 }
 
-/// FEATURE_LEVEL_REFUSED_LIMITS.
+/// RELEASE_7.
 #[test]
 fn refusal_event_names_the_exhausted_limit() {
-    for level in [FEATURE_LEVEL_REFUSED_LIMITS - 1, FEATURE_LEVEL_REFUSED_LIMITS] {
+    for level in [RELEASE_7 - 1, RELEASE_7] {
         let mut books = books(level, &[budget("b", 1)]);
         for (resets_at, times) in [(TimestampMs(7), 1), (TimestampMs(u64::MAX), 0)] {
             let refusal = Refusal {
@@ -241,7 +238,7 @@ fn refusal_event_names_the_exhausted_limit() {
             books.post(1, vec![Record::Refusal(Box::new(refusal))]);
             let event = books.world.last_event();
             let count_of = |name: &str| event.details.iter().filter(|(key, _)| key == name).count();
-            let expected = usize::from(level >= FEATURE_LEVEL_REFUSED_LIMITS);
+            let expected = usize::from(level >= RELEASE_7);
             assert_eq!(
                 (count_of("limit"), count_of("resets_at_ms")),
                 (expected, expected * times),

@@ -34,7 +34,7 @@ fn pinning(pins: bool) -> Command {
 }
 
 fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_CATALOG);
+    let mut world = at_level(release_17::CATALOG);
     world.must(put(with_oauth(|_| {})));
     assert!(!world.state.is_pinned(&with_oauth(|_| {})));
     world.must(pinning(true));
@@ -168,7 +168,7 @@ fn records_are_checked_and_wait_for_their_level() {
         assert!(world.refused(wrong).to_string().contains(why), "{why}");
     }
     for early in [put(server), put(catalog), put(with_oauth(|_| {}))] {
-        assert!(at_level(FEATURE_LEVEL_CATALOG - 1).refused(early).to_string().contains("feature level 14"));
+        assert!(at_level(release_17::CATALOG - 1).refused(early).to_string().contains("feature level 14"));
     }
     let upstream = Box::new(Upstream {
         handling: Handling { openapi: "{}".to_owned(), ..Handling::default() },

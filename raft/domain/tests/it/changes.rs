@@ -114,9 +114,7 @@ fn changes_are_judged_by_earlier_authority() {
 /// Below level 9 a role's own new permissions counted as held, so its members could add any.
 #[test]
 fn role_member_cannot_add_permissions_to_the_role() {
-    for (level, refuses) in
-        [(limits::FEATURE_LEVEL_RECORDS - 1, false), (limits::FEATURE_LEVEL_RECORDS, true)]
-    {
+    for (level, refuses) in [(limits::release_17::RECORDS - 1, false), (limits::release_17::RECORDS, true)] {
         let mut world = at_level(level);
         world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "lead"))));
         world.must(put_role("acme", "leads", &["RoleAssign"], &[]));
@@ -190,7 +188,7 @@ fn changes_max() {
     let (_, reason) = refused(submit(&mut world, &operator(), many(limits::CHANGES_MAX + 1)));
     assert_eq!(reason.code(), "LIMIT_REACHED");
     assert_eq!(refused(submit(&mut world, &operator(), many(0))).1.code(), "INVALID");
-    let mut old = at_level(limits::FEATURE_LEVEL_RECORDS - 1);
+    let mut old = at_level(limits::release_17::RECORDS - 1);
     assert_eq!(refused(submit(&mut old, &operator(), many(1))).1.code(), "INVALID");
 }
 

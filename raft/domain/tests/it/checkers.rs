@@ -33,13 +33,13 @@ fn delete(kind: &str) -> Command {
 
 #[test]
 fn checkers_wait_for_their_feature_level() {
-    at_level(FEATURE_LEVEL_PROTECTION - 1).refused(put(presidio()));
-    at_level(FEATURE_LEVEL_PROTECTION).must(put(presidio()));
+    at_level(release_24::PROTECTION - 1).refused(put(presidio()));
+    at_level(release_24::PROTECTION).must(put(presidio()));
 }
 
 #[test]
 fn invalid_checkers_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let secure = Checker { url: "https://checker.example".into(), ..presidio() };
     for (checker, problem) in [
         (Checker { r#type: String::new(), ..presidio() }, "presidio or webhook"),
@@ -59,7 +59,7 @@ fn invalid_checkers_are_refused() {
 
 #[test]
 fn rule_needs_its_checker() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let rule = InspectionRule {
         checker: "names".into(),
         ..InspectionRule::new(tenant_id("acme"), RecordId::new("names").unwrap(), Glob::new("*").unwrap())
@@ -75,14 +75,14 @@ fn rule_needs_its_checker() {
 #[test]
 fn checker_timeout_ms_max() {
     let max = usize::try_from(CHECKER_TIMEOUT_MS_MAX).unwrap();
-    assert_maximum(&at_level(FEATURE_LEVEL_PROTECTION), max, |ms| {
+    assert_maximum(&at_level(release_24::PROTECTION), max, |ms| {
         put(Checker { timeout_ms: ms as u64, ..presidio() })
     });
 }
 
 #[test]
 fn checkers_per_tenant_max() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let numbered = |n: usize| put(checker(&format!("c{n}"), CheckerType::Webhook));
     for n in 0..CHECKERS_PER_TENANT_MAX {
         world.must(numbered(n));

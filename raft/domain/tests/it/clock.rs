@@ -55,7 +55,7 @@ fn a_jump_refuses_at_once_and_deletes_only_when_confirmed() {
         RowValue::Account { key, account: Account::new(end) },
         RowValue::Settled { node: NodeId(1), at: end },
     ];
-    let mut world = with_rows(&at_level(FEATURE_LEVEL_RECOVERY), rows);
+    let mut world = with_rows(&at_level(release_35::RECOVERY), rows);
     add_key(&mut world, "k", 90);
     keep_costs_for_90_days(&mut world);
     world.must(put(grant("acme", "g", "bot", "viewer")));
@@ -80,7 +80,7 @@ fn a_jump_refuses_at_once_and_deletes_only_when_confirmed() {
 /// CLOCK_JUMP_MS, HORIZON_CATCH_UP_MS, CLOCK_RETURN_MS.
 #[test]
 fn the_horizon_catches_up_slowly_and_a_jump_becomes_final() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     pass_ms(&mut world, CLOCK_JUMP_MS);
     assert_eq!(world.state.horizon(), world.state.log_time);
     pass_ms(&mut world, CLOCK_JUMP_MS + 1);
@@ -96,7 +96,7 @@ fn the_horizon_catches_up_slowly_and_a_jump_becomes_final() {
 // INVARIANT: P4
 #[test]
 fn log_time_returns_with_the_clocks_and_revoked_keys_stay_revoked() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     add_key(&mut world, "kept", 90);
     add_key(&mut world, "revoked", 90);
     pass_ms(&mut world, DECADE_MS);
@@ -116,7 +116,7 @@ fn log_time_returns_with_the_clocks_and_revoked_keys_stay_revoked() {
 /// CLOCK_AGREEMENT_MS.
 #[test]
 fn one_clock_and_a_voter_that_is_down_cannot_set_log_time_back() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     for name in ["second", "third"] {
         let id = world.join(name);
         world.must(Command::SetNodeRole { node: id, role: NodeRole::Voter });
@@ -133,7 +133,7 @@ fn one_clock_and_a_voter_that_is_down_cannot_set_log_time_back() {
 // INVARIANT: P4
 #[test]
 fn a_repair_after_an_upgrade_revives_no_key() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY - 1);
+    let mut world = at_level(release_35::RECOVERY - 1);
     keep_costs_for_90_days(&mut world);
     add_key(&mut world, "expired", 190);
     pass_ms(&mut world, 200 * DAY_MS);
@@ -142,7 +142,7 @@ fn a_repair_after_an_upgrade_revives_no_key() {
     world.now_ms = START_MS;
     world.tick();
     assert!(world.refused(REPAIR).to_string().contains("feature level 27"));
-    set_level(&mut world, FEATURE_LEVEL_RECOVERY);
+    set_level(&mut world, release_35::RECOVERY);
     assert!(!returns(&mut world, 1, START_MS));
     world.refused(Command::AdjustClock(ClockAdjustment::Confirm { until: START }));
     for actor in [by_key("acme", "ann"), node(1)] {
@@ -158,7 +158,7 @@ fn a_repair_after_an_upgrade_revives_no_key() {
 
 #[test]
 fn erasure_does_not_wait_for_the_horizon() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     pass_ms(&mut world, DECADE_MS);
     world.must(Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") });
     assert!(!world.state.principals.contains_key(&(tenant_id("acme"), principal_id("dev"))));
@@ -167,7 +167,7 @@ fn erasure_does_not_wait_for_the_horizon() {
 /// CLOCK_SLEW_MS, CLOCK_LEAD_MS, CLOCK_AGREEMENT_MS. INVARIANT: P1
 #[test]
 fn log_time_runs_slower_until_clocks_that_stepped_back_have_caught_up() {
-    for (level, pace_ms) in [(FEATURE_LEVEL_TRANSPARENCY - 1, 0), (FEATURE_LEVEL_TRANSPARENCY, 900)] {
+    for (level, pace_ms) in [(RELEASE_36 - 1, 0), (RELEASE_36, 900)] {
         let mut world = at_level(level);
         world.tick();
         world.now_ms -= 30_000;

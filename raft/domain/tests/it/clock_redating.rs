@@ -25,17 +25,17 @@ const BACK: TimestampMs = TimestampMs(START_MS + 1);
 /// Sets log time back, after an upgrade and before one. `is_correct` must hold from level 28 on, and not at 27.
 #[track_caller]
 pub fn assert_corrected(world: &World, is_correct: impl Fn(&mut World) -> bool) {
-    assert_closed_from(FEATURE_LEVEL_REDATING, world, |world| {
+    assert_closed_from(release_35::REDATING, world, |world| {
         assert!(returns(world, 1, BACK.0));
         !is_correct(world)
     });
     let mut earlier = world.clone();
     assert!(returns(&mut earlier, 1, BACK.0));
-    assert_closed_from(FEATURE_LEVEL_REDATING, &earlier, |world| !is_correct(world));
+    assert_closed_from(release_35::REDATING, &earlier, |world| !is_correct(world));
 }
 
 fn after_jump() -> World {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     pass_ms(&mut world, JUMP_MS);
     world
 }
@@ -121,7 +121,7 @@ fn waiting(books: &Books, call: u8, part: AskPart) -> Record {
 // INVARIANT: P1
 #[test]
 fn budgets_continue_where_they_were() {
-    for level in FEATURE_LEVEL_RECOVERY..=FEATURE_LEVEL_MAX {
+    for level in release_35::RECOVERY..=FEATURE_LEVEL_MAX {
         let daily = Budget { period: PeriodKind::Day, zone: "UTC".to_owned(), ..budget("daily", 10) };
         let mut books = Books::new(&[daily, budget("total", 100)]);
         set_level(&mut books.world, level);
@@ -141,7 +141,7 @@ fn budgets_continue_where_they_were() {
 #[test]
 fn a_call_waits_for_a_budget_no_longer_than_it_asked() {
     let mut books = Books::new(&[budget("b", 10)]);
-    set_level(&mut books.world, FEATURE_LEVEL_REDATING);
+    set_level(&mut books.world, release_35::REDATING);
     pass_ms(&mut books.world, JUMP_MS);
     for call in [1_u8, 2] {
         books.post(call.into(), vec![waiting(&books, call, part(account("b"), 10, 10))]);

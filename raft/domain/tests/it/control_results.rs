@@ -19,7 +19,7 @@ const ASSIGN: Command = Command::AssignJob { job: JobId::Controls, node: NodeId(
 
 /// Returns a world in which acme has a framework, and node 1 holds the job.
 pub fn monitored() -> World {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.tick();
     world.must(put(Framework::new(tenant_id("acme"), RecordId::new("soc2").unwrap())));
     world.submit(&node(1), ASSIGN).outcome.unwrap();
@@ -96,7 +96,7 @@ fn timeline(world: &World, from_ms: u64, to_ms: u64) -> Timeline {
 
 #[test]
 fn evidence_and_the_job_wait_for_their_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = at_level(RELEASE_24 - 1);
     world.refused(put(document("hosting", 1)));
     assert!(world.submit(&node(1), ASSIGN).outcome.is_err());
 }

@@ -64,7 +64,7 @@ fn corrected(world: &World) -> Vec<u64> {
 /// COST_RETENTION_DAYS_MIN, RETENTION_DAYS_MAX.
 #[test]
 fn cost_retention_days_are_bounded() {
-    let mut world = world(FEATURE_LEVEL_GROWTH);
+    let mut world = world(release_24::GROWTH);
     for (days, fits) in [
         (0, true),
         (COST_RETENTION_DAYS_MIN - 1, false),
@@ -81,7 +81,7 @@ fn cost_retention_days_are_bounded() {
 #[test]
 fn older_levels_ignore_cost_retention_as_older_versions_do() {
     let [old, new] = [0, 1].map(|days| {
-        let mut world = world(FEATURE_LEVEL_GROWTH - 1);
+        let mut world = world(release_24::GROWTH - 1);
         world.must(keep(days));
         world.must(correct(START_MS, 1));
         world.state
@@ -92,7 +92,7 @@ fn older_levels_ignore_cost_retention_as_older_versions_do() {
 
 #[test]
 fn watermark_advances_at_midnight_and_never_goes_back() {
-    let mut world = world(FEATURE_LEVEL_GROWTH);
+    let mut world = world(release_24::GROWTH);
     assert_eq!(watermark_at(&mut world, TODAY + DAY_MS), 0, "records are kept by default");
     world.must(keep(100));
     assert_eq!(watermark_at(&mut world, TODAY + 2 * DAY_MS - 1), 0);
@@ -111,7 +111,7 @@ fn watermark_advances_at_midnight_and_never_goes_back() {
 
 #[test]
 fn authorized_run_expires_records_at_once() {
-    let mut world = world(FEATURE_LEVEL_GROWTH);
+    let mut world = world(release_24::GROWTH);
     world.must(keep(100));
     assert!(world.submit(&by_key("acme", "ann"), Command::RunRetention).outcome.is_err());
     assert_eq!(watermark_at(&mut world, START_MS), 0);
@@ -121,7 +121,7 @@ fn authorized_run_expires_records_at_once() {
 
 #[test]
 fn legal_hold_stops_the_watermark() {
-    let mut world = world(FEATURE_LEVEL_GROWTH);
+    let mut world = world(release_24::GROWTH);
     let hold = |hold: &str| Command::HoldSubject {
         tenant: tenant_id("acme"),
         principal: principal_id("dev"),
@@ -137,11 +137,11 @@ fn legal_hold_stops_the_watermark() {
 
 #[test]
 fn expired_record_cannot_be_corrected_and_loses_its_mark() {
-    let mut world = world(FEATURE_LEVEL_GROWTH - 1);
+    let mut world = world(release_24::GROWTH - 1);
     let watermark = TODAY - 100 * DAY_MS;
     world.must(correct(watermark - 2, 1));
     world.must(correct(watermark + 1, 4));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     world.must(correct(watermark - 1, 2));
     world.must(correct(watermark, 3));
     world.must(keep(100));
@@ -163,7 +163,7 @@ fn corrections_swept_max() {
         part: 0,
         posted_at: TimestampMs(1),
     });
-    let mut world = with_rows(&world(FEATURE_LEVEL_GROWTH), rows);
+    let mut world = with_rows(&world(release_24::GROWTH), rows);
     world.must(keep(100));
     world.must(Command::RunRetention);
     assert_eq!(corrected(&world), [last]);
@@ -173,7 +173,7 @@ fn corrections_swept_max() {
 
 #[test]
 fn legal_hold_keeps_only_the_costs_of_its_tenant() {
-    let mut world = world(FEATURE_LEVEL_AUTHORITY);
+    let mut world = world(release_35::AUTHORITY);
     let watermarks =
         |world: &World| ["acme", "system"].map(|id| world.state.costs_expired_before(&tenant_id(id)).0);
     world.must(keep(100));

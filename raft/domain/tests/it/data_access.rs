@@ -38,7 +38,7 @@ fn agreement(tenant: &str) -> Agreement {
 }
 
 fn world_with(declaration: DataDeclaration) -> World {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.must(put(declaration));
     world
 }
@@ -74,7 +74,7 @@ fn apply_record(world: &mut World, record: Record) -> bool {
 
 #[test]
 fn records_wait_for_their_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = at_level(RELEASE_24 - 1);
     world.refused(put(charts()));
     world.refused(put(agreement("acme")));
     let mut world = world_with(charts());
@@ -84,7 +84,7 @@ fn records_wait_for_their_feature_level() {
 
 #[test]
 fn invalid_records_are_refused() {
-    let world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let world = at_level(RELEASE_24);
     for (declaration, why) in [
         (DataDeclaration { tools: Vec::new(), ..charts() }, "give patterns"),
         (DataDeclaration { subject_results: vec!["id".into()], ..charts() }, "no JSON pointer"),
@@ -108,7 +108,7 @@ fn invalid_records_are_refused() {
 
 #[test]
 fn agreements_per_tenant_max() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let numbered = |number: usize| put(Agreement { id: id(&format!("a{number}")), ..agreement("acme") });
     for number in 0..AGREEMENTS_PER_TENANT_MAX {
         world.must(numbered(number));
@@ -245,7 +245,7 @@ fn other_details_make_room_for_the_subjects() {
 
 #[test]
 fn each_reminder_is_recorded_once() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let expires_at = Some(TimestampMs(START_MS + 40 * DAY_MS));
     world.must(put(Agreement { expires_at, ..agreement("acme") }));
     let (mut after_outage, first) = (world.clone(), world.events.len());

@@ -15,7 +15,7 @@ use crate::scim::{company, eve, group, provision, user, with_eve};
 /// Asserts that `leaks` holds only below the feature level.
 #[track_caller]
 fn assert_closed(world: &World, leaks: impl Fn(&mut World) -> bool) {
-    assert_closed_from(FEATURE_LEVEL_AUTHORITY, world, leaks);
+    assert_closed_from(release_35::AUTHORITY, world, leaks);
 }
 
 #[track_caller]
@@ -34,7 +34,7 @@ pub fn accepts(world: &mut World, command: Command) -> bool {
 
 /// Eve is an engineer by her login `k1`, and has the API key `k2`.
 fn logged_in() -> World {
-    let mut world = at_level(FEATURE_LEVEL_AUTHORITY - 1);
+    let mut world = at_level(release_35::AUTHORITY - 1);
     world.must(put(company()));
     log_in(&mut world, login("l1", "eve", "k1", &["engineering"], true)).unwrap();
     world.must(put(key("acme", "eve", "k2")));
@@ -115,7 +115,7 @@ fn role_that_loses_one_of_its_groups_lasts_only_if_a_login_confirms_it() {
         world.must(remapped.clone());
         expiry(world).is_some()
     });
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     world.must(remapped);
     assert_eq!(expiry(&world), Some(world.state.api_keys[&key_id("k1")].value.expires_at));
     log_in(&mut world, login("l1", "eve", "k3", &["platform"], false)).unwrap();
@@ -125,7 +125,7 @@ fn role_that_loses_one_of_its_groups_lasts_only_if_a_login_confirms_it() {
 #[test]
 fn other_changes_of_a_provider_end_nothing() {
     let (mut world, mut changed) = (logged_in(), Provider { client_secret: "new".into(), ..company() });
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     changed.roles.remove("audit");
     world.must(put(changed));
     assert!(is_good(&world, "k1"));
@@ -163,7 +163,7 @@ fn new_provider_reaches_no_old_credential() {
 #[test]
 fn administrator_can_move_people_to_another_provider() {
     let mut world = logged_in();
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     let (mut renamed, staff) = (world.clone(), Provider { id: id("staff"), ..company() });
     renamed.must(put(staff.clone()));
     renamed.must(delete("provider", "company"));
@@ -190,7 +190,7 @@ fn log_in_by_token(world: &mut World, scope: &str, is_first: bool) {
 
 #[test]
 fn external_tokens_start_a_new_login_after_a_pause() {
-    let mut world = at_level(FEATURE_LEVEL_AUTHORITY);
+    let mut world = at_level(release_35::AUTHORITY);
     for is_first in [true, false] {
         world.must(put(tokens()));
         log_in_by_token(&mut world, "engineering", is_first);
@@ -246,7 +246,7 @@ fn user_deleted_by_scim_keeps_nothing_and_never_returns() {
 #[test]
 fn newcomer_logs_in_under_the_account_name_of_a_deleted_user() {
     let mut world = with_eve();
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     provision(&mut world, "eve", Provisioned::UserGone).unwrap();
     assert!(log_in(&mut world, login("l1", "dev", "k2", &[], false)).is_err());
     provision(&mut world, "jim", user("jim", true)).unwrap();
@@ -270,7 +270,7 @@ fn only_an_administrator_overrules_a_deactivation() {
 #[test]
 fn key_from_a_help_desk_does_not_get_roles_that_return() {
     let mut world = with_eve();
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     world.must(put_role("acme", "desk", &["UserModify"], &[]));
     approvals::add_person(&mut world, "dana", Some("desk"));
     let mut inactive = world.clone();
@@ -307,7 +307,7 @@ fn adoption_ends_the_credentials_of_a_prepared_record() {
         });
     }
     let mut world = logged_in();
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    set_level(&mut world, release_35::AUTHORITY);
     provision(&mut world, "eve", user("eve", true)).unwrap();
     assert!(is_good(&world, "k1") && is_good(&world, "k2"), "her login has proved who she is");
 }
@@ -315,7 +315,7 @@ fn adoption_ends_the_credentials_of_a_prepared_record() {
 #[test]
 fn id_is_not_reused_while_a_record_names_it() {
     let (acme, mut world) = (tenant_id("acme"), approvals::world());
-    set_level(&mut world, FEATURE_LEVEL_AUTHORITY - 1);
+    set_level(&mut world, release_35::AUTHORITY - 1);
     let service = |id: &str| put(Principal { kind: PrincipalKind::Service, ..principal("acme", id) });
     let sink = Sink::new(acme.clone(), id("chat"), SinkType::Slack);
     let schedule = Schedule::new(acme.clone(), id("costs"), ReportKind::CostReport, Frequency::Daily);
@@ -389,7 +389,7 @@ fn upgrade_ends_what_earlier_levels_kept() {
 
 #[test]
 fn tokens_log_in_again_after_log_time_has_returned() {
-    let mut world = at_level(FEATURE_LEVEL_RECOVERY);
+    let mut world = at_level(release_35::RECOVERY);
     world.must(put(tokens()));
     log_in_by_token(&mut world, "engineering", true);
     crate::login_policy::pass_ms(&mut world, 2 * LOGIN_MS_DEFAULT);
@@ -403,7 +403,7 @@ fn tokens_log_in_again_after_log_time_has_returned() {
 
 #[test]
 fn sessions_without_a_record_stay_ended() {
-    let (acme, mut world) = (tenant_id("acme"), at_level(FEATURE_LEVEL_AUTHORITY));
+    let (acme, mut world) = (tenant_id("acme"), at_level(release_35::AUTHORITY));
     world.must(put(tokens()));
     log_in_by_token(&mut world, "engineering", true);
     let status = |status| Command::SetTenantStatus { tenant: acme.clone(), status, if_revision: None };
@@ -419,13 +419,13 @@ fn sessions_without_a_record_stay_ended() {
             assert!(!has_ended(world.now_ms + 1));
             !has_ended(START_MS)
         };
-        assert_closed_from(FEATURE_LEVEL_DELEGATION, &world, |world| {
+        assert_closed_from(release_35::DELEGATION, &world, |world| {
             world.must(off.clone());
             returns(world)
         });
         let mut before_upgrade = world.clone();
         before_upgrade.must(off);
-        assert_closed_from(FEATURE_LEVEL_DELEGATION, &before_upgrade, returns);
+        assert_closed_from(release_35::DELEGATION, &before_upgrade, returns);
     }
 }
 
@@ -447,7 +447,7 @@ fn engineer(world: &World) -> [bool; 2] {
 #[test]
 fn unmapped_group_takes_roles_and_projects_from_its_members_only() {
     for (provider, by_token) in [(provider(), false), (tokens(), true)] {
-        assert_closed_from(FEATURE_LEVEL_DELEGATION, &at_level(FEATURE_LEVEL_AUTHORITY), |world| {
+        assert_closed_from(release_35::DELEGATION, &at_level(release_35::AUTHORITY), |world| {
             world.must(mapping(&provider, &["*", "a", "b", "c"]));
             if by_token {
                 log_in_by_token(world, "a", true);
@@ -473,7 +473,7 @@ fn unmapped_group_takes_roles_and_projects_from_its_members_only() {
 #[test]
 fn login_from_before_the_upgrade_keeps_a_role_until_that_loses_a_group() {
     let mut world = logged_in();
-    set_level(&mut world, FEATURE_LEVEL_DELEGATION);
+    set_level(&mut world, release_35::DELEGATION);
     world.must(mapping(&company(), &["engineering", "platform"]));
     assert_eq!(engineer(&world), [true; 2]);
     world.must(mapping(&company(), &["engineering"]));
@@ -484,7 +484,7 @@ fn login_from_before_the_upgrade_keeps_a_role_until_that_loses_a_group() {
 
 #[test]
 fn match_by_address_gives_nothing_until_a_login_confirms_it() {
-    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+    assert_closed_from(release_35::DELEGATION, &logged_in(), |world| {
         provision(world, "eve", user("eve", true)).unwrap();
         provision(world, "g1", group("engineering", &["eve"], &[])).unwrap();
         assert!(engineer(world) == [true; 2] && is_good(world, "k1") && is_good(world, "k2"));
@@ -504,7 +504,7 @@ fn match_by_address_gives_nothing_until_a_login_confirms_it() {
 
 #[test]
 fn other_account_takes_a_matched_record_without_its_keys() {
-    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+    assert_closed_from(release_35::DELEGATION, &logged_in(), |world| {
         provision(world, "eve", user("eve", true)).unwrap();
         assert!(log_in(world, login("l2", "eve", "k3", &[], false)).is_err());
         world.must(delete("link", "l1"));
@@ -517,7 +517,7 @@ fn other_account_takes_a_matched_record_without_its_keys() {
 fn budget_does_not_pass_to_a_later_holder_of_the_id() {
     let scope = BudgetScope { principal: Some(principal_id("jim")), ..BudgetScope::default() };
     let budget = Budget { scope, ..crate::ledger::budget("own", 10) };
-    assert_closed_from(FEATURE_LEVEL_DELEGATION, &logged_in(), |world| {
+    assert_closed_from(release_35::DELEGATION, &logged_in(), |world| {
         for command in [put(budget.clone()), set_enabled("jim", true), delete("principal", "jim")] {
             world.must(command);
         }
@@ -533,7 +533,7 @@ fn budget_does_not_pass_to_a_later_holder_of_the_id() {
 fn sessions_end_at_the_request_of_their_owner_or_an_administrator() {
     let end = |who| Command::EndSessions { tenant: tenant_id("acme"), principal: principal_id(who) };
     for caller in ["dev", "ann"] {
-        assert_closed_from(FEATURE_LEVEL_SUCCESSION, &logged_in(), |world| {
+        assert_closed_from(release_35::SUCCESSION, &logged_in(), |world| {
             assert!(world.submit(&by("dev"), end("ann")).outcome.is_err() && !accepts(world, end("nobody")));
             world.submit(&by(caller), end("dev"));
             let has_ended = |who, ms| {

@@ -40,7 +40,7 @@ pub fn company(level: u32) -> World {
 }
 
 pub fn world() -> World {
-    company(FEATURE_LEVEL_DELEGATION)
+    company(release_35::DELEGATION)
 }
 
 pub fn billing() -> Vec<ProjectId> {

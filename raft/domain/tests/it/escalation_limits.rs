@@ -17,7 +17,7 @@ use crate::survey::deny_rule;
 
 /// At feature level 25, with these further roles for `lena`.
 fn lead_with(roles: &[&str]) -> World {
-    let mut world = company(FEATURE_LEVEL_AUTHORITY);
+    let mut world = company(release_35::AUTHORITY);
     world.must(put_role("acme", "servers", &["ServerModify", "ServerDelete"], &[]));
     world.must(put_role("acme", "tools", &["ToolAll"], &[]));
     for role in roles {
@@ -28,7 +28,7 @@ fn lead_with(roles: &[&str]) -> World {
 
 fn upgraded(world: &World) -> World {
     let mut world = world.clone();
-    set_level(&mut world, FEATURE_LEVEL_DELEGATION);
+    set_level(&mut world, release_35::DELEGATION);
     world
 }
 
@@ -188,7 +188,7 @@ fn lead_does_not_change_what_their_own_deny_tests() {
         CallConditions { labels: outward().labels, ..CallConditions::default() }.shared(),
     ));
     let mut newest = world.clone();
-    set_level(&mut newest, FEATURE_LEVEL_SUCCESSION);
+    set_level(&mut newest, release_35::SUCCESSION);
     for escape in [
         placed(Environment::Staging),
         Command::Record(RecordCommand::DeleteUpstream { tenant: acme(), upstream: upstream_id("files") }),

@@ -57,7 +57,7 @@ const KINDS: [Kind; 12] = [
 /// Nobody may use the model `large`, and the upstream `wiki` is shared.
 fn start(level: u32) -> World {
     let mut world = company(level);
-    if level >= FEATURE_LEVEL_MODELS {
+    if level >= release_35::MODELS {
         world.must(put_role("acme", "lead", &["RoleAssign", "ServerCreate"], &[]));
         world.must(put_role("acme", "desk", &["UserModify", "ServerModify", "ModelUse(*)"], &[]));
         world.must(declare(&["large", "small"]));
@@ -277,7 +277,7 @@ fn excess(
 
 /// Calls `accepted` with each accepted request, and with what it gave in excess.
 fn run(rng: &mut Rng, mut world: World, mut accepted: impl FnMut(Kind, Option<String>)) {
-    let is_recent = world.state.feature_level() >= FEATURE_LEVEL_MODELS;
+    let is_recent = world.state.feature_level() >= release_35::MODELS;
     let kinds = if is_recent { &KINDS[..] } else { &KINDS[..8] };
     if is_recent {
         allowed(&mut world, &by("dana"), create(key("acme", "noor", "issued")));
@@ -309,7 +309,7 @@ fn run(rng: &mut Rng, mut world: World, mut accepted: impl FnMut(Kind, Option<St
 }
 
 fn assert_no_escalation(count: u64) {
-    for (level, kinds) in [(FEATURE_LEVEL_DELEGATION, 8), (FEATURE_LEVEL_MAX, KINDS.len())] {
+    for (level, kinds) in [(release_35::DELEGATION, 8), (FEATURE_LEVEL_MAX, KINDS.len())] {
         let (start, mut counts) = (start(level), BTreeMap::<Kind, u64>::new());
         fuzz(count, |rng| {
             run(rng, start.clone(), |kind, excess| {
@@ -334,10 +334,9 @@ fn extended_no_request_gives_more_than_it_has() {
 /// Feature levels 24 and 35 apply entries as their releases did.
 #[test]
 fn extended_oracle_finds_every_kind_of_escalation_at_earlier_levels() {
-    for (level, kinds) in [
-        (FEATURE_LEVEL_COMPLIANCE, &KINDS[..8]),
-        (FEATURE_LEVEL_TRANSPARENCY - 1, &[Kind::Key, Kind::SecondName, Kind::SharedUpstream]),
-    ] {
+    for (level, kinds) in
+        [(RELEASE_24, &KINDS[..8]), (RELEASE_36 - 1, &[Kind::Key, Kind::SecondName, Kind::SharedUpstream])]
+    {
         let (start, mut missing) = (start(level), kinds.to_vec());
         let is_complete = (0..2_000).any(|seed| {
             run(&mut Rng(seed), start.clone(), |kind, excess| {

@@ -12,7 +12,7 @@ use crate::oracle_rule_records::{acme, mask};
 
 fn upgraded(world: &World) -> World {
     let mut world = world.clone();
-    set_level(&mut world, FEATURE_LEVEL_SUCCESSION);
+    set_level(&mut world, release_35::SUCCESSION);
     world
 }
 

@@ -54,7 +54,7 @@ fn rule() -> DenyRule {
 
 /// `acme`, where a key that has called `WEB` and `CRM` may not call `MAIL`.
 fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     for (name, tools) in [("untrusted", "files__web*"), ("private", CRM), ("outward", MAIL)] {
         world.must(put(label(name, tools)));
     }
@@ -301,7 +301,7 @@ fn exposing_item_bytes_max() {
 
 #[test]
 fn records_are_checked_and_wait_for_their_level() {
-    let (mut old, mut world) = (at_level(FEATURE_LEVEL_PROTECTION - 1), world());
+    let (mut old, mut world) = (at_level(release_24::PROTECTION - 1), world());
     old.refused(put(label("private", CRM)));
     old.refused(put(rule()));
     assert_maximum(&world, EXPOSURE_MS_MAX as usize, |ms| {
@@ -329,7 +329,7 @@ fn nobody_clears_the_exposure_that_their_own_deny_tests() {
         [(DenySubject::Everyone, true), (DenySubject::Principal(principal_id("dev")), false)]
     {
         let mut world = exposed();
-        set_level(&mut world, FEATURE_LEVEL_SUCCESSION);
+        set_level(&mut world, release_35::SUCCESSION);
         world.must(put_role("acme", "lead", &["RoleAssign"], &[]));
         world.must(put(grant("acme", "dev-lead", "dev", "lead")));
         world.must(put(DenyRule { subject, ..rule() }));

@@ -51,7 +51,7 @@ fn policy(authentication: u32) -> RetentionPolicy {
 
 #[test]
 fn both_kinds_wait_for_their_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = at_level(RELEASE_24 - 1);
     world.refused(put(framework("soc2")));
     world.refused(put(policy(400)));
     world.must(Command::SetRetention { days: policy(400).days(0), if_revision: None });
@@ -67,7 +67,7 @@ fn label_has_both_numberings() {
 
 #[test]
 fn invalid_frameworks_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     for (framework, problem) in [
         (Framework { controls: vec![control("a"), control("a")], ..framework("f") }, "twice"),
         (Framework { controls: vec![control("")], ..framework("f") }, "controls.id"),
@@ -82,7 +82,7 @@ fn invalid_frameworks_are_refused() {
 
 #[test]
 fn report_stays_while_a_framework_has_it() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let gdpr = Framework { queries: vec!["report".into()], ..framework("gdpr") };
     world.must(put(dashboard("table")));
     world.must(put(gdpr.clone()));
@@ -96,7 +96,7 @@ fn report_stays_while_a_framework_has_it() {
 
 #[test]
 fn frameworks_per_tenant_max() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let numbered = |n: usize| put(framework(&format!("f{n}")));
     for n in 0..FRAMEWORKS_PER_TENANT_MAX {
         world.must(numbered(n));
@@ -106,14 +106,14 @@ fn frameworks_per_tenant_max() {
 
 #[test]
 fn controls_of_a_framework_are_bounded() {
-    assert_maximum(&at_level(FEATURE_LEVEL_COMPLIANCE), LIST_MAX, |count| {
+    assert_maximum(&at_level(RELEASE_24), LIST_MAX, |count| {
         put(Framework { controls: (0..count).map(|n| control(&n.to_string())).collect(), ..framework("f") })
     });
 }
 
 #[test]
 fn policy_and_retention_agree_whichever_is_changed() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.must(Command::SetRetention { days: policy(400).days(100), if_revision: None });
     let stored: Vec<_> = world.state.plain.retention_policies.values().map(|one| one.value.clone()).collect();
     assert_eq!(stored, [policy(400)]);

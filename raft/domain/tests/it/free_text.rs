@@ -29,14 +29,14 @@ fn encrypted(plain_bytes: usize) -> String {
 #[test]
 fn erasable_text_has_the_bound_of_its_plaintext_and_stays_whole() {
     let longest = encrypted(LABEL_BYTES_MAX);
-    world(FEATURE_LEVEL_AUTHORITY - 1).refused(hold(&longest));
-    let mut world = world(FEATURE_LEVEL_AUTHORITY);
+    world(release_35::AUTHORITY - 1).refused(hold(&longest));
+    let mut world = world(release_35::AUTHORITY);
     world.refused(hold(&encrypted(LABEL_BYTES_MAX + 1)));
     world.must(hold(&longest));
     assert_eq!(world.last_event().detail("hold"), Some(longest.as_str()));
 
     let one = encrypted(APPROVAL_REASON_BYTES_MAX);
-    let cut = |text: &str| erasable::cut(FEATURE_LEVEL_AUTHORITY, text, 3).to_owned();
+    let cut = |text: &str| erasable::cut(release_35::AUTHORITY, text, 3).to_owned();
     assert_eq!(cut(&format!("a{one}b{one}é")), format!("a{one}b{one}"));
     assert_eq!(cut(&one.repeat(3)), one.repeat(2));
     assert_eq!(cut(&format!("abcd{one}")), "abc");
@@ -49,7 +49,7 @@ fn decrypted_text_is_not_searched_again_and_is_escaped_in_json() {
         erasable::replace(&format!("[encrypted:{one}"), |_| encrypted(2)),
         format!("[encrypted:{}", encrypted(2))
     );
-    let mut event = world(FEATURE_LEVEL_AUTHORITY).last_event().clone();
+    let mut event = world(release_35::AUTHORITY).last_event().clone();
     event.after_state = Some(format!("\"{one}\""));
     assert_eq!(event.replace_erasable(|_| r#"a"\"#.to_owned()).after_state.as_deref(), Some(r#""a\"\\""#));
 }

@@ -46,7 +46,7 @@ fn with_bot(feature_level: u32) -> World {
 
 #[test]
 fn calls_and_changes_use_permissions_and_write_once_an_hour() {
-    let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = with_bot(RELEASE_24);
     assert_eq!((usage(&world, "g-bot").last_used_at, unused(&world, "g-bot").len()), (None, 3));
     assert!(call(&mut world, &["files__read"]));
     assert!(!call(&mut world, &["files__read"]));
@@ -73,12 +73,12 @@ fn calls_and_changes_use_permissions_and_write_once_an_hour() {
 
 #[test]
 fn use_before_the_feature_level_is_unknown() {
-    let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = with_bot(RELEASE_24 - 1);
     assert!(!call(&mut world, &["files__read"]));
     assert!(!usage(&world, "g-bot").is_recorded);
     world.now_ms += 1_000;
     world.tick();
-    set_level(&mut world, FEATURE_LEVEL_COMPLIANCE);
+    set_level(&mut world, RELEASE_24);
     assert_eq!(usage(&world, "g-bot").recorded_since, Some(TimestampMs(world.now_ms)));
     world.must(put(Grant { created_at: TimestampMs(world.now_ms), ..grant("acme", "new", "dev", "files") }));
     assert_eq!(usage(&world, "new").recorded_since, None);
@@ -86,7 +86,7 @@ fn use_before_the_feature_level_is_unknown() {
 
 #[test]
 fn call_uses_the_first_permission_that_covers_it() {
-    let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = with_bot(RELEASE_24);
     world.must(put_role("acme", "files", &["ToolExecute(files__read)", "ToolAll"], &[]));
     call(&mut world, &["files__read"]);
     assert_eq!(unused(&world, "g-bot"), ["ToolAll"]);
@@ -99,11 +99,11 @@ fn grant_is_idle_only_while_it_is_known_to_be_unused() {
         let stored = &state.grants[&(tenant.clone(), grant_id(id))];
         state.grant_idle_since(&stored.value, &state.roles_in_rules(&tenant)).map(|at| at.0 - START_MS)
     };
-    let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = with_bot(RELEASE_24 - 1);
     assert_eq!(idle_since(&world, "g-bot"), None);
     world.now_ms = START_MS + 1_000;
     world.tick();
-    set_level(&mut world, FEATURE_LEVEL_COMPLIANCE);
+    set_level(&mut world, RELEASE_24);
     assert_eq!(idle_since(&world, "g-bot"), Some(1_000), "since the upgrade");
 
     let created_at = TimestampMs(START_MS + 2_000);
@@ -118,7 +118,7 @@ fn grant_is_idle_only_while_it_is_known_to_be_unused() {
 
 #[test]
 fn extended_used_permissions_max() {
-    let mut world = with_bot(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = with_bot(RELEASE_24);
     let mut use_patterns = |numbers: std::ops::Range<usize>| {
         let items: Vec<String> = numbers.map(|number| format!("files__t{number}")).collect();
         for part in items.chunks(ROLE_PERMISSIONS_MAX - 1) {

@@ -1,7 +1,7 @@
 //! Who gets a group's new role when it inherits from the previous one.
 
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROUP_ROLES;
+use only1mcp_domain::limits::release_35;
 use only1mcp_domain::model::{Principal, Provider};
 
 use crate::apply_records::put_role;
@@ -17,7 +17,7 @@ fn mapping(name: &str, role: &str) -> Provider {
 
 /// The groups `name` and `b` give `developer`, from which `more` inherits. Eve's login reported `groups`.
 fn logged_in(name: &str, groups: &[&str]) -> World {
-    let mut world = at_level(FEATURE_LEVEL_GROUP_ROLES - 1);
+    let mut world = at_level(release_35::GROUP_ROLES - 1);
     world.must(put_role("acme", "more", &[], &["developer"]));
     world.must(put(mapping(name, "developer")));
     log_in(&mut world, login("l1", "eve", "k1", groups, true)).unwrap();
@@ -31,7 +31,7 @@ fn has(world: &World, role: &str) -> bool {
 #[test]
 fn member_gets_the_new_role_and_stays_logged_in() {
     for (name, groups) in [("a", vec!["a"]), ("a", vec!["a", "b"]), ("*", vec![])] {
-        assert_closed_from(FEATURE_LEVEL_GROUP_ROLES, &logged_in(name, &groups), |world| {
+        assert_closed_from(release_35::GROUP_ROLES, &logged_in(name, &groups), |world| {
             world.must(put(mapping(name, "more")));
             assert!(is_good(world, "k1"));
             assert_eq!(has(world, "developer"), groups.contains(&"b"));
@@ -59,7 +59,7 @@ fn nobody_else_gets_it() {
         ("disabled", after(put(Principal { enabled: false, ..principal("acme", "eve") }))),
         ("unrelated role", after(put_role("acme", "more", &[], &["viewer"]))),
     ] {
-        set_level(&mut world, FEATURE_LEVEL_GROUP_ROLES);
+        set_level(&mut world, release_35::GROUP_ROLES);
         world.must(put(mapping("a", "more")));
         assert!(!has(&world, "more"), "{case}");
     }

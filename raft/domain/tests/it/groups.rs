@@ -2,7 +2,7 @@
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::ids::{RecordId, RoleId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_TRANSPARENCY};
+use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, RELEASE_36};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::*;
 
@@ -110,7 +110,7 @@ fn members_get_the_role_at_once_and_keep_it_when_the_provider_is_written() {
 
 #[test]
 fn person_whom_the_provider_refused_before_the_upgrade_gets_no_new_role() {
-    let mut world = world_at(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = world_at(RELEASE_36);
     log_in_at(&mut world, "company", "eve", &["payroll"]);
     let refusal = Renewal {
         refused: true,
@@ -294,7 +294,7 @@ fn only_an_administrator_attaches_a_provider_or_deletes() {
 
 #[test]
 fn upgrade_keeps_all_access_and_accounts() {
-    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(RELEASE_36);
     world.must(put_role("acme", "group-sales", &["ToolExecute(files__*)"], &["viewer"]));
     let mut mapping = company();
     mapping.roles.insert("Sales EMEA".into(), "group-sales".into());

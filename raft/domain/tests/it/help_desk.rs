@@ -28,7 +28,7 @@ fn world(level: u32) -> World {
 
 #[test]
 fn help_desk_undoes_its_own_disabling() {
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &world(FEATURE_LEVEL_TRANSPARENCY - 1), |world| {
+    assert_closed_from(RELEASE_36, &world(RELEASE_36 - 1), |world| {
         allowed(world, &by("dana"), set_enabled(false));
         world.submit(&by("dana"), set_enabled(true)).outcome.is_err()
     });
@@ -67,9 +67,9 @@ fn help_desk_resets_a_password_by_mail_to_the_address_for_which_it_was_set() {
 
 #[test]
 fn password_account_is_linked_at_its_first_single_sign_on() {
-    let mut world = world(FEATURE_LEVEL_TRANSPARENCY - 1);
+    let mut world = world(RELEASE_36 - 1);
     world.must(reset("noor", true));
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &world, |world| {
+    assert_closed_from(RELEASE_36, &world, |world| {
         let is_refused = log_in(world, login("l1", "noor", "k1", &[], false)).is_err();
         let credential = world.state.credential(&tenant_id("acme"), &principal_id("noor"));
         assert_eq!(credential.is_invited(world.state.log_time), is_refused);

@@ -1,7 +1,7 @@
 //! The locations of home directories: who records them, and what ends them.
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, FEATURE_LEVEL_TRANSPARENCY};
+use only1mcp_domain::limits::{FEATURE_LEVEL_DEFAULTS, RELEASE_36};
 use only1mcp_domain::model::{
     ClaimHome, DeleteHomes, Handling, HomeId, HomeMode, Sandbox, SessionMode, Transport, Upstream,
 };
@@ -26,7 +26,7 @@ fn claim(world: &World, person: &str, upstream: &str) -> Command {
 
 /// `ann` and `dev` have data at the upstreams `a` and `b`: the first on node 1, the second on the node `two`.
 fn with_homes() -> World {
-    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(RELEASE_36);
     let second = world.join("two");
     for id in ["a", "b"] {
         world.must(put_upstream(private(id)));
@@ -56,9 +56,9 @@ fn delete(person: Option<&str>, node: Option<&str>) -> Command {
 
 #[test]
 fn private_home_needs_level_36_and_a_process_per_session() {
-    assert_refused(&at_level(FEATURE_LEVEL_TRANSPARENCY - 1), private("a"), "needs feature level 36");
+    assert_refused(&at_level(RELEASE_36 - 1), private("a"), "needs feature level 36");
     let one_process = Upstream { session_mode: SessionMode::SharedStateless, ..private("a") };
-    assert_refused(&at_level(FEATURE_LEVEL_TRANSPARENCY), one_process, "cannot be private");
+    assert_refused(&at_level(RELEASE_36), one_process, "cannot be private");
 }
 
 #[test]

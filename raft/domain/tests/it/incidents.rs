@@ -42,13 +42,13 @@ fn delete(id: &str) -> Command {
 
 #[test]
 fn incidents_wait_for_their_feature_level() {
-    at_level(FEATURE_LEVEL_COMPLIANCE - 1).refused(put(incident("leak", &[])));
-    at_level(FEATURE_LEVEL_COMPLIANCE).must(put(incident("leak", &[])));
+    at_level(RELEASE_24 - 1).refused(put(incident("leak", &[])));
+    at_level(RELEASE_24).must(put(incident("leak", &[])));
 }
 
 #[test]
 fn invalid_incidents_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let valid = || incident("leak", &[]);
     for (invalid, problem) in [
         (Incident { api_key: String::new(), ..valid() }, "needs an api_key"),
@@ -66,7 +66,7 @@ fn invalid_incidents_are_refused() {
 
 #[test]
 fn open_incident_blocks_erasure_until_it_is_closed() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let erase = || Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") };
     world.must(put(incident("leak", &["dev"])));
     let deadline = (START_MS + 72 * 3_600_000).to_string();
@@ -88,7 +88,7 @@ fn open_incident_blocks_erasure_until_it_is_closed() {
 
 #[test]
 fn incident_with_a_full_list_blocks_every_erasure() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     let erase = || Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") };
     let ids: Vec<String> = (0..INCIDENT_HOLDS_MAX).map(|n| format!("p{n}")).collect();
     for id in &ids {
@@ -103,7 +103,7 @@ fn incident_with_a_full_list_blocks_every_erasure() {
 
 #[test]
 fn closing_keeps_the_holds_of_others() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.must(hold("ann", "case 4711"));
     world.must(put(incident("first", &["ann", "dev", "bot"])));
     world.must(put(incident("second", &["dev"])));
@@ -115,7 +115,7 @@ fn closing_keeps_the_holds_of_others() {
 
 #[test]
 fn only_closed_incidents_are_swept() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.must(put(incident("open", &[])));
     world.must(put(closed("closed", &[])));
     for (age_ms, left) in [(ENDED_RECORD_AGE_MS - 1, 2), (ENDED_RECORD_AGE_MS, 1)] {
@@ -127,7 +127,7 @@ fn only_closed_incidents_are_swept() {
 
 #[test]
 fn incident_ahead_ms_max() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     world.tick();
     assert_maximum(&world, usize::try_from(INCIDENT_AHEAD_MS_MAX).unwrap(), |ms| {
         put(Incident { aware_at_ms: START_MS + ms as u64, ..incident("leak", &[]) })
@@ -137,7 +137,7 @@ fn incident_ahead_ms_max() {
 #[test]
 fn incident_holds_max() {
     // A closed incident may list principals that do not exist.
-    assert_maximum(&at_level(FEATURE_LEVEL_COMPLIANCE), INCIDENT_HOLDS_MAX, |count| {
+    assert_maximum(&at_level(RELEASE_24), INCIDENT_HOLDS_MAX, |count| {
         let legal_holds = (0..count).map(|n| format!("{n:0NAME_BYTES_MAX$}")).collect();
         put(Incident { legal_holds, ..closed("leak", &[]) })
     });
@@ -145,7 +145,7 @@ fn incident_holds_max() {
 
 #[test]
 fn incident_sinks_max() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     for n in 0..=INCIDENT_SINKS_MAX {
         let sink = Sink::new(tenant_id("acme"), RecordId::new(format!("s{n}")).unwrap(), SinkType::PagerDuty);
         world.must(put(Sink { secret: "key".into(), ..sink }));
@@ -160,10 +160,10 @@ fn incident_that_fails_a_control_cannot_be_deleted() {
     let aware_at_ms = START_MS - Incident::NOTIFY_WITHIN_MS - 1;
     let late = Incident { aware_at_ms, resolution: "No risk".into(), ..closed("leak", &[]) };
     for (failed, problem) in [(late, "missed its deadline"), (closed("leak", &[]), "no resolution")] {
-        let mut world = at_level(FEATURE_LEVEL_COST_BASIS);
+        let mut world = at_level(release_35::COST_BASIS);
         world.must(put(failed.clone()));
         assert!(world.refused(delete("leak")).to_string().contains(problem));
-        let mut older = at_level(FEATURE_LEVEL_COST_BASIS - 1);
+        let mut older = at_level(release_35::COST_BASIS - 1);
         older.must(put(failed));
         older.must(delete("leak"));
     }

@@ -46,8 +46,8 @@ fn exemptions_and_new_settings_wait_for_their_feature_level() {
         put(InspectionRule { not_checked: Some(NotChecked::Allow), ..rule(&["hush"]) }),
         put(InspectionRule { allow_placeholders: true, ..rule(&[]) }),
     ] {
-        with_rule(FEATURE_LEVEL_CONTENT - 1).refused(command.clone());
-        with_rule(FEATURE_LEVEL_CONTENT).must(command);
+        with_rule(release_35::CONTENT - 1).refused(command.clone());
+        with_rule(release_35::CONTENT).must(command);
     }
     let limited = put(InspectionRule { only: Some(InspectedCalls::Mcp), ..rule(&["hush"]) });
     with_rule(32).refused(limited.clone());
@@ -56,7 +56,7 @@ fn exemptions_and_new_settings_wait_for_their_feature_level() {
 
 #[test]
 fn broad_and_invalid_exemptions_are_refused() {
-    let world = with_rule(FEATURE_LEVEL_CONTENT);
+    let world = with_rule(release_35::CONTENT);
     for (exemption, problem) in [
         (InspectionExemption { tools: glob("files__*"), ..finding() }, "without wildcards"),
         (InspectionExemption { place: None, ..finding() }, "needs a value"),
@@ -77,7 +77,7 @@ fn broad_and_invalid_exemptions_are_refused() {
 
 #[test]
 fn exemption_stays_with_its_pattern_and_ends_with_its_rule() {
-    let mut world = with_rule(FEATURE_LEVEL_CONTENT);
+    let mut world = with_rule(release_35::CONTENT);
     world.must(put(finding()));
     assert_refused(&world, rule(&["other", "hush"]), "the exemption titles");
     world.must(put(rule(&["hush", "other"])));
@@ -89,7 +89,7 @@ fn exemption_stays_with_its_pattern_and_ends_with_its_rule() {
 
 #[test]
 fn events_have_no_part_of_a_digest() {
-    let mut world = with_rule(FEATURE_LEVEL_CONTENT);
+    let mut world = with_rule(release_35::CONTENT);
     let digest = ValueDigest::new(&world.state, &tenant_id("acme"), "hush").unwrap();
     world.must(put(InspectionExemption { value: Some(digest.clone()), pointer: String::new(), ..finding() }));
     let events = format!("{:?}", world.events);

@@ -32,25 +32,25 @@ fn eve() -> Approvers {
 
 #[test]
 fn inspection_rules_wait_for_their_feature_level() {
-    at_level(FEATURE_LEVEL_PROTECTION - 1).refused(put(rule()));
-    at_level(FEATURE_LEVEL_PROTECTION).must(put(rule()));
+    at_level(release_24::PROTECTION - 1).refused(put(rule()));
+    at_level(release_24::PROTECTION).must(put(rule()));
 }
 
 #[test]
 fn high_confidence_groups_wait_for_their_feature_level() {
     let with = |name: &str| put(InspectionRule { detectors: vec![name.into()], ..rule() });
     for name in ["high_confidence_secrets", "high_confidence_credentials"] {
-        at_level(FEATURE_LEVEL_TRANSPARENCY - 1).refused(with(name));
-        at_level(FEATURE_LEVEL_TRANSPARENCY).must(with(name));
+        at_level(RELEASE_36 - 1).refused(with(name));
+        at_level(RELEASE_36).must(with(name));
     }
-    at_level(FEATURE_LEVEL_TRANSPARENCY).refused(with("high_confidence_personal_data"));
+    at_level(RELEASE_36).refused(with("high_confidence_personal_data"));
 }
 
 #[test]
 fn new_tenants_observe_input_schemas() {
     let new = || only1mcp_domain::model::Tenant { data_region: String::new(), ..tenant("new") };
     let create = || Command::Record(RecordCommand::CreateTenant(Box::new(new())));
-    for (level, expected) in [(FEATURE_LEVEL_PROTECTION - 1, 0), (FEATURE_LEVEL_PROTECTION, 1)] {
+    for (level, expected) in [(release_24::PROTECTION - 1, 0), (release_24::PROTECTION, 1)] {
         for command in [create(), put(new())] {
             let mut world = at_level(level);
             world.must(command);
@@ -66,7 +66,7 @@ fn new_tenants_observe_input_schemas() {
 #[test]
 fn invalid_inspection_rules_are_refused() {
     use InspectionAction::{Mask, Refuse, RequireApproval};
-    let world = at_level(FEATURE_LEVEL_PROTECTION);
+    let world = at_level(release_24::PROTECTION);
     for (rule, problem) in [
         (InspectionRule { patterns: Vec::new(), ..rule() }, "looks for nothing"),
         (InspectionRule { detectors: vec!["cards".into()], ..rule() }, "neither a detector"),
@@ -86,7 +86,7 @@ fn invalid_inspection_rules_are_refused() {
 /// INSPECTION_PATTERNS_MAX, INSPECTION_PATTERN_BYTES_MAX, FINDING_KIND_BYTES_MAX
 #[test]
 fn inspection_rules_are_bounded() {
-    let world = at_level(FEATURE_LEVEL_PROTECTION);
+    let world = at_level(release_24::PROTECTION);
     assert_maximum(&world, INSPECTION_PATTERNS_MAX, |count| {
         put(InspectionRule { patterns: vec!["x".into(); count], ..rule() })
     });
@@ -107,7 +107,7 @@ fn inspection_rules_are_bounded() {
 
 #[test]
 fn approval_under_an_inspection_rule_ends_with_the_rule() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     add_person(&mut world, "eve", None);
     let asking = InspectionRule { action: InspectionAction::RequireApproval, approvers: eve(), ..rule() };
     let through_node = Actor { via: Via::Node(NodeId(1)), ..by("dev") };
@@ -143,7 +143,7 @@ fn findings_become_details_of_the_event() {
         count: 2,
     };
     for count in [FINDINGS_MAX, FINDINGS_MAX + 1] {
-        let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+        let mut world = at_level(release_24::PROTECTION);
         let (incarnation, findings) = (world.open(1), vec![finding.clone(); count]);
         let rules = RulesMet { findings: findings.clone(), ..Default::default() };
         let admitted = Admission { rules, ..admission(world.state.policy_revision) };

@@ -5,7 +5,7 @@ use only1mcp_domain::activity::{Record, Unauthenticated};
 use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::limits::{FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_POLICY};
+use only1mcp_domain::limits::{RELEASE_17, release_24};
 use only1mcp_domain::model::*;
 use only1mcp_domain::model::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::secret;
@@ -75,7 +75,7 @@ fn new_fields_need_level_18() {
         }
         .into(),
     ];
-    let (before, now) = (at_level(FEATURE_LEVEL_POLICY), at_level(FEATURE_LEVEL_INTEROP));
+    let (before, now) = (at_level(RELEASE_17), at_level(release_24::INTEROP));
     for record in conditions.into_iter().flat_map(|one| holders(on([one]))).chain(others) {
         assert_refused(&before, record.clone(), "needs feature level 18");
         assert_eq!(refusal(&now, record), None);
@@ -92,7 +92,7 @@ fn new_fields_need_level_18() {
 
 #[test]
 fn invalid_conditions_are_refused() {
-    let world = &at_level(FEATURE_LEVEL_INTEROP);
+    let world = &at_level(release_24::INTEROP);
     for (condition, why) in [
         (within("/a", ""), "is not a directory"),
         (within("/a", "~/data"), "is not a directory"),
@@ -109,7 +109,7 @@ fn invalid_conditions_are_refused() {
 
 #[test]
 fn caller_headers_exclude_credentials_and_reserved_names() {
-    let world = &at_level(FEATURE_LEVEL_INTEROP);
+    let world = &at_level(release_24::INTEROP);
     for identity in ["Authorization", "X-Only1MCP-Identity"] {
         assert_eq!(refusal(world, passing(&["X-Team", "Accept-Language"], identity)), None);
     }
@@ -134,7 +134,7 @@ fn revoke(key: &str) -> Command {
 #[test]
 fn last_administrators_only_key_cannot_be_revoked() {
     let create = |key| Command::Record(RecordCommand::CreateApiKey(key));
-    let mut world = at_level(FEATURE_LEVEL_INTEROP);
+    let mut world = at_level(release_24::INTEROP);
     assert_eq!(world.refused(revoke("key-root")), Rejection::LastAdministrator {});
 
     // Neither a key for some tools nor the key of somebody else can administer.
@@ -154,7 +154,7 @@ fn last_administrators_only_key_cannot_be_revoked() {
         world.must(other);
         world.must(revoke("key-root"));
     }
-    at_level(FEATURE_LEVEL_POLICY).must(revoke("key-root"));
+    at_level(RELEASE_17).must(revoke("key-root"));
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn last_administrators_only_key_cannot_be_deleted() {
         if_revision: None,
     };
     let list = vec![RecordChange { write, signature: None }];
-    let refused = at_level(FEATURE_LEVEL_INTEROP).refused(Command::Change(Changes {
+    let refused = at_level(release_24::INTEROP).refused(Command::Change(Changes {
         source: None,
         take_over: false,
         list,
@@ -178,7 +178,7 @@ fn last_administrators_only_key_cannot_be_deleted() {
 #[test]
 fn failed_logins_keep_four_causes_from_level_18() {
     let expected = [("cause", "a"), ("cause 2", "b"), ("cause 3", "c"), ("cause 4", "d")];
-    for (level, expected) in [(FEATURE_LEVEL_POLICY, &[][..]), (FEATURE_LEVEL_INTEROP, &expected)] {
+    for (level, expected) in [(RELEASE_17, &[][..]), (release_24::INTEROP, &expected)] {
         let mut world = at_level(level);
         let failed = Unauthenticated {
             provider: Some((tenant_id("acme"), id("sso"))),

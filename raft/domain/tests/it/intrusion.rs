@@ -48,7 +48,7 @@ fn delete(kind: &str, name: &str) -> Command {
 
 /// Returns a world in which node 1 evaluates the alert.
 fn watched_by(alert: &Alert) -> World {
-    watch(at_level(FEATURE_LEVEL_PROTECTION), alert)
+    watch(at_level(release_24::PROTECTION), alert)
 }
 
 fn watch(mut world: World, alert: &Alert) -> World {
@@ -78,7 +78,7 @@ fn revoke(world: &mut World, alert: &Alert, tenant: &str, key: &str) -> Result<(
 
 #[test]
 fn watches_and_decoys_wait_for_their_level() {
-    let mut earlier = at_level(FEATURE_LEVEL_PROTECTION - 1);
+    let mut earlier = at_level(release_24::PROTECTION - 1);
     // Members of the previous version must compute the same text.
     let unknown =
         earlier.refused(put(Alert { watch: "unknown".into(), ..alert(AlertSource::Events) })).to_string();
@@ -89,7 +89,7 @@ fn watches_and_decoys_wait_for_their_level() {
 #[test]
 fn refusals_name_the_field() {
     use AlertSource::{DormantKey, Events, NewNetwork, ResultVolume, RevokedKey};
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     world.must(put(decoy_tool("tool", "files__secrets")));
     world.must(put(decoy_key("key", "text")));
     let named = |bytes: usize| decoy_tool("long", &format!("files__{}", "x".repeat(bytes - 7)));
@@ -122,7 +122,7 @@ fn refusals_name_the_field() {
 
 #[test]
 fn decoys_are_found_only_in_their_tenant_and_while_they_exist() {
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_PROTECTION), tenant_id("acme"));
+    let (mut world, acme) = (at_level(release_24::PROTECTION), tenant_id("acme"));
     world.must(put(decoy_tool("tool", "files__old")));
     world.must(put(decoy_tool("tool", "files__secrets")));
     world.must(put(decoy_key("key", "text")));
@@ -224,7 +224,7 @@ fn baseline_values_max_and_baselines_end_with_their_alert() {
 
 #[test]
 fn learning_alerts_per_tenant_max() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let numbered =
         |number: usize| put(Alert { id: id(&format!("a{number}")), ..alert(AlertSource::ResultVolume) });
     for number in 0..LEARNING_ALERTS_PER_TENANT_MAX {
@@ -236,9 +236,9 @@ fn learning_alerts_per_tenant_max() {
 #[test]
 fn key_idle_days_min() {
     for (level, idle_ms, is_recorded) in [
-        (FEATURE_LEVEL_PROTECTION, KEY_IDLE_MS_MIN, true),
-        (FEATURE_LEVEL_PROTECTION, KEY_IDLE_MS_MIN - 1, false),
-        (FEATURE_LEVEL_PROTECTION - 1, KEY_IDLE_MS_MIN, false),
+        (release_24::PROTECTION, KEY_IDLE_MS_MIN, true),
+        (release_24::PROTECTION, KEY_IDLE_MS_MIN - 1, false),
+        (release_24::PROTECTION - 1, KEY_IDLE_MS_MIN, false),
     ] {
         let mut world = at_level(level);
         let incarnation = world.open(1);

@@ -37,7 +37,7 @@ fn widened_role_gives_the_key_nothing_and_takes_nothing() {
         put_role("acme", "payroll", &["ToolExecute(files__*)", "AuditExport"], &[]),
         put_role("acme", "payroll", &["ToolExecute(files__read)"], &["admin"]),
     ] {
-        assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &issued(FEATURE_LEVEL_TRANSPARENCY - 1), |world| {
+        assert_closed_from(RELEASE_36, &issued(RELEASE_36 - 1), |world| {
             world.must(widened.clone());
             assert_eq!(refusal(world, "key-noor", EXPORT), None);
             can(world, "seen") != [true, false, false]
@@ -47,7 +47,7 @@ fn widened_role_gives_the_key_nothing_and_takes_nothing() {
 
 #[test]
 fn promotion_that_replaces_a_grant_leaves_the_key_what_it_had() {
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &issued(FEATURE_LEVEL_TRANSPARENCY - 1), |world| {
+    assert_closed_from(RELEASE_36, &issued(RELEASE_36 - 1), |world| {
         world.must(put(role_for("noor", "admin")));
         world.must(revoke_grant("noor-payroll"));
         can(world, "seen") != [true, false, false]
@@ -112,13 +112,13 @@ fn key_uses_an_offer_that_its_issuer_could_make_after_its_owner_got_more() {
 
 #[test]
 fn void_offer_hides_no_valid_one() {
-    let mut world = company(FEATURE_LEVEL_TRANSPARENCY - 1);
+    let mut world = company(RELEASE_36 - 1);
     world.must(put(role_for("noor", "on-call")));
     world.must(put(role_for("lena", "payroll")));
     allowed(&mut world, &by("lena"), put(break_glass("payroll")));
     world.must(put(AccessOffer { id: crate::approvals::id("second"), ..break_glass("payroll") }));
     world.must(revoke_grant("lena-payroll"));
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &world, |world| {
+    assert_closed_from(RELEASE_36, &world, |world| {
         world.submit(&by("noor"), take("a", "payroll")).outcome.is_err()
     });
 }

@@ -89,7 +89,7 @@ fn owner_contains_a_leak_with_a_successor_but_ends_nobody_elses_key_without_the_
     issue(&mut world, "key-dana", "noor", "issued");
     world.must(revoke_grant("dana-desk"));
     refused(&world, &by("dana"), leak("key-dana", TimestampMs(0)), "UserModify");
-    refused(&company(FEATURE_LEVEL_TRANSPARENCY - 1), &by("ann"), leak("key-dana", TimestampMs(0)), "36");
+    refused(&company(RELEASE_36 - 1), &by("ann"), leak("key-dana", TimestampMs(0)), "36");
 }
 
 #[test]

@@ -536,9 +536,9 @@ fn request_naming_an_account_twice_gets_nothing() {
 
 #[test]
 fn account_of_a_uri_has_a_pseudonym_unless_it_was_open_before() {
-    use only1mcp_domain::limits::{FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_SUCCESSION};
+    use only1mcp_domain::limits::release_35;
 
-    let mut world = crate::logins::at_level(FEATURE_LEVEL_DELEGATION);
+    let mut world = crate::logins::at_level(release_35::DELEGATION);
     world.must(put(Budget { per: Some(Dimension::Tool), ..budget("each", 5) }));
     let path = only1mcp_domain::decide::RolePath { grant: grant_id("g-dev"), roles: Vec::new() };
     let (acme, dev, files) = (tenant_id("acme"), principal_id("dev"), upstream_id("files"));
@@ -559,7 +559,7 @@ fn account_of_a_uri_has_a_pseudonym_unless_it_was_open_before() {
     };
     let old = account_of(&world, "files__file:///old");
     assert_eq!(&*old.subject, "files__file:///old");
-    crate::logins::set_level(&mut world, FEATURE_LEVEL_SUCCESSION);
+    crate::logins::set_level(&mut world, release_35::SUCCESSION);
     let end = world.state.log_time.plus_ms(1);
     world.state.ledger.accounts.insert(old.clone(), only1mcp_domain::ledger::Account::new(end));
     assert_eq!(account_of(&world, "files__file:///old"), old);

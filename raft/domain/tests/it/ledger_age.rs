@@ -3,9 +3,7 @@
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ledger::{AccountKey, AskPart};
-use only1mcp_domain::limits::{
-    EACH_ACCOUNT_AGE_MS, FEATURE_LEVEL_RECORDS, LONG_ACCOUNT_AGE_MS, SHORT_ACCOUNT_AGE_MS,
-};
+use only1mcp_domain::limits::{EACH_ACCOUNT_AGE_MS, LONG_ACCOUNT_AGE_MS, SHORT_ACCOUNT_AGE_MS, release_17};
 use only1mcp_domain::model::{Budget, ClusterSettings, Dimension, PeriodKind};
 use only1mcp_domain::time::TimestampMs;
 
@@ -41,7 +39,7 @@ fn long_account_age_ms() {
 fn each_account_age_ms() {
     const DAY: u64 = 24 * 3_600_000;
     for (level, age) in
-        [(FEATURE_LEVEL_RECORDS, EACH_ACCOUNT_AGE_MS), (FEATURE_LEVEL_RECORDS - 1, LONG_ACCOUNT_AGE_MS)]
+        [(release_17::RECORDS, EACH_ACCOUNT_AGE_MS), (release_17::RECORDS - 1, LONG_ACCOUNT_AGE_MS)]
     {
         let each = Budget { period: PeriodKind::Day, per: Some(Dimension::Principal), ..budget("m", 10) };
         let mut books = Books::new(&[Budget { zone: "UTC".to_owned(), ..each }]);

@@ -52,10 +52,10 @@ fn accounts_kept_per_tenant_max() {
     let closed = [&whole, &old, &older, &oldest, &foreign].map(|key| row(key.clone(), 1));
     let settled = RowValue::Settled { node: NodeId(1), at: TimestampMs(START_MS + 2 * DAY_MS) };
     let rows = open_accounts(ACCOUNTS_KEPT_PER_TENANT_MAX - 1).chain(closed).chain([settled]);
-    let mut world = with_rows(&at_level(FEATURE_LEVEL_INTEROP), rows);
+    let mut world = with_rows(&at_level(release_24::INTEROP), rows);
     pass_ms(&mut world, 2 * DAY_MS);
     assert!(has(&world, &oldest));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     let kept = [&whole, &old, &older, &oldest, &foreign].map(|key| has(&world, key));
     assert_eq!(kept, [true, true, false, false, true]);
     world.assert_mirrored();
@@ -67,7 +67,7 @@ fn unsettled_node_keeps_only_accounts_that_it_has_an_allowance_of() {
     let (lent, later) = (daily("ann", 0), daily("ann", 1));
     let rows =
         open_accounts(ACCOUNTS_KEPT_PER_TENANT_MAX + 1).chain([row(lent.clone(), 1), row(later.clone(), 0)]);
-    let mut world = with_rows(&at_level(FEATURE_LEVEL_GROWTH), rows);
+    let mut world = with_rows(&at_level(release_24::GROWTH), rows);
     pass_ms(&mut world, DAY_MS + SHORT_ACCOUNT_AGE_MS - 1);
     assert!(has(&world, &lent) && has(&world, &later));
     pass_ms(&mut world, 1);
@@ -77,7 +77,7 @@ fn unsettled_node_keeps_only_accounts_that_it_has_an_allowance_of() {
 
 #[test]
 fn correction_is_recorded_after_its_account_is_forgotten() {
-    for (level, refund) in [(FEATURE_LEVEL_INTEROP, 0), (FEATURE_LEVEL_GROWTH, -7)] {
+    for (level, refund) in [(release_24::INTEROP, 0), (release_24::GROWTH, -7)] {
         let mut world = at_level(level);
         world.must(put(Budget { measure: Measure::Cost, ..budget("m", 9) }));
         let record = CostPosition { at: TimestampMs(START_MS), index: AuditIndex(5), part: 0 };
@@ -98,7 +98,7 @@ fn extended_fifty_thousand_people_always_get_their_accounts() {
         ("day2", PeriodKind::Day, DAY_MS),
         ("month", PeriodKind::Month, 30 * DAY_MS),
     ];
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = at_level(release_24::GROWTH);
     for (id, period, _) in limits {
         let zone = if period == PeriodKind::Hour { "" } else { "UTC" }.to_owned();
         world.must(put(Budget { period, zone, per: Some(Dimension::Principal), ..budget(id, 1_000) }));

@@ -201,8 +201,7 @@ fn upstream_fields_are_bounded() {
     assert_maximum(&world, UPSTREAM_CONCURRENCY_MAX as usize, |n| {
         put_upstream(Upstream { concurrency_max: n as u32, ..upstream("acme", "n") })
     });
-    let [mut before, mut now] =
-        [FEATURE_LEVEL_HANDLING - 1, FEATURE_LEVEL_HANDLING].map(crate::logins::at_level);
+    let [mut before, mut now] = [release_17::HANDLING - 1, release_17::HANDLING].map(crate::logins::at_level);
     for (world, max) in [(&before, EARLIER_CALL_TIMEOUT_MS_MAX), (&now, CALL_TIMEOUT_MS_MAX)] {
         assert_maximum(world, max as usize, |n| {
             put_upstream(Upstream { call_timeout_ms: n as u64, ..upstream("acme", "n") })
@@ -345,7 +344,7 @@ fn closed_sessions_max() {
         Err(Rejection::LimitReached { .. })
     ));
     assert!(close_in(&mut state, 1).is_ok(), "a session that is closed already");
-    state.cluster.as_mut().unwrap().settings.value.feature_level = FEATURE_LEVEL_GROWTH;
+    state.cluster.as_mut().unwrap().settings.value.feature_level = release_24::GROWTH;
     assert!(close_in(&mut state, EARLIER_CLOSED_SESSIONS_MAX + 1).is_ok());
 }
 
@@ -447,14 +446,14 @@ fn extended_subjects_per_tenant_max() {
     let one_more = Command::Record(RecordCommand::CreatePrincipal(principal("acme", "more")));
     let mut unbounded = with_rows(&world, (0..EARLIER_SUBJECTS_PER_TENANT_MAX).map(subject_row));
     assert!(unbounded.submit(&operator(), one_more.clone()).outcome.is_ok());
-    let level = FEATURE_LEVEL_GENERATION_KEYS;
+    let level = release_7::GENERATION_KEYS;
     let settings = ClusterSettings { feature_level: level, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     assert_record_maximum(&world, 0, EARLIER_SUBJECTS_PER_TENANT_MAX, subject_row, one_more);
     let mut full = with_rows(&world, (0..EARLIER_SUBJECTS_PER_TENANT_MAX).map(subject_row));
     full.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "gone7"))));
     let mut raised = full.clone();
-    crate::logins::set_level(&mut raised, FEATURE_LEVEL_GROWTH);
+    crate::logins::set_level(&mut raised, release_24::GROWTH);
     raised.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "more"))));
     let dev = full.state.principals.keys().find(|(tenant, _)| tenant.as_str() == "acme").unwrap().1.clone();
     let hold =

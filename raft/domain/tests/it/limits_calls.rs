@@ -8,7 +8,7 @@ use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{CallUse, uses};
 use only1mcp_domain::model::*;
 
-use only1mcp_domain::limits::{BUDGET_AMOUNT_MAX, FEATURE_LEVEL_COST_BOUND};
+use only1mcp_domain::limits::{BUDGET_AMOUNT_MAX, RELEASE_7};
 
 use crate::apply_world::*;
 use crate::ledger::{budget, put};
@@ -180,12 +180,11 @@ fn budget_per_dimension_has_one_account_per_value() {
     assert_eq!(budgets, expected);
 }
 
-/// FEATURE_LEVEL_COST_BOUND.
+/// RELEASE_7.
 #[test]
 fn cost_and_rate_limits_must_be_in_range() {
     let mut world = World::with_acme();
-    let settings =
-        ClusterSettings { feature_level: FEATURE_LEVEL_COST_BOUND, ..ClusterSettings::new("test") };
+    let settings = ClusterSettings { feature_level: RELEASE_7, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     let assert_refused = |command: Command, field: &str| {
         let refused = world.clone().submit(&operator(), command).outcome;

@@ -30,7 +30,7 @@ fn raised_bounds_switch_at_their_level() {
         ),
     ];
     for (max, earlier, raised) in bounds {
-        assert_eq!((max(FEATURE_LEVEL_INTEROP), max(FEATURE_LEVEL_GROWTH)), (earlier, raised));
+        assert_eq!((max(release_24::INTEROP), max(release_24::GROWTH)), (earlier, raised));
     }
 }
 
@@ -69,7 +69,7 @@ fn long_list_max_bounds_lists_that_grow_with_the_organization() {
             })
         },
     ];
-    let [earlier, raised] = [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH].map(at_level);
+    let [earlier, raised] = [release_24::INTEROP, release_24::GROWTH].map(at_level);
     for list in lists {
         earlier.clone().must(list(EARLIER_LONG_LIST_MAX));
         let refused = earlier.clone().refused(list(EARLIER_LONG_LIST_MAX + 1)).to_string();
@@ -84,7 +84,7 @@ fn long_list_max_bounds_lists_that_grow_with_the_organization() {
 #[test]
 fn policy_history_keeps_more_from_its_level() {
     const EACH: usize = 1 << 20;
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_INTEROP), tenant_id("acme"));
+    let (mut world, acme) = (at_level(release_24::INTEROP), tenant_id("acme"));
     let since = world.state.log_time;
     let Command::Record(RecordCommand::PutDeny { rule, .. }) = deny("acme", "d", "*", DenySubject::Everyone)
     else {
@@ -104,7 +104,7 @@ fn policy_history_keeps_more_from_its_level() {
     let mut earlier = with_rows(&world, versions.clone());
     pass_ms(&mut earlier, 10_000);
     assert!(!is_complete(&earlier.state));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     let mut raised = with_rows(&world, versions);
     pass_ms(&mut raised, 10_000);
     assert!(is_complete(&raised.state));

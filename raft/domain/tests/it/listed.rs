@@ -3,7 +3,7 @@
 use only1mcp_domain::audit::Severity;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::{FEATURE_LEVEL_LISTED, NODES_MAX};
+use only1mcp_domain::limits::{NODES_MAX, release_17};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_domain::{Outcome, Rejection};
 
@@ -20,9 +20,9 @@ pub fn admit(world: &mut World, name: &str, replaces: Option<u64>) -> Result<u64
 
 #[test]
 fn only_members_admit_and_only_from_its_level_on() {
-    let refused = admit(&mut at_level(FEATURE_LEVEL_LISTED - 1), "n2", None);
+    let refused = admit(&mut at_level(release_17::LISTED - 1), "n2", None);
     assert!(matches!(refused, Err(Rejection::Invalid { .. })), "{refused:?}");
-    let mut world = at_level(FEATURE_LEVEL_LISTED);
+    let mut world = at_level(release_17::LISTED);
     for other in [node(9), operator(), local()] {
         let refused = world.submit(&other, Command::AdmitListed { node: register("n2"), replaces: None });
         assert!(matches!(refused.outcome, Err(Rejection::Forbidden { .. })), "{other:?}");
@@ -33,7 +33,7 @@ fn only_members_admit_and_only_from_its_level_on() {
 /// INVARIANT: P3
 #[test]
 fn replacement_records_the_lost_journal_and_counts_once() {
-    let mut world = at_level(FEATURE_LEVEL_LISTED);
+    let mut world = at_level(release_17::LISTED);
     admit(&mut world, "n2", None).unwrap();
     let incarnation = world.open(2);
     world.submit(&node(2), Command::Activity(batch(2, incarnation, 1, Vec::new()))).outcome.unwrap();
@@ -55,7 +55,7 @@ fn replacement_records_the_lost_journal_and_counts_once() {
 /// NODES_MAX
 #[test]
 fn full_cluster_takes_replacements_alone() {
-    let mut world = at_level(FEATURE_LEVEL_LISTED);
+    let mut world = at_level(release_17::LISTED);
     for number in 2..=NODES_MAX {
         admit(&mut world, &format!("n{number}"), None).unwrap();
     }

@@ -19,7 +19,7 @@ pub fn policy() -> LoginPolicy {
 }
 
 pub fn with(provider: Provider) -> World {
-    let mut world = at_level(FEATURE_LEVEL_PEOPLE);
+    let mut world = at_level(release_17::PEOPLE);
     world.must(put(provider));
     world
 }
@@ -171,7 +171,7 @@ fn records_are_bounded_and_wait_for_their_level() {
                 .into(),
         ]
     };
-    let (mut older, mut world) = (at_level(FEATURE_LEVEL_TOKENS), at_level(FEATURE_LEVEL_PEOPLE));
+    let (mut older, mut world) = (at_level(release_17::TOKENS), at_level(release_17::PEOPLE));
     for (good, bad) in records(0).into_iter().zip(records(1)) {
         assert!(older.refused(put(good.clone())).to_string().contains("feature level 11"));
         world.must(put(good));
@@ -246,7 +246,7 @@ fn whom_the_provider_refuses_loses_all_that_it_gave() {
 
 #[test]
 fn recovered_key_works_where_operators_needed_a_second_factor() {
-    let (mut world, system) = (at_level(FEATURE_LEVEL_PEOPLE), tenant_id("system"));
+    let (mut world, system) = (at_level(release_17::PEOPLE), tenant_id("system"));
     let pipeline = Principal { kind: PrincipalKind::Service, ..principal("system", "pipeline") };
     world.must(put(pipeline.clone()));
     world.must(put(key("system", "pipeline", "k1")));

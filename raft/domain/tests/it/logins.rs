@@ -53,7 +53,7 @@ pub fn set_level(world: &mut World, feature_level: u32) {
 }
 
 fn with_provider(provider: Provider) -> World {
-    let mut world = at_level(FEATURE_LEVEL_TOKENS);
+    let mut world = at_level(release_17::TOKENS);
     world.must(put(provider));
     world
 }
@@ -280,7 +280,7 @@ fn second_factor_at_the_provider_meets_a_role_that_asks_for_one() {
 
 #[test]
 fn unsafe_providers_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_TOKENS);
+    let mut world = at_level(release_17::TOKENS);
     let text = str::to_owned;
     for (wrong, why) in [
         (
@@ -303,14 +303,14 @@ fn unsafe_providers_are_refused() {
     }
     let refused = world.submit(&by_key("acme", "dev"), put(provider())).outcome.unwrap_err();
     assert!(refused.to_string().contains("GlobalAdmin"), "{refused}");
-    let mut older = at_level(FEATURE_LEVEL_TOKENS - 1);
+    let mut older = at_level(release_17::TOKENS - 1);
     assert!(older.refused(put(provider())).to_string().contains("needs feature level 10"));
     assert!(log_in(&mut older, login("l1", "dev", "k1", &[], false)).is_err());
 }
 
 #[test]
 fn providers_are_bounded() {
-    let mut world = at_level(FEATURE_LEVEL_TOKENS);
+    let mut world = at_level(release_17::TOKENS);
     let one = |number| put(Provider { id: RecordId::new(format!("p{number}")).unwrap(), ..provider() });
     for number in 0..PROVIDERS_PER_TENANT_MAX {
         world.must(one(number));

@@ -35,7 +35,7 @@ fn provider(models: &[&str]) -> Upstream {
 
 /// `acme` with the provider `ai`. `bot` has each permission by a role of its own: `r0`, `r1` and so on.
 fn world(permissions: &[&str]) -> World {
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let mut world = at_level(release_35::MODELS);
     world.must(put_upstream(provider(&["small", "large"])));
     for (number, permission) in permissions.iter().copied().enumerate() {
         let id = format!("r{number}");
@@ -134,7 +134,7 @@ fn each_permission_allows_only_its_own_class() {
 #[test]
 fn permissions_need_the_feature_level() {
     for permission in BOTH {
-        at_level(FEATURE_LEVEL_MODELS - 1).refused(put_role("acme", "r", &[permission], &[]));
+        at_level(release_35::MODELS - 1).refused(put_role("acme", "r", &[permission], &[]));
     }
 }
 
@@ -305,7 +305,7 @@ fn moving_a_provider_to_another_environment_needs_its_models() {
 
 #[test]
 fn delegate_declares_no_model_that_widens_its_own_access() {
-    let (before, now) = (FEATURE_LEVEL_MODELS, FEATURE_LEVEL_AGENT_SESSIONS);
+    let (before, now) = (release_35::MODELS, release_35::AGENT_SESSIONS);
     for (level, held, is_denied, name, is_accepted) in [
         (before, "ModelUse(ai__small)", false, "small", true),
         (now, "ModelUse(ai__small)", false, "small", false),

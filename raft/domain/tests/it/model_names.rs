@@ -3,8 +3,7 @@
 use only1mcp_domain::decide::{CompiledPolicy, ModelTarget, UnresolvedModel};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::{
-    EARLIER_MODEL_ALIAS_TARGETS_MAX, FEATURE_LEVEL_MODELS, FEATURE_LEVEL_TRANSPARENCY,
-    MODEL_ALIAS_TARGETS_MAX,
+    EARLIER_MODEL_ALIAS_TARGETS_MAX, MODEL_ALIAS_TARGETS_MAX, RELEASE_36, release_35,
 };
 use only1mcp_domain::model::ModelApi::{self, Chat, Messages};
 use only1mcp_domain::model::ModelPreset::{Anthropic, Ollama, OpenAi};
@@ -34,7 +33,7 @@ fn local() -> Upstream {
 }
 
 fn with_providers() -> World {
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let mut world = at_level(release_35::MODELS);
     world.must(put(model_provider("system", "cloud", OpenAi, &["gpt"])));
     world.must(put(model_provider("acme", "other", Anthropic, &["sonnet"])));
     world.must(put(local()));
@@ -61,8 +60,8 @@ fn listed(world: &World, tenant: &str) -> String {
 
 #[test]
 fn aliases_are_validated() {
-    assert_refused(&at_level(FEATURE_LEVEL_MODELS - 1), alias("acme", "a", "p__m"), "needs feature level 32");
-    let world = at_level(FEATURE_LEVEL_MODELS);
+    assert_refused(&at_level(release_35::MODELS - 1), alias("acme", "a", "p__m"), "needs feature level 32");
+    let world = at_level(release_35::MODELS);
     assert_refused(&world, alias("acme", "p__m", "q__m"), "reserved");
     for targets in ["", "m", "p/m", "p__", "P__m", "p__*", "p__tool.mcp", "p__m p__m"] {
         assert_refused(&world, alias("acme", "a", targets), "targets");
@@ -74,7 +73,7 @@ fn aliases_are_validated() {
         })
     };
     assert_maximum(&world, EARLIER_MODEL_ALIAS_TARGETS_MAX, of_size);
-    assert_maximum(&at_level(FEATURE_LEVEL_TRANSPARENCY), MODEL_ALIAS_TARGETS_MAX, of_size);
+    assert_maximum(&at_level(RELEASE_36), MODEL_ALIAS_TARGETS_MAX, of_size);
 }
 
 #[test]
@@ -95,19 +94,15 @@ fn weights_and_priorities_rank_the_targets() {
         let ranks = TargetRank::of(&alias.targets, &alias.weights, &alias.priorities);
         assert_eq!(Vec::from_iter(ranks.iter().map(|rank| (rank.priority, rank.weight))), expected);
     }
-    let world = at_level(FEATURE_LEVEL_TRANSPARENCY);
-    assert_refused(
-        &at_level(FEATURE_LEVEL_TRANSPARENCY - 1),
-        pool(&[("a", 1)], &[]),
-        "needs feature level 36",
-    );
+    let world = at_level(RELEASE_36);
+    assert_refused(&at_level(RELEASE_36 - 1), pool(&[("a", 1)], &[]), "needs feature level 36");
     assert_refused(&world, pool(&[("d", 1)], &[]), "not in targets");
     assert_refused(&world, pool(&[], &[("a", 0)]), "the lowest is 1");
 }
 
 #[test]
 fn a_model_that_is_declared_later_takes_no_requests() {
-    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(RELEASE_36);
     for (tenant, id, models) in [
         ("acme", "older", &["other"][..]),
         ("system", "shared", &["big", "small-20260101"]),
@@ -153,7 +148,7 @@ fn names_resolve_in_order_within_one_api() {
 
 #[test]
 fn an_undated_name_means_the_newest_snapshot_unless_it_is_declared() {
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let mut world = at_level(release_35::MODELS);
     let dated = ["haiku-4-5-20251001", "haiku-4-5-20260101", "opus-4-20250514", "opus-4-1-20250805"];
     world.must(put(model_provider("acme", "dated", Anthropic, &dated)));
     world.must(put(model_provider("acme", "chat", OpenAi, &["haiku-4-5"])));

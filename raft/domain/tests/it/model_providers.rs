@@ -40,8 +40,8 @@ fn with(change: impl FnOnce(&mut ModelProvider)) -> Upstream {
 
 #[test]
 fn provider_needs_its_feature_level_and_is_described() {
-    assert_refused(&at_level(FEATURE_LEVEL_MODELS - 1), azure(), "needs feature level 32");
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    assert_refused(&at_level(release_35::MODELS - 1), azure(), "needs feature level 32");
+    let mut world = at_level(release_35::MODELS);
     world.must(put(Upstream { headers: vec![ModelPreset::Azure.key_header("SAMPLEKEY")], ..azure() }));
     let after = world.last_event().after_state.clone().unwrap();
     assert!(after.contains(r#""models":{"preset":"azure","models":{"large":{"id":"prod"}}}"#), "{after}");
@@ -50,7 +50,7 @@ fn provider_needs_its_feature_level_and_is_described() {
 
 #[test]
 fn upstream_never_changes_its_protocol() {
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let mut world = at_level(release_35::MODELS);
     world.must(put(azure()));
     world.must(put(upstream("acme", "files")));
     assert_refused(&world, upstream("acme", "llm"), "is a model provider");
@@ -61,7 +61,7 @@ fn upstream_never_changes_its_protocol() {
 
 #[test]
 fn settings_of_mcp_servers_are_refused() {
-    let world = at_level(FEATURE_LEVEL_MODELS);
+    let world = at_level(release_35::MODELS);
     let refuses = |field: &str, change: fn(&mut Upstream)| {
         let mut record = azure();
         change(&mut record);
@@ -86,7 +86,7 @@ fn settings_of_mcp_servers_are_refused() {
 
 #[test]
 fn invalid_models_and_versions_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_MODELS);
+    let mut world = at_level(release_35::MODELS);
     for name in ["", "llama3:8b", "a/b", "a b", "a*", "..", "_a", "tool.web_search", "ü"] {
         assert_refused(&world, with(|it| it.models[0].name = name.into()), "models.models.name");
         assert!(DeclaredModel::is_valid_name(&DeclaredModel::name_for(name)), "{name}");
@@ -119,14 +119,14 @@ fn invalid_models_and_versions_are_refused() {
 #[test]
 fn cloud_settings_are_checked() {
     use ModelPreset::{Bedrock, Vertex, Vllm};
-    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(RELEASE_36);
     let bedrock = |change: fn(&mut ModelProvider)| {
         with(|it| {
             (it.preset, it.node_identity, it.region) = (Bedrock, true, "us-east-1".into());
             change(it);
         })
     };
-    assert_refused(&at_level(FEATURE_LEVEL_TRANSPARENCY - 1), bedrock(|_| ()), "needs feature level 36");
+    assert_refused(&at_level(RELEASE_36 - 1), bedrock(|_| ()), "needs feature level 36");
     let vertex = |id: &str| Upstream {
         transport: http("https://llm.test/v1/projects/p/locations/global"),
         ..with(|it| (it.preset, it.models[0].id) = (Vertex, id.into()))
@@ -161,7 +161,7 @@ fn cloud_settings_are_checked() {
 
 #[test]
 fn providers_are_bounded() {
-    let world = at_level(FEATURE_LEVEL_MODELS);
+    let world = at_level(release_35::MODELS);
     let bounded = |max: usize, change: fn(&mut ModelProvider, usize)| {
         assert_maximum(&world, max, |n| put(with(|it| change(it, n))));
     };
@@ -232,7 +232,7 @@ fn history_keeps_only_the_names_of_models() {
 
 #[test]
 fn provider_is_not_listed_pinned_or_published_and_has_no_decoys() {
-    let (mut world, tenant) = (at_level(FEATURE_LEVEL_MODELS), tenant_id("acme"));
+    let (mut world, tenant) = (at_level(release_35::MODELS), tenant_id("acme"));
     world.must(put(azure()));
     world.must(put(upstream("acme", "files")));
     world.must(put(Catalog {

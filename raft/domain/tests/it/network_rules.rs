@@ -22,13 +22,13 @@ fn throttle() -> NetworkRule {
 
 #[test]
 fn network_rules_wait_for_their_feature_level() {
-    at_level(FEATURE_LEVEL_PROTECTION - 1).refused(put(throttle()));
-    at_level(FEATURE_LEVEL_PROTECTION).must(put(throttle()));
+    at_level(release_24::PROTECTION - 1).refused(put(throttle()));
+    at_level(release_24::PROTECTION).must(put(throttle()));
 }
 
 #[test]
 fn invalid_network_rules_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let countries = |codes: &[&str]| codes.iter().map(|code| code.to_string()).collect::<Vec<_>>();
     let limits = [rate("1/hour"), rate("2/hour")].into_iter().flatten().collect();
     for (rule, problem) in [
@@ -54,7 +54,7 @@ fn invalid_network_rules_are_refused() {
 
 #[test]
 fn network_rule_networks_max() {
-    let world = at_level(FEATURE_LEVEL_PROTECTION);
+    let world = at_level(release_24::PROTECTION);
     let networks = |count: usize| {
         let longest = |n: usize| format!("ffff:ffff:ffff:ffff:ffff:ffff:ffff:{:x}/128", 0x1000 + n);
         (0..count).map(|n| longest(n).parse().unwrap()).collect()
@@ -69,14 +69,14 @@ fn network_rule_networks_max() {
 #[test]
 fn network_rule_limits_max() {
     let all = ["1/second", "1/minute", "1/hour", "1/day", "2/day"];
-    assert_maximum(&at_level(FEATURE_LEVEL_PROTECTION), NETWORK_RULE_LIMITS_MAX, |count| {
+    assert_maximum(&at_level(release_24::PROTECTION), NETWORK_RULE_LIMITS_MAX, |count| {
         put(NetworkRule { limits: all.into_iter().take(count).filter_map(rate).collect(), ..throttle() })
     });
 }
 
 #[test]
 fn network_rules_max() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let numbered = |n: usize| put(NetworkRule { connections_max: 1, ..empty(&format!("r{n}")) });
     for n in 0..NETWORK_RULES_MAX {
         world.must(numbered(n));

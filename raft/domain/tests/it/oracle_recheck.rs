@@ -7,7 +7,7 @@ use only1mcp_domain::decide::{
     Action, CallContext, CompiledPolicy, Context, Decision, Request, UnspecifiedContext,
 };
 use only1mcp_domain::ids::{CallId, Incarnation, ProjectId};
-use only1mcp_domain::limits::FEATURE_LEVEL_POLICY;
+use only1mcp_domain::limits::RELEASE_17;
 use only1mcp_domain::model::{
     Constraints, DenyRule, DenySubject, Environment, Grant, Principal, Role, Tenant, Upstream,
 };
@@ -108,7 +108,7 @@ fn admitted(request: &Request<'_>, decision: Decision, number: u8) -> Option<Adm
 #[test]
 fn fuzz_call_in_flight_falls_if_a_change_refuses_it_for_certain_and_stands_after_an_unrelated_one() {
     let (tenant, bot, red) = (&acme(), &principal_id("bot"), ProjectId::new("red").unwrap());
-    let mut first = at_level(FEATURE_LEVEL_POLICY);
+    let mut first = at_level(RELEASE_17);
     let record = first.state.principals[&(acme(), bot.clone())].value.clone();
     first.must(put(Principal { projects: vec![red.clone()], ..record }));
     first.must(put(upstream("acme", "demo")));

@@ -16,7 +16,7 @@ use crate::oracle_world::TestZones;
 const HOUR_MS: u64 = 3_600_000;
 
 fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_CONSOLE);
+    let mut world = at_level(release_24::CONSOLE);
     world.must(put(LoginPolicy { own_keys_max: 2, ..policy() }));
     world.must(put(provider()));
     world
@@ -69,7 +69,7 @@ pub fn is_allowed(world: &World, person: &str, key: &str, action: Action<'_>) ->
 #[test]
 fn policy_bounds_number_and_lifetime() {
     let dev = by_key("acme", "dev");
-    for level in [FEATURE_LEVEL_CONSOLE - 1, FEATURE_LEVEL_CONSOLE] {
+    for level in [release_24::CONSOLE - 1, release_24::CONSOLE] {
         assert!(create(&mut at_level(level), &dev, own("dev", "k1", HOUR_MS)).is_err(), "denied by default");
     }
     let mut world = world();
@@ -98,7 +98,7 @@ fn policy_is_bounded_and_waits_for_its_level() {
             LoginPolicy { logo: logo(LOGO_BYTES_MAX + usize::from(over)), ..policy() },
         ]
     };
-    let (mut older, mut world) = (at_level(FEATURE_LEVEL_CONSOLE - 1), world());
+    let (mut older, mut world) = (at_level(release_24::CONSOLE - 1), world());
     for (good, bad) in policies(0).into_iter().zip(policies(1)) {
         assert!(older.refused(put(good.clone())).to_string().contains("feature level 22"));
         world.must(put(good));
@@ -142,7 +142,7 @@ fn it_only_calls_tools() {
 
 #[test]
 fn scoped_key_does_not_reach_its_owners_other_keys() {
-    for (level, reaches) in [(FEATURE_LEVEL_CONSOLE - 1, true), (FEATURE_LEVEL_CONSOLE, false)] {
+    for (level, reaches) in [(release_24::CONSOLE - 1, true), (release_24::CONSOLE, false)] {
         let mut world = at_level(level);
         world.must(put(ApiKey { tools: vec![glob("files__*")], ..key("acme", "dev", "k1") }));
         assert_eq!(

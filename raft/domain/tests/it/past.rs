@@ -7,7 +7,7 @@ use only1mcp_domain::command::{BeginEpoch, Command, EpochCause, RecordCommand, R
 use only1mcp_domain::decide::{Ability, CompiledPolicy, could_during, principals_during};
 use only1mcp_domain::ids::{Digest, RecordId};
 use only1mcp_domain::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PAST_VERSION_BYTES};
-use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, FORGET_PER_ENTRY_MAX};
+use only1mcp_domain::limits::{FORGET_PER_ENTRY_MAX, RELEASE_17};
 use only1mcp_domain::model::*;
 use only1mcp_domain::model::{
     AnyRecord, Catalog, HistoryUnavailable, LoginPolicy, PolicyHistoryRow, PreviousRecord, Project, Version,
@@ -101,7 +101,7 @@ fn abilities(policy: &CompiledPolicy, state: &State, at: TimestampMs) -> [Option
 fn past_moments_and_spans_are_answered_as_they_were_then() {
     let mut allowed = 0;
     for mut seed in [1u64, 2, 3] {
-        let mut world = at_level(FEATURE_LEVEL_POLICY);
+        let mut world = at_level(RELEASE_17);
         world.must(put(upstream("system", "shared")));
         let mut then = Vec::new();
         for _ in 0..60 {
@@ -141,7 +141,7 @@ fn past_moments_and_spans_are_answered_as_they_were_then() {
 
 #[test]
 fn span_shows_a_grant_that_log_time_did_not_see_and_is_never_answered_in_part() {
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_POLICY), tenant_id("acme"));
+    let (mut world, acme) = (at_level(RELEASE_17), tenant_id("acme"));
     let from = world.state.log_time;
     pass_ms(&mut world, 1_000);
     world.must(put(grant("acme", "quick", "bot", "developer")));
@@ -161,12 +161,12 @@ fn span_shows_a_grant_that_log_time_did_not_see_and_is_never_answered_in_part() 
 
 #[test]
 fn past_begins_with_its_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY - 1);
+    let mut world = at_level(RELEASE_17 - 1);
     world.must(put(grant("acme", "g", "bot", "viewer")));
     assert_eq!(past_rows(&world.state), []);
     assert_eq!(as_of(&world.state, world.state.log_time).err(), Some(HistoryUnavailable::NotBegun));
     pass_ms(&mut world, 5_000);
-    let settings = ClusterSettings { feature_level: FEATURE_LEVEL_POLICY, ..ClusterSettings::new("test") };
+    let settings = ClusterSettings { feature_level: RELEASE_17, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     let since = world.state.log_time;
     assert!(as_of(&world.state, since).is_ok());
@@ -175,7 +175,7 @@ fn past_begins_with_its_feature_level() {
 
 #[test]
 fn only_what_decides_is_kept() {
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_POLICY), tenant_id("acme"));
+    let (mut world, acme) = (at_level(RELEASE_17), tenant_id("acme"));
     let hush = || "hush-hush-hush-hush-hush-hush-hush".to_owned();
     let files = Upstream {
         transport: Transport::Http { url: "https://example.com/hush".to_owned() },
@@ -224,7 +224,7 @@ fn only_what_decides_is_kept() {
 
 #[test]
 fn past_ms_max() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let before = world.state.log_time;
     pass_ms(&mut world, 1_000);
     world.must(put(grant("acme", "g", "bot", "viewer")));
@@ -240,7 +240,7 @@ fn past_ms_max() {
 #[test]
 fn past_bytes_per_tenant_max() {
     const EACH: usize = 32 << 10;
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_POLICY), tenant_id("acme"));
+    let (mut world, acme) = (at_level(RELEASE_17), tenant_id("acme"));
     let (since, stored) = (world.state.log_time, world.state.storage_bytes(&acme));
     // Texts count with 16 bytes more than they have.
     let description = "x".repeat(EACH - PAST_VERSION_BYTES - "acmep".len() - 3 * 16);
@@ -269,7 +269,7 @@ fn past_bytes_per_tenant_max() {
 
 #[test]
 fn time_between_a_backup_and_its_restore_is_not_known() {
-    let (mut world, acme) = (at_level(FEATURE_LEVEL_POLICY), tenant_id("acme"));
+    let (mut world, acme) = (at_level(RELEASE_17), tenant_id("acme"));
     let from = world.state.log_time;
     world.now_ms += 60_000;
     let cause = EpochCause::Restored(Box::new(Restored {

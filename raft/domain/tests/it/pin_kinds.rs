@@ -1,7 +1,7 @@
 //! What feature level 23 adds to pins: marked definitions wait from the start, and prompts and instructions are pinned.
 
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
+use only1mcp_domain::limits::release_24;
 use only1mcp_domain::model::{Catalog, Look, ObservedTool, PinKind, ToolObservation, ToolPin};
 
 use crate::apply_world::*;
@@ -35,7 +35,7 @@ fn approved(world: &World, kind: PinKind) -> [bool; 2] {
 
 #[test]
 fn marked_definitions_of_every_kind_wait_for_approval() {
-    let mut world = pinning_at(FEATURE_LEVEL_PROTECTION);
+    let mut world = pinning_at(release_24::PROTECTION);
     for kind in PinKind::ALL.iter().copied() {
         assert!(see(&mut world, kind));
         assert_eq!(approved(&world, kind), [true, false], "{kind:?}");
@@ -54,9 +54,9 @@ fn marked_definitions_of_every_kind_wait_for_approval() {
 
 #[test]
 fn upstream_that_was_pinned_before_the_level_keeps_what_clients_get() {
-    let mut world = pinning_at(FEATURE_LEVEL_PROTECTION - 1);
+    let mut world = pinning_at(release_24::PROTECTION - 1);
     assert!(see(&mut world, PinKind::Tool) && !see(&mut world, PinKind::Prompt));
-    set_level(&mut world, FEATURE_LEVEL_PROTECTION);
+    set_level(&mut world, release_24::PROTECTION);
     for kind in PinKind::ALL.iter().copied() {
         assert!(see(&mut world, kind));
         assert_eq!(approved(&world, kind), [true, true], "{kind:?}");

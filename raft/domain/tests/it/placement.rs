@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::FEATURE_LEVEL_LISTED;
+use only1mcp_domain::limits::release_17;
 use only1mcp_domain::model::{IsolationMode, Tenant};
 use only1mcp_domain::placement::TenantPlacement;
 
@@ -34,10 +34,10 @@ fn nodes(ids: &[u64]) -> Option<TenantPlacement> {
 
 #[test]
 fn dedicated_nodes_are_the_tenants_alone_and_pass_to_their_successors() {
-    assert_eq!(places(&world(FEATURE_LEVEL_LISTED - 1, hybrid(&[3]))), [None, None]);
-    assert_eq!(places(&world(FEATURE_LEVEL_LISTED, hybrid(&[]))), [None, None]);
-    assert_eq!(places(&world(FEATURE_LEVEL_LISTED, hybrid(&[1, 2, 3]))), [nodes(&[1, 2, 3]), None]);
-    let mut world = world(FEATURE_LEVEL_LISTED, hybrid(&[3]));
+    assert_eq!(places(&world(release_17::LISTED - 1, hybrid(&[3]))), [None, None]);
+    assert_eq!(places(&world(release_17::LISTED, hybrid(&[]))), [None, None]);
+    assert_eq!(places(&world(release_17::LISTED, hybrid(&[1, 2, 3]))), [nodes(&[1, 2, 3]), None]);
+    let mut world = world(release_17::LISTED, hybrid(&[3]));
     assert_eq!(places(&world), [nodes(&[3]), nodes(&[1, 2])]);
     admit(&mut world, "n3", Some(3)).unwrap();
     assert_eq!(places(&world), [nodes(&[4]), nodes(&[1, 2])]);
@@ -60,6 +60,6 @@ fn own_cluster_is_reached_by_tls_or_on_this_host() {
             dedicated_network: String::new(),
         };
         let place = is_place.then(|| TenantPlacement::Cluster(url.to_owned()));
-        assert_eq!(places(&world(FEATURE_LEVEL_LISTED, physical)), [place, None]);
+        assert_eq!(places(&world(release_17::LISTED, physical)), [place, None]);
     }
 }

@@ -92,7 +92,7 @@ fn conditions_are_bounded_in_every_kind_of_record() {
             CallConditions { servers: vec![RecordId::new("s").unwrap(); n], ..Default::default() }.shared()
         }),
     ];
-    let world = at_level(FEATURE_LEVEL_POLICY);
+    let world = at_level(RELEASE_17);
     for (max, sized) in bounds {
         holders(sized(max)).into_iter().for_each(|record| assert_eq!(refusal(&world, record), None));
         for record in holders(sized(max + 1)) {
@@ -108,7 +108,7 @@ fn conditions_are_bounded_in_every_kind_of_record() {
 
 #[test]
 fn records_that_make_no_sense_are_refused() {
-    let world = &at_level(FEATURE_LEVEL_POLICY);
+    let world = &at_level(RELEASE_17);
     for (condition, why) in [
         (field("/a"), "has no test"),
         (equals("", "x"), "is empty"),
@@ -135,7 +135,7 @@ fn records_that_make_no_sense_are_refused() {
 
 #[test]
 fn masks_projects_and_the_time_of_approvals_are_bounded() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let lists: [fn(Vec<String>) -> Mask; 3] = [
         |remove| Mask { remove, ..a_mask() },
         |mask| Mask { mask, ..a_mask() },
@@ -182,7 +182,7 @@ fn level_before_stores_none_of_it() {
         a_mask().into(),
         project(&acme(), "p", Environment::Production).into(),
     ];
-    let (before, after) = (at_level(FEATURE_LEVEL_POLICY - 1), at_level(FEATURE_LEVEL_POLICY));
+    let (before, after) = (at_level(RELEASE_17 - 1), at_level(RELEASE_17));
     for record in holders(on([equals("/a", "x")])).into_iter().chain(others) {
         assert_refused(&before, record.clone(), "needs feature level 17");
         assert_eq!(refusal(&after, record), None);
@@ -194,7 +194,7 @@ fn level_before_stores_none_of_it() {
 fn policy_knows_whether_a_tenant_asks_for_annotations() {
     let hinted = CallConditions { read_only: Some(true), ..CallConditions::default() }.shared();
     for (with, without) in holders(hinted).into_iter().zip(holders(on([equals("/a", "x")]))) {
-        let mut world = at_level(FEATURE_LEVEL_POLICY);
+        let mut world = at_level(RELEASE_17);
         for (record, asks) in [(with, true), (without, false)] {
             world.must(put(record));
             assert_eq!(CompiledPolicy::build(&world.state).asks_for_hints(&acme()), asks);
@@ -204,7 +204,7 @@ fn policy_knows_whether_a_tenant_asks_for_annotations() {
 
 #[test]
 fn nobody_gets_a_key_of_a_person_who_will_hold_more_than_they_do() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     world.must(put(role("acme", "keys", &["UserModify"], &[])));
     world.must(put(grant("acme", "keys", "dev", "keys")));
     let new_key = |id| Command::Record(RecordCommand::CreateApiKey(key("acme", "bot", id)));
@@ -221,7 +221,7 @@ fn rules_that_an_admission_names_are_bounded() {
             RulesMet { conditional: ids(), ..Default::default() },
             RulesMet { observed: ids(), ..Default::default() },
         ] {
-            let mut world = at_level(FEATURE_LEVEL_POLICY);
+            let mut world = at_level(RELEASE_17);
             let record =
                 Record::Admission(Box::new(Admission { rules, ..admission(world.state.policy_revision) }));
             let batch = batch(1, world.open(1), 1, vec![record]);
@@ -249,7 +249,7 @@ fn rules_that_an_admission_names_are_bounded() {
 #[test]
 fn approvals_of_an_admission_and_lines_of_a_completion_are_bounded() {
     for more in [0, 1] {
-        let mut world = at_level(FEATURE_LEVEL_POLICY);
+        let mut world = at_level(RELEASE_17);
         let (incarnation, revision) = (world.open(1), world.state.policy_revision);
         let approvals = vec![RecordId::new("a").unwrap(); APPROVALS_PER_PRINCIPAL_MAX + more];
         let admission =

@@ -200,8 +200,8 @@ fn new_meters_and_fields_need_their_feature_level() {
         put(PriceEntry { token_limits: TokenLimits { context: 1, output: 0 }, ..plain() }),
         RecordCommand::PutMetering { metering: Box::new(searches), if_revision: None },
     ] {
-        crate::logins::at_level(FEATURE_LEVEL_MODELS - 1).refused(Command::Record(command.clone()));
-        crate::logins::at_level(FEATURE_LEVEL_MODELS).must(Command::Record(command));
+        crate::logins::at_level(release_35::MODELS - 1).refused(Command::Record(command.clone()));
+        crate::logins::at_level(release_35::MODELS).must(Command::Record(command));
     }
 }
 

@@ -17,13 +17,13 @@ fn support() -> ProcessingActivity {
 
 #[test]
 fn processing_activities_wait_for_their_feature_level() {
-    at_level(FEATURE_LEVEL_COMPLIANCE - 1).refused(put(support()));
-    at_level(FEATURE_LEVEL_COMPLIANCE).must(put(support()));
+    at_level(RELEASE_24 - 1).refused(put(support()));
+    at_level(RELEASE_24).must(put(support()));
 }
 
 #[test]
 fn invalid_processing_activities_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let mut world = at_level(RELEASE_24);
     for (activity, problem) in [
         (ProcessingActivity { purpose: " ".into(), ..support() }, "say why"),
         (ProcessingActivity { upstreams: Vec::new(), ..support() }, "or set gateway"),
@@ -38,7 +38,7 @@ fn invalid_processing_activities_are_refused() {
 
 #[test]
 fn texts_and_lists_of_a_processing_activity_are_bounded() {
-    let world = at_level(FEATURE_LEVEL_COMPLIANCE);
+    let world = at_level(RELEASE_24);
     assert_maximum(&world, DESCRIPTION_BYTES_MAX, |bytes| {
         put(ProcessingActivity { transfers: "x".repeat(bytes), ..support() })
     });

@@ -43,18 +43,18 @@ fn purge() -> Command {
 #[test]
 fn closed_tenant_is_held_released_erased_and_purged_from_the_feature_level() {
     let erase = Command::EraseSubject { tenant: tenant_id("acme"), principal: principal_id("dev") };
-    for level in [FEATURE_LEVEL_AUTHORITY - 1, FEATURE_LEVEL_AUTHORITY] {
+    for level in [release_35::AUTHORITY - 1, release_35::AUTHORITY] {
         let mut world = world(level);
         world.must(close());
         for command in [hold("a case"), hold(""), erase.clone(), purge()] {
-            assert_eq!(world.submit(&operator(), command).outcome.is_ok(), level == FEATURE_LEVEL_AUTHORITY);
+            assert_eq!(world.submit(&operator(), command).outcome.is_ok(), level == release_35::AUTHORITY);
         }
     }
 }
 
 #[test]
 fn purge_needs_an_operator_and_a_closed_tenant_without_holds() {
-    let mut world = world(FEATURE_LEVEL_AUTHORITY);
+    let mut world = world(release_35::AUTHORITY);
     assert_eq!(world.submit(&by_key("acme", "ann"), purge()).outcome.unwrap_err().code(), "FORBIDDEN");
     assert!(world.refused(purge()).to_string().contains("close it first"));
     world.must(close());
@@ -68,7 +68,7 @@ fn purge_needs_an_operator_and_a_closed_tenant_without_holds() {
 #[test]
 fn large_purge_takes_several_entries_and_leaves_other_tenants_alone() {
     let rows = subjects("acme", 2_500, "").chain(subjects("system", 2, "a case"));
-    let (mut world, acme) = (with_rows(&world(FEATURE_LEVEL_AUTHORITY), rows), tenant_id("acme"));
+    let (mut world, acme) = (with_rows(&world(release_35::AUTHORITY), rows), tenant_id("acme"));
     world.must(close());
     world.must(purge());
     for _ in 0..2 {
@@ -85,10 +85,10 @@ fn large_purge_takes_several_entries_and_leaves_other_tenants_alone() {
 
 #[test]
 fn restore_closes_and_purges_a_held_tenant_from_the_feature_level() {
-    let refused = world(FEATURE_LEVEL_SUCCESSION - 1).submit(&local(), purge()).outcome;
+    let refused = world(release_35::SUCCESSION - 1).submit(&local(), purge()).outcome;
     assert_eq!(refused.unwrap_err().code(), "FORBIDDEN");
 
-    let (mut world, acme) = (world(FEATURE_LEVEL_SUCCESSION), tenant_id("acme"));
+    let (mut world, acme) = (world(release_35::SUCCESSION), tenant_id("acme"));
     world.must(hold("a case"));
     assert!(world.refused(purge()).to_string().contains("close it first"));
     assert!(world.submit(&local(), Command::PurgeTenant { tenant: tenant_id("system") }).outcome.is_err());

@@ -5,8 +5,8 @@ use only1mcp_domain::audit::carries_proposer_signature;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::{
-    FEATURE_LEVEL_PROTECTION, LIST_MAX, RECORDING_BYTES_DEFAULT, RECORDING_BYTES_MAX,
-    RECORDING_RETENTION_MS_DEFAULT, RECORDING_RETENTION_MS_MAX, RECORDING_RETENTION_MS_MIN,
+    LIST_MAX, RECORDING_BYTES_DEFAULT, RECORDING_BYTES_MAX, RECORDING_RETENTION_MS_DEFAULT,
+    RECORDING_RETENTION_MS_MAX, RECORDING_RETENTION_MS_MIN, release_24,
 };
 use only1mcp_domain::model::{PartPlan, RecordingPlan, RecordingRule};
 use only1mcp_domain::time::TimestampMs;
@@ -43,16 +43,16 @@ fn kept(retention_ms: u64, bytes_max: u32) -> Option<PartPlan> {
 #[test]
 fn rules_and_the_permission_wait_for_their_level() {
     for command in [put(rule("r", "*")), put_role("acme", "analyst", &["RecordingView"], &[])] {
-        at_level(FEATURE_LEVEL_PROTECTION - 1).refused(command.clone());
-        at_level(FEATURE_LEVEL_PROTECTION).must(command);
+        at_level(release_24::PROTECTION - 1).refused(command.clone());
+        at_level(release_24::PROTECTION).must(command);
     }
-    let by_developer = at_level(FEATURE_LEVEL_PROTECTION).submit(&by_key("acme", "dev"), put(rule("r", "*")));
+    let by_developer = at_level(release_24::PROTECTION).submit(&by_key("acme", "dev"), put(rule("r", "*")));
     assert!(by_developer.outcome.is_err());
 }
 
 #[test]
 fn rules_are_bounded_on_both_sides() {
-    let world = at_level(FEATURE_LEVEL_PROTECTION);
+    let world = at_level(release_24::PROTECTION);
     let retained = |retention_ms| RecordingRule { retention_ms, ..rule("r", "*") };
     let sized = |bytes_max| RecordingRule { bytes_max, ..rule("r", "*") };
     let excepting = |count| RecordingRule { except_tools: vec![glob("a"); count], ..rule("r", "*") };
@@ -71,7 +71,7 @@ fn rules_are_bounded_on_both_sides() {
 
 #[test]
 fn each_part_gets_the_most_that_a_matching_rule_asks_for() {
-    let (mut world, dev) = (at_level(FEATURE_LEVEL_PROTECTION), ("acme", "dev"));
+    let (mut world, dev) = (at_level(release_24::PROTECTION), ("acme", "dev"));
     assert_eq!(plan(&world, dev, "mail__send"), None);
     world.must(put(RecordingRule {
         only: "arguments".into(),
@@ -96,7 +96,7 @@ fn each_part_gets_the_most_that_a_matching_rule_asks_for() {
 
 #[test]
 fn roles_select_their_members_and_heirs_and_never_exempt_operators() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     world.must(put(RecordingRule { roles: vec![role_id("viewer")], ..rule("r", "*") }));
     for (caller, is_recorded) in
         [(("acme", "dev"), true), (("acme", "ann"), false), (("system", "ann"), true)]
@@ -107,7 +107,7 @@ fn roles_select_their_members_and_heirs_and_never_exempt_operators() {
 
 #[test]
 fn events_say_what_is_due_and_who_read_it() {
-    let mut world = at_level(FEATURE_LEVEL_PROTECTION);
+    let mut world = at_level(release_24::PROTECTION);
     let incarnation = world.open(1);
     let recording = Some(Box::new(RecordingPlan { arguments: kept(5, 1), result: None }));
     let admitted = Admission {

@@ -4,7 +4,7 @@
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::*;
-use only1mcp_domain::limits::{FEATURE_LEVEL_RESIDENCY, RESIDENT_BYTES_MAX};
+use only1mcp_domain::limits::{RESIDENT_BYTES_MAX, release_7};
 use only1mcp_domain::model::*;
 
 use crate::apply_world::*;
@@ -41,7 +41,7 @@ fn update(tenant: Tenant) -> Command {
 /// A world at the feature level of residency, with a generation of persons' keys in force.
 fn world() -> World {
     let mut world = World::with_acme();
-    level(&mut world, FEATURE_LEVEL_RESIDENCY);
+    level(&mut world, release_7::RESIDENCY);
     let (generation, check) = (1, Digest([1; 32]));
     let held = HeldGenerations { oldest: 1, newest: 1, check, destroyed_at: Default::default() };
     for command in [
@@ -74,15 +74,15 @@ fn assert_invalid(world: &mut World, command: Command, field: &str) {
     }
 }
 
-/// FEATURE_LEVEL_RESIDENCY.
+/// release_7::RESIDENCY.
 #[test]
 fn data_region_needs_a_key_and_an_empty_tenant() {
     let mut world = World::with_acme();
-    level(&mut world, FEATURE_LEVEL_RESIDENCY - 1);
+    level(&mut world, release_7::RESIDENCY - 1);
     assert_invalid(&mut world, create(resident("far")), "feature_level");
     // A region set below that feature level stays a mere label, and may be removed.
     world.must(create(tenant("worded")));
-    level(&mut world, FEATURE_LEVEL_RESIDENCY);
+    level(&mut world, release_7::RESIDENCY);
     world.must(update(Tenant { name: "As before".to_owned(), ..tenant("worded") }));
     world.must(update(Tenant { data_region: String::new(), ..tenant("worded") }));
     assert_invalid(&mut world, update(tenant("worded")), "encryption_key_id");

@@ -73,7 +73,7 @@ fn expiry_mark_cannot_be_read_as_an_event() {
 fn world() -> World {
     let mut world = World::with_acme();
     world.join("two");
-    level(&mut world, FEATURE_LEVEL_RETENTION);
+    level(&mut world, release_7::RETENTION);
     let assign = Command::AssignJob { job: JobId::Retention, node: NodeId(1), after: 0 };
     world.submit(&node(1), assign).outcome.unwrap();
     world.assert_mirrored();
@@ -125,7 +125,7 @@ fn submit(world: &mut World, drop: PayloadDrop) -> Result<Outcome, Rejection> {
     outcome
 }
 
-/// RETENTION_DAYS_MIN, RETENTION_DAYS_MAX, FEATURE_LEVEL_RETENTION.
+/// RETENTION_DAYS_MIN, RETENTION_DAYS_MAX, release_7::RETENTION.
 #[test]
 fn only_operators_set_retention_days_within_bounds() {
     let mut world = World::with_acme();
@@ -135,10 +135,10 @@ fn only_operators_set_retention_days_within_bounds() {
         Command::SetRetention { days: all, if_revision: None }
     };
     let good = set(RetentionClass::Security, RETENTION_DAYS_MIN);
-    level(&mut world, FEATURE_LEVEL_RETENTION - 1);
+    level(&mut world, release_7::RETENTION - 1);
     assert!(matches!(world.refused(good.clone()), Rejection::Invalid { .. }));
     assert!(matches!(world.refused(Command::RunRetention), Rejection::Invalid { .. }));
-    level(&mut world, FEATURE_LEVEL_RETENTION);
+    level(&mut world, release_7::RETENTION);
     for class in RetentionClass::ALL {
         for (days, fits) in [
             (RETENTION_DAYS_MIN - 1, false),
@@ -403,7 +403,7 @@ proptest! {
     }
 }
 
-/// FEATURE_LEVEL_SIGNED_RECORD: from there on the signature must cover the event's details. Otherwise the drop is
+/// release_7::SIGNED_RECORD: from there on the signature must cover the event's details. Otherwise the drop is
 /// refused.
 #[test]
 fn drop_signature_covers_the_event_details() {
@@ -422,7 +422,7 @@ fn drop_signature_covers_the_event_details() {
     advance_days(&mut before, 366);
     let mut after = before.clone();
 
-    level(&mut before, FEATURE_LEVEL_SIGNED_RECORD - 1);
+    level(&mut before, release_7::SIGNED_RECORD - 1);
     let signs =
         |world: &World| statement(&world.state, &entry(world, None), NodeId(1), || of_command).unwrap();
     assert_eq!(signs(&before).proposed, Proposed::Command(of_command));
@@ -430,7 +430,7 @@ fn drop_signature_covers_the_event_details() {
     let event = before.last_event();
     assert!(has_detail(event, "content") && !has_detail(event, "details"), "{event:?}");
 
-    level(&mut after, FEATURE_LEVEL_SIGNED_RECORD);
+    level(&mut after, release_7::SIGNED_RECORD);
     for wrong in [None, Some(of_command)] {
         let refused = after.apply_entry(&entry(&after, wrong)).outcome;
         assert!(matches!(refused, Err(Rejection::Invalid { .. })), "{refused:?}");
@@ -454,15 +454,15 @@ fn empty_drop(number: u32, rule: DropRule) -> PayloadDrop {
 #[test]
 fn events_of_held_calls_need_their_level_and_lie_in_the_segment() {
     for (at, first, bytes, is_valid) in [
-        (FEATURE_LEVEL_HELD_CALLS - 1, 1, 1, false),
-        (FEATURE_LEVEL_HELD_CALLS, 1, 1, true),
-        (FEATURE_LEVEL_HELD_CALLS, 3, 1, true),
-        (FEATURE_LEVEL_HELD_CALLS, 0, 1, false),
-        (FEATURE_LEVEL_HELD_CALLS, 4, 1, false),
-        (FEATURE_LEVEL_HELD_CALLS, 1, 2, false),
+        (RELEASE_35 - 1, 1, 1, false),
+        (RELEASE_35, 1, 1, true),
+        (RELEASE_35, 3, 1, true),
+        (RELEASE_35, 0, 1, false),
+        (RELEASE_35, 4, 1, false),
+        (RELEASE_35, 1, 2, false),
     ] {
         let mut world = world();
-        level(&mut world, FEATURE_LEVEL_AUTHORITY);
+        level(&mut world, release_35::AUTHORITY);
         advance_days(&mut world, 4_000);
         level(&mut world, at);
         let held_call_events = EventSet { first: AuditIndex(first), bits: vec![1; bytes] };
@@ -476,7 +476,7 @@ fn events_of_held_calls_need_their_level_and_lie_in_the_segment() {
 #[test]
 fn too_many_holds_stop_retention_only_in_their_tenant() {
     let mut world = world();
-    level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    level(&mut world, release_35::AUTHORITY);
     advance_days(&mut world, 4_000);
     let own = event(&world, "upstream.put");
     let other = AuditEvent { tenant: tenant_id("globex"), ..own.clone() };
@@ -493,7 +493,7 @@ fn too_many_holds_stop_retention_only_in_their_tenant() {
 #[test]
 fn repeated_drops_do_not_keep_another_class_and_only_purged_tenants_go_early() {
     let mut world = world();
-    level(&mut world, FEATURE_LEVEL_AUTHORITY);
+    level(&mut world, release_35::AUTHORITY);
     let early = DropRule { purged: vec![tenant_id("acme")], ..DropRule::default() };
     assert!(submit(&mut world, empty_drop(1, early)).is_err());
     advance_days(&mut world, 4_000);
@@ -511,11 +511,9 @@ fn repeated_drops_do_not_keep_another_class_and_only_purged_tenants_go_early() {
 #[test]
 fn holds_in_many_tenants_do_not_stop_retention_in_another() {
     let many = RETENTION_HOLDS_MAX + 1;
-    for (at, count) in [
-        (FEATURE_LEVEL_AUTHORITY, many),
-        (FEATURE_LEVEL_DELEGATION, many - 1),
-        (FEATURE_LEVEL_DELEGATION, many),
-    ] {
+    for (at, count) in
+        [(release_35::AUTHORITY, many), (release_35::DELEGATION, many - 1), (release_35::DELEGATION, many)]
+    {
         let mut world = world();
         level(&mut world, at);
         advance_days(&mut world, 4_000);
@@ -533,6 +531,6 @@ fn holds_in_many_tenants_do_not_stop_retention_in_another() {
         let unheld = DropRule { classes: rule.classes.clone(), ..DropRule::default() };
         assert!(rule.keeps_tenants_of(&rule) && !unheld.keeps_tenants_of(&rule));
         assert!(submit(&mut full, empty_drop(1, unheld)).is_err());
-        assert_eq!(submit(&mut full, empty_drop(1, rule)).is_ok(), at == FEATURE_LEVEL_DELEGATION);
+        assert_eq!(submit(&mut full, empty_drop(1, rule)).is_ok(), at == release_35::DELEGATION);
     }
 }

@@ -44,7 +44,7 @@ fn started(mut world: World, review: AccessReview) -> World {
 }
 
 fn acme() -> World {
-    at_level(FEATURE_LEVEL_COMPLIANCE)
+    at_level(RELEASE_24)
 }
 
 fn decide(world: &mut World, by: &Actor, verdict: ReviewStep, grants: &[&str]) -> Result<(), Rejection> {
@@ -86,7 +86,7 @@ fn with_viewers(count: usize) -> World {
 #[test]
 fn a_campaign_closes_by_the_horizon() {
     let review = AccessReview { revoke_unreviewed: true, ..review() };
-    let mut world = started(at_level(FEATURE_LEVEL_RECOVERY), review);
+    let mut world = started(at_level(release_35::RECOVERY), review);
     tick_on_day(&mut world, 400);
     assert!(exists(&world, "g-dev") && count(&world, REVIEW_OPEN_ACTION) == 1);
     crate::clock::confirm(&mut world);
@@ -95,7 +95,7 @@ fn a_campaign_closes_by_the_horizon() {
 
 #[test]
 fn reviews_wait_for_their_feature_level() {
-    let mut world = at_level(FEATURE_LEVEL_COMPLIANCE - 1);
+    let mut world = at_level(RELEASE_24 - 1);
     world.refused(put(review()));
     assert!(world.refused(step(ReviewStep::Start, &[])).to_string().contains("feature level 24"));
 }

@@ -23,7 +23,7 @@ fn run_as(world: &mut World, (by, whom): (&str, &str), ms: u64, reason: &str) ->
 /// RUN_AS_MS_MAX
 #[test]
 fn takes_the_permission_a_reason_and_an_end() {
-    let mut world = at_level(FEATURE_LEVEL_PEOPLE);
+    let mut world = at_level(release_17::PEOPLE);
     world.must(put_role("acme", "support", &["UserModify"], &["developer"]));
     world.must(put(grant("acme", "g", "bot", "support")));
     assert!(matches!(run_as(&mut world, ("bot", "dev"), 1, "why"), Err(Rejection::Forbidden { .. })));
@@ -50,7 +50,7 @@ fn takes_the_permission_a_reason_and_an_end() {
 
 #[test]
 fn events_name_both_and_no_secret_outlasts_it() {
-    let mut world = at_level(FEATURE_LEVEL_PEOPLE);
+    let mut world = at_level(release_17::PEOPLE);
     world.must(put(grant("acme", "g", "dev", "admin")));
     run_as(&mut world, ("ann", "dev"), 60_000, "why").unwrap();
     let actor = Actor { key: Some(key_id("k1")), ..by_key("acme", "dev") };

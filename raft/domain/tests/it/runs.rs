@@ -67,7 +67,7 @@ fn revoke(id: &str) -> Command {
 
 #[test]
 fn anybody_starts_a_run_unless_the_tenant_forbids_it() {
-    assert!(start(&mut at_level(FEATURE_LEVEL_TRANSPARENCY - 1), ROOT, "a", Run::default()).is_err());
+    assert!(start(&mut at_level(RELEASE_36 - 1), ROOT, "a", Run::default()).is_err());
     let mut world = world();
     start(&mut world, ROOT, "a", Run::default()).unwrap();
     assert_eq!(world.last_event().action, "run.start");

@@ -58,7 +58,7 @@ fn delete(kind: &str, name: &str) -> Command {
 }
 
 fn world() -> World {
-    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let mut world = at_level(release_24::ANALYTICS);
     world.must(put(chat("chat")));
     world
 }
@@ -101,7 +101,7 @@ fn nothing_changes_below_the_feature_level() {
         ..Sink::new(tenant_id("acme"), id("b"), SinkType::S3)
     };
     let placeholder = Sink { enabled: false, ..Sink::new(tenant_id("acme"), id("m"), SinkType::Mail) };
-    let (mut earlier, mut later) = (at_level(FEATURE_LEVEL_ANALYTICS - 1), world());
+    let (mut earlier, mut later) = (at_level(release_24::ANALYTICS - 1), world());
     for (command, expected) in [
         (put(Sink { form: Sink::REPORTS.into(), ..bucket }), "is none of export, parquet, costs"),
         (put(placeholder.clone()), "names nobody"),
@@ -162,7 +162,7 @@ fn fiscal_year_needs_its_level_a_month_and_a_long_period() {
         put(Schedule { frequency: frequency.into(), fiscal_year_start, ..schedule() })
     };
     assert!(world().refused(fiscal("yearly", 12)).to_string().contains("feature level 30"));
-    let mut world = at_level(only1mcp_domain::limits::FEATURE_LEVEL_COST_BASIS);
+    let mut world = at_level(only1mcp_domain::limits::release_35::COST_BASIS);
     world.must(put(chat("chat")));
     world.must(fiscal("yearly", 12));
     assert!(world.refused(fiscal("yearly", 13)).to_string().contains("1 to 12"));

@@ -81,7 +81,7 @@ fn lost_group_takes_roles_and_projects_however_it_is_lost() {
 
 #[test]
 fn renamed_group_keeps_its_roles_until_another_takes_its_name() {
-    let mut world = at_level(FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(RELEASE_36);
     world.must(put(company()));
     provision(&mut world, "eve", user("eve", true)).unwrap();
     let mut has_access_after = |id, what| {
@@ -189,7 +189,7 @@ fn deleted_user_does_not_count_until_enabled_again() {
     world.must(put(acme));
     provision(&mut world, "eve", Provisioned::UserGone).unwrap();
     world.refused(put(principal("acme", "joiner")));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     world.must(put(principal("acme", "joiner")));
     assert_eq!(world.state.user_count(&tenant_id("acme")), 4);
     world.assert_mirrored();
@@ -215,8 +215,8 @@ fn deactivated_user_frees_a_place_and_needs_one_to_return() {
     let count = world.state.user_count(&acme);
     provision(&mut world, "eve", user("eve", false)).unwrap();
     let mut older = world.clone();
-    set_level(&mut older, FEATURE_LEVEL_INFRASTRUCTURE - 1);
-    set_level(&mut world, FEATURE_LEVEL_INFRASTRUCTURE);
+    set_level(&mut older, release_35::INFRASTRUCTURE - 1);
+    set_level(&mut world, release_35::INFRASTRUCTURE);
     assert_eq!([&older, &world].map(|world| world.state.user_count(&acme)), [count, count - 1]);
     assert_eq!(roles(&world, "eve"), ["auditor", "developer", "viewer"], "only deletion ends grants");
 

@@ -25,7 +25,7 @@ fn world(level: u32) -> World {
 
 #[test]
 fn only_an_administrator_gives_a_model_a_name_that_rules_do_not_know() {
-    let before = world(FEATURE_LEVEL_TRANSPARENCY - 1);
+    let before = world(RELEASE_36 - 1);
     for models in [
         &["large", "small", "big=large"][..],
         &["small", "big=large"],
@@ -37,7 +37,7 @@ fn only_an_administrator_gives_a_model_a_name_that_rules_do_not_know() {
         refused(&world, &by("lena"), declare(models), "rules match names");
         allowed(&mut world, &by("ann"), declare(models));
     }
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &before, |world| {
+    assert_closed_from(RELEASE_36, &before, |world| {
         world.submit(&by("lena"), declare(&["large", "small", "big=large"])).outcome.is_ok()
     });
 }
@@ -50,10 +50,10 @@ fn new_models_and_snapshots_that_no_rule_covers_are_free_to_declare() {
 
 #[test]
 fn taking_the_id_of_a_shared_upstream_needs_the_right_to_redirect_it() {
-    let mut world = company(FEATURE_LEVEL_TRANSPARENCY - 1);
+    let mut world = company(RELEASE_36 - 1);
     world.must(put_role("acme", "lead", &["ServerCreate"], &[]));
     world.must(put(upstream("system", "wiki")));
-    assert_closed_from(FEATURE_LEVEL_TRANSPARENCY, &world, |world| {
+    assert_closed_from(RELEASE_36, &world, |world| {
         allowed(world, &by("lena"), put(upstream("acme", "notes")));
         allowed(&mut world.clone(), &by("ann"), put(upstream("acme", "wiki")));
         world.submit(&by("lena"), put(upstream("acme", "wiki"))).outcome.is_ok()

@@ -19,8 +19,8 @@ fn alert(id: usize) -> Alert {
 #[test]
 fn sinks_per_tenant_max_alerts_per_tenant_max_and_alert_text_bytes_max() {
     let (mut world, syslog) =
-        (at_level(FEATURE_LEVEL_SINKS), |id| put(sink(id, SinkType::Syslog, "tls://logs:6514")));
-    at_level(FEATURE_LEVEL_SINKS - 1).refused(syslog(0));
+        (at_level(release_17::SINKS), |id| put(sink(id, SinkType::Syslog, "tls://logs:6514")));
+    at_level(release_17::SINKS - 1).refused(syslog(0));
     let worded = |bytes| put(Alert { text: "x".repeat(bytes), ..alert(0) });
     for command in (0..SINKS_PER_TENANT_MAX)
         .map(syslog)
@@ -42,7 +42,7 @@ fn refusals_name_the_field() {
         || Sink { node_identity: true, ..sink(0, SinkType::S3, "s3://logs") },
     );
     let filter = |field: &str, pattern: &str| [(field.into(), pattern.into())].into();
-    let mut world = at_level(FEATURE_LEVEL_SINKS);
+    let mut world = at_level(release_17::SINKS);
     for (command, expected) in [
         (put(Sink { tenants: vec!["*".into()], ..elastic() }), "tenants"),
         (put(Sink { url: "http://logs".into(), ..elastic() }), "https"),
@@ -69,7 +69,7 @@ fn refusals_name_the_field() {
 
 #[test]
 fn notice_that_is_proposed_twice_or_under_an_old_fence_leaves_one_event() {
-    let (mut world, alert) = (at_level(FEATURE_LEVEL_SINKS), alert(0));
+    let (mut world, alert) = (at_level(release_17::SINKS), alert(0));
     world.must(put(alert.clone()));
     let after = world.state.singleton_jobs[&alert.job()].assigned_at;
     world.submit(&node(1), Command::AssignJob { job: alert.job(), node: NodeId(1), after }).outcome.unwrap();
@@ -87,11 +87,11 @@ fn notice_that_is_proposed_twice_or_under_an_old_fence_leaves_one_event() {
 #[test]
 fn capacity_alerts_wait_for_their_level() {
     let capacity = |threshold| put(Alert { watch: "capacity".into(), threshold, ..alert(0) });
-    let mut earlier = at_level(FEATURE_LEVEL_GROWTH - 1);
+    let mut earlier = at_level(release_24::GROWTH - 1);
     let unknown = earlier.refused(put(Alert { watch: "unknown".into(), ..alert(0) })).to_string();
     assert!(!unknown.contains("capacity"), "{unknown}");
     assert_eq!(earlier.refused(capacity(0)).to_string(), unknown.replace("unknown", "capacity"));
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = at_level(release_24::GROWTH);
     world.must(capacity(100));
     assert!(world.refused(capacity(101)).to_string().contains("threshold"));
 }

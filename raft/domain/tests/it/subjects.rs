@@ -271,10 +271,10 @@ fn keys_are_adopted_only_for_a_lost_generation() {
     world.assert_mirrored();
 }
 
-/// FEATURE_LEVEL_FINAL_ERASURES: a key table may be older than an erasure.
+/// release_17::FINAL_ERASURES: a key table may be older than an erasure.
 #[test]
 fn adopted_key_table_does_not_undo_an_erasure() {
-    for level in [limits::FEATURE_LEVEL_FINAL_ERASURES - 1, limits::FEATURE_LEVEL_FINAL_ERASURES] {
+    for level in [limits::release_17::FINAL_ERASURES - 1, limits::release_17::FINAL_ERASURES] {
         let mut world = sealing_world();
         let settings = ClusterSettings { feature_level: level, ..ClusterSettings::new("test") };
         world.must(Command::SetSettings { settings, if_revision: None });
@@ -287,7 +287,7 @@ fn adopted_key_table_does_not_undo_an_erasure() {
             erased: Vec::new(),
         };
         world.submit(&local(), Command::AdoptKeys(Box::new(table))).outcome.unwrap();
-        assert_eq!(subject(&world, "eve").key.is_none(), level >= limits::FEATURE_LEVEL_FINAL_ERASURES);
+        assert_eq!(subject(&world, "eve").key.is_none(), level >= limits::release_17::FINAL_ERASURES);
         assert!(subject(&world, "eve").erased.is_some() && subject(&world, "dev").key.is_some());
         world.assert_mirrored();
     }

@@ -38,7 +38,7 @@ fn subjects(world: &World) -> Vec<String> {
 
 fn books(budget: Budget) -> Books {
     let mut books = Books::new(&[budget]);
-    set_level(&mut books.world, FEATURE_LEVEL_DELEGATION);
+    set_level(&mut books.world, release_35::DELEGATION);
     books
 }
 
@@ -48,12 +48,12 @@ fn next_holder_gets_new_accounts_and_late_reports_reach_the_old_ones() {
     let [old, new] = ["dev", "dev#2"].map(|name| AccountKey { subject: name.into(), ..account("each") });
     books.post(1, vec![ask(false, 1, vec![part(old.clone(), 5, 5)])]);
     books.world.must(delete("principal", "dev"));
-    assert_closed_from(FEATURE_LEVEL_SUCCESSION, &books.world, |world| {
+    assert_closed_from(release_35::SUCCESSION, &books.world, |world| {
         world.must(create("dev"));
         subjects(world) != ["dev#2"]
     });
 
-    set_level(&mut books.world, FEATURE_LEVEL_SUCCESSION);
+    set_level(&mut books.world, release_35::SUCCESSION);
     books.world.must(create("dev"));
     books.post(1, vec![ended(1, old.clone(), 5, true), ask(false, 2, vec![part(new.clone(), 5, 5)])]);
     let state = &books.world.state;
@@ -71,7 +71,7 @@ fn next_holder_gets_new_accounts_and_late_reports_reach_the_old_ones() {
 
 #[test]
 fn adoption_and_enabling_reset_no_usage() {
-    let mut world = at_level(FEATURE_LEVEL_SUCCESSION);
+    let mut world = at_level(release_35::SUCCESSION);
     world.must(put(provider()));
     log_in(&mut world, login("l1", "dev", "k1", &[], false)).unwrap();
     world.must(put(Principal { enabled: false, ..principal("acme", "dev") }));
@@ -86,7 +86,7 @@ fn new_budget_does_not_continue_the_account_of_a_deleted_principal() {
     let mut books = books(named("own"));
     books.post(1, vec![ended(1, account("own"), 5, false)]);
     for is_created in [false, true] {
-        assert_closed_from(FEATURE_LEVEL_SUCCESSION, &books.world, |world| {
+        assert_closed_from(release_35::SUCCESSION, &books.world, |world| {
             world.must(delete("principal", "dev"));
             world.must(delete("budget", "own"));
             if is_created {
@@ -108,7 +108,7 @@ fn id_is_not_reused_while_a_filter_names_it() {
         let filter = std::collections::BTreeMap::from([("actor".to_owned(), pattern.to_owned())]);
         let alert = Alert::new(tenant_id("acme"), id("watch"), AlertSource::Events);
         let alert = Alert { sinks: vec!["chat".into()], filter, ..alert };
-        assert_closed_from(FEATURE_LEVEL_SUCCESSION, &at_level(FEATURE_LEVEL_DELEGATION), |world| {
+        assert_closed_from(release_35::SUCCESSION, &at_level(release_35::DELEGATION), |world| {
             world.must(put(sink("chat")));
             world.must(put(alert.clone()));
             for name in ["jim", "kim"] {
@@ -127,7 +127,7 @@ fn id_is_not_reused_while_a_filter_names_it() {
 #[test]
 fn role_is_not_reused_while_a_recording_rule_names_it() {
     let role = || put_role("acme", "temps", &[], &[]);
-    assert_closed_from(FEATURE_LEVEL_SUCCESSION, &at_level(FEATURE_LEVEL_DELEGATION), |world| {
+    assert_closed_from(release_35::SUCCESSION, &at_level(release_35::DELEGATION), |world| {
         world.must(role());
         world.must(put(RecordingRule { roles: vec![role_id("temps")], ..crate::recording::rule("r", "*") }));
         world.must(delete("role", "temps"));

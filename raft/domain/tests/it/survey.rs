@@ -3,7 +3,7 @@
 use only1mcp_domain::State;
 use only1mcp_domain::decide::{HeldPermission, *};
 use only1mcp_domain::ids::ProjectId;
-use only1mcp_domain::limits::FEATURE_LEVEL_POLICY;
+use only1mcp_domain::limits::RELEASE_17;
 use only1mcp_domain::model::*;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 
@@ -102,7 +102,7 @@ fn answer(world: &World, who: &str) -> Option<(Answer, String)> {
 
 #[test]
 fn open_circumstances_are_named_as_conditions() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let conditional = |text: &str| Some((Answer::Conditional, text.to_owned()));
     assert_eq!((answer(&world, "dev"), answer(&world, "bot")), (Some((Answer::Yes, String::new())), None));
     give(&mut world, "docs", Constraints { mfa_required: true, ..only(under("/docs/")) });
@@ -132,7 +132,7 @@ fn open_circumstances_are_named_as_conditions() {
 
 #[test]
 fn project_that_the_principal_lacks_is_no_way() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let projects = vec![ProjectId::new("billing").unwrap()];
     give(
         &mut world,
@@ -146,7 +146,7 @@ fn project_that_the_principal_lacks_is_no_way() {
 
 #[test]
 fn refusal_names_its_clause_and_what_it_depends_on() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let refusal = |world: &World, arguments| {
         let policy = CompiledPolicy::build(&world.state);
         exact(arguments, |request| {
@@ -191,7 +191,7 @@ fn suggested(world: &World) -> Option<String> {
 
 #[test]
 fn smallest_grant_is_the_least_that_works() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     let mut after = |command| {
         world.must(command);
         suggested(&world)
@@ -216,7 +216,7 @@ fn smallest_grant_is_the_least_that_works() {
 
 #[test]
 fn held_permissions_carry_their_conditions_and_name_tools() {
-    let mut world = at_level(FEATURE_LEVEL_POLICY);
+    let mut world = at_level(RELEASE_17);
     give(&mut world, "docs", only(under("/docs/")));
     world.must(put_role("acme", "one", &["ToolExecute(files__list)", "CostView"], &[]));
     world.must(put(grant("acme", "one", "bot", "one")));

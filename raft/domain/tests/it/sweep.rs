@@ -50,7 +50,7 @@ fn ended_record_age_ms() {
         expiring_deny("d").into(),
     ];
     let renewed = Grant { expires_at: None, ..expiring_grant("renewed") };
-    for level in [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH] {
+    for level in [release_24::INTEROP, release_24::GROWTH] {
         let mut world = at_level(level);
         ending.iter().for_each(|record| drop(world.must(put(record.clone()))));
         world.must(put(expiring_grant("renewed")));
@@ -61,9 +61,9 @@ fn ended_record_age_ms() {
         assert!(ending.iter().all(|record| has(&world, record) && !would_sweep(&world.state, record)));
         pass_ms(&mut world, 1);
         for record in &ending {
-            assert_eq!(has(&world, record), level < FEATURE_LEVEL_GROWTH, "{record:?}");
+            assert_eq!(has(&world, record), level < release_24::GROWTH, "{record:?}");
         }
-        set_level(&mut world, FEATURE_LEVEL_GROWTH);
+        set_level(&mut world, release_24::GROWTH);
         assert!(!ending.iter().any(|record| has(&world, record)) && would_sweep(&world.state, &ending[2]));
         assert!(has(&world, &renewed.clone().into()) && is_good(&world, "key-bot"));
         world.assert_mirrored();
@@ -75,7 +75,7 @@ fn ended_record_age_ms() {
 
 #[test]
 fn one_entry_sweeps_a_bounded_number() {
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = at_level(release_24::GROWTH);
     (0..=FORGET_PER_ENTRY_MAX).for_each(|n| drop(world.must(put(expiring_deny(&format!("d{n}"))))));
     pass_ms(&mut world, 1_000 + ENDED_RECORD_AGE_MS);
     assert_eq!(world.state.denies.len(), 1);
@@ -87,14 +87,14 @@ fn one_entry_sweeps_a_bounded_number() {
 
 #[test]
 fn expired_keys_do_not_count() {
-    let mut world = at_level(FEATURE_LEVEL_INTEROP);
+    let mut world = at_level(release_24::INTEROP);
     (1..KEYS_PER_PRINCIPAL_MAX).for_each(|n| drop(world.must(put(expiring_key(&format!("k{n}"))))));
     pass_ms(&mut world, 1_000);
     let create = |id: &str, expires_at| {
         Command::Record(RecordCommand::CreateApiKey(ApiKey { expires_at, ..key("acme", "bot", id) }))
     };
     assert!(matches!(world.refused(create("more", None)), Rejection::LimitReached { .. }));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     for n in 0..2 * KEYS_PER_PRINCIPAL_MAX {
         world.must(create(&format!("short{n}"), Some(TimestampMs(world.now_ms + 1))));
         pass_ms(&mut world, 1);
@@ -108,7 +108,7 @@ fn expired_keys_do_not_count() {
 
 #[test]
 fn expired_keys_do_not_displace_logins_and_ended_logins_are_swept() {
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = at_level(release_24::GROWTH);
     world.must(put(provider()));
     log_in(&mut world, login("l1", "eve", "first", &[], true)).unwrap();
     for n in 1..KEYS_PER_PRINCIPAL_MAX {
@@ -125,13 +125,13 @@ fn expired_keys_do_not_displace_logins_and_ended_logins_are_swept() {
 
 #[test]
 fn grants_per_principal_max() {
-    let mut world = at_level(FEATURE_LEVEL_INTEROP);
+    let mut world = at_level(release_24::INTEROP);
     let lasting = |id: &str| Command::Record(RecordCommand::CreateGrant(grant("acme", id, "bot", "viewer")));
     (0..EARLIER_GRANTS_PER_PRINCIPAL_MAX)
         .for_each(|n| drop(world.must(put(expiring_grant(&format!("e{n}"))))));
     pass_ms(&mut world, 1_000);
     assert!(matches!(world.refused(lasting("more")), Rejection::LimitReached { .. }));
-    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    set_level(&mut world, release_24::GROWTH);
     for n in 0..GRANTS_PER_PRINCIPAL_MAX {
         world.must(lasting(&format!("g{n}")));
         let held = world.state.lookup.grants_of(&tenant_id("acme"), &principal_id("bot")).count();
@@ -171,7 +171,7 @@ type Series = fn(&str, TimestampMs) -> AnyRecord;
 #[test]
 fn superseded_prices_and_discounts_are_kept_but_exchange_rates_are_not() {
     for (make, is_kept) in [(price_from as Series, true), (discount_from, true), (rate_from, false)] {
-        let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+        let mut world = at_level(release_24::KEPT_PRICES);
         let all = [0, 1, 2].map(|ms| make(&format!("v{ms}"), TimestampMs(START_MS + ms)));
         all.iter().for_each(|record| drop(world.must(put(record.clone()))));
         pass_ms(&mut world, 9 * ENDED_RECORD_AGE_MS);
@@ -183,7 +183,7 @@ fn superseded_prices_and_discounts_are_kept_but_exchange_rates_are_not() {
 
 #[test]
 fn discounts_with_a_history_have_a_higher_bound() {
-    let mut world = at_level(only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY);
+    let mut world = at_level(only1mcp_domain::limits::RELEASE_36);
     // They begin later, so none is superseded and makes room.
     let start = TimestampMs(world.now_ms + 1_000);
     let discount = |number: usize| put(discount_from(&format!("d{number}"), start.plus_ms(number as u64)));
@@ -195,8 +195,8 @@ fn discounts_with_a_history_have_a_higher_bound() {
 
 #[test]
 fn superseded_discounts_make_room_from_half_of_the_limit_on() {
-    let bound = discounts_per_tenant_max(FEATURE_LEVEL_KEPT_PRICES);
-    let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+    let bound = discounts_per_tenant_max(release_24::KEPT_PRICES);
+    let mut world = at_level(release_24::KEPT_PRICES);
     let add = |world: &mut World, number: usize| {
         pass_ms(world, 1);
         put(discount_from(&format!("d{number}"), TimestampMs(world.now_ms)))
@@ -213,7 +213,7 @@ fn superseded_discounts_make_room_from_half_of_the_limit_on() {
     assert_eq!(world.state.discounts.len(), bound);
     assert!(!has(&world, &discount_from("d0", END)) && has(&world, &discount_from("d1", END)));
 
-    let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+    let mut world = at_level(release_24::KEPT_PRICES);
     for number in 0..2 * bound {
         let command = add(&mut world, number);
         world.must(command);
@@ -226,7 +226,7 @@ fn superseded_discounts_make_room_from_half_of_the_limit_on() {
 #[test]
 fn superseded_records_are_swept_but_the_last_predecessor_stays() {
     for make in [rate_from as Series, price_from, discount_from] {
-        let mut world = at_level(FEATURE_LEVEL_GROWTH);
+        let mut world = at_level(release_24::GROWTH);
         let other: AnyRecord = Arc::new(price("acme", "other", "b__*", Meter::Call, "1")).into();
         world.must(put(other.clone()));
         let times = [0, 1, 2, 3, 9 * ENDED_RECORD_AGE_MS];

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::limits::{FEATURE_LEVEL_TOKENS, ISSUER_KEYS_BYTES_MAX, TOKEN_CLAIMS_MAX};
+use only1mcp_domain::limits::{ISSUER_KEYS_BYTES_MAX, TOKEN_CLAIMS_MAX, release_17};
 use only1mcp_domain::model::{ApiKey, ClusterSettings, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
@@ -34,7 +34,7 @@ fn create(id: &str, rule: TokenRule) -> Command {
 
 #[test]
 fn token_keys_are_found_by_issuer_and_have_no_secret_to_replace() {
-    let mut world = at_level(FEATURE_LEVEL_TOKENS);
+    let mut world = at_level(release_17::TOKENS);
     world.must(create("k1", rule()));
     world.must(create("k2", TokenRule { issuer: "https://other.example.com".to_owned(), ..rule() }));
     let reported = world.events.iter().find(|event| event.resource.id == "k1");
@@ -55,7 +55,7 @@ fn token_keys_are_found_by_issuer_and_have_no_secret_to_replace() {
 
 #[test]
 fn unsafe_token_rules_are_refused() {
-    let mut world = at_level(FEATURE_LEVEL_TOKENS);
+    let mut world = at_level(release_17::TOKENS);
     let given = r#"{"keys":[]}"#.to_owned();
     for (wrong, why) in [
         (TokenRule { issuer: "tokens.example.com".to_owned(), ..rule() }, "is not an http or https address"),
@@ -73,14 +73,14 @@ fn unsafe_token_rules_are_refused() {
     }
     world.must(create("k1", TokenRule { issuer: "http://localhost:8080/realm".to_owned(), ..rule() }));
     world.must(create("k2", TokenRule { issuer: "http://inside".to_owned(), jwks: given, ..rule() }));
-    let mut older = at_level(FEATURE_LEVEL_TOKENS - 1);
+    let mut older = at_level(release_17::TOKENS - 1);
     let refused = older.refused(create("k1", rule()));
     assert!(refused.to_string().contains("needs feature level 10"), "{refused}");
 }
 
 #[test]
 fn token_rules_are_bounded() {
-    let world = at_level(FEATURE_LEVEL_TOKENS);
+    let world = at_level(release_17::TOKENS);
     let claims = |count: usize| (0..count).map(|number| (format!("c{number}"), glob("x"))).collect();
     assert_maximum(&world, TOKEN_CLAIMS_MAX, |count| {
         create("k1", TokenRule { claims: claims(count), ..rule() })

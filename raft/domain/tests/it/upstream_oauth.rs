@@ -34,7 +34,7 @@ fn key_follows_its_prefix() {
 
 #[test]
 fn settings_are_checked_and_wait_for_their_level() {
-    let mut world = at_level(FEATURE_LEVEL_INFRASTRUCTURE);
+    let mut world = at_level(release_35::INFRASTRUCTURE);
     let instructed = |bytes| with_key(PersonalKey { instructions: "\n".repeat(bytes), ..key("", "") });
     let transport = Transport::Stdio { command: "server".to_owned(), args: Vec::new(), env: [].into() };
     let mut forwarding = with_key(key("x_key", ""));
@@ -56,7 +56,7 @@ fn settings_are_checked_and_wait_for_their_level() {
     for new in [instructed(0), instructed(DESCRIPTION_BYTES_MAX), with_parameter("prompt")] {
         world.must(put(new.clone()));
         assert!(
-            at_level(FEATURE_LEVEL_INFRASTRUCTURE - 1)
+            at_level(release_35::INFRASTRUCTURE - 1)
                 .refused(put(new))
                 .to_string()
                 .contains("feature level 31")
@@ -66,7 +66,7 @@ fn settings_are_checked_and_wait_for_their_level() {
 
 #[test]
 fn logins_end_with_their_flow() {
-    for (level, left) in [(FEATURE_LEVEL_INFRASTRUCTURE - 1, 1), (FEATURE_LEVEL_INFRASTRUCTURE, 0)] {
+    for (level, left) in [(release_35::INFRASTRUCTURE - 1, 1), (release_35::INFRASTRUCTURE, 0)] {
         let (mut world, upstream) = (at_level(level), with_oauth(|_| {}));
         world.must(put(upstream.clone()));
         let login = TokenChange {

@@ -1,6 +1,6 @@
 //! What holds for an upstream's URL holds for each replica.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_INFRASTRUCTURE, UPSTREAM_REPLICAS_MAX};
+use only1mcp_domain::limits::{UPSTREAM_REPLICAS_MAX, release_35};
 use only1mcp_domain::model::{Handling, Transport, Upstream};
 use only1mcp_domain::redact::Secrets;
 
@@ -21,7 +21,7 @@ fn replicated(urls: impl IntoIterator<Item = impl Into<String>>) -> Upstream {
 
 #[test]
 fn replicas_are_validated() {
-    let (before, now) = (at_level(FEATURE_LEVEL_INFRASTRUCTURE - 1), at_level(FEATURE_LEVEL_INFRASTRUCTURE));
+    let (before, now) = (at_level(release_35::INFRASTRUCTURE - 1), at_level(release_35::INFRASTRUCTURE));
     assert_refused(&before, replicated(["https://b.test"]), "needs feature level 31");
     for bad in ["", "b.test", "https://user:password@b.test", "https://a.test"] {
         assert_refused(&now, replicated([bad]), "replicas");

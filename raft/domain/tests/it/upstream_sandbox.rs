@@ -1,8 +1,6 @@
 //! The sandbox of a stdio upstream: its validation, its feature level, and what each kernel enforces.
 
-use only1mcp_domain::limits::{
-    ARGUMENT_BYTES_MAX, FEATURE_LEVEL_CONSOLE, FEATURE_LEVEL_PROTECTION, LIST_MAX,
-};
+use only1mcp_domain::limits::{ARGUMENT_BYTES_MAX, LIST_MAX, release_24};
 use only1mcp_domain::model::{Handling, LandlockAbi, Sandbox, Transport, Upstream};
 
 use crate::apply_records::put_upstream;
@@ -19,7 +17,7 @@ fn sandboxed(sandbox: Sandbox) -> Upstream {
 
 #[test]
 fn sandbox_needs_level_23_and_a_command() {
-    let (before, now) = (at_level(FEATURE_LEVEL_CONSOLE), at_level(FEATURE_LEVEL_PROTECTION));
+    let (before, now) = (at_level(release_24::CONSOLE), at_level(release_24::PROTECTION));
     let record = sandboxed(Sandbox::default());
     assert_refused(&before, record.clone(), "needs feature level 23");
     assert_eq!(refusal(&now, record.clone()), None);
@@ -29,7 +27,7 @@ fn sandbox_needs_level_23_and_a_command() {
 
 #[test]
 fn paths_and_ports_are_validated() {
-    let world = at_level(FEATURE_LEVEL_PROTECTION);
+    let world = at_level(release_24::PROTECTION);
     let none = Sandbox::default;
     for (sandbox, why) in [
         (Sandbox { read: vec!["~/docs".into()], ..none() }, "not absolute"),

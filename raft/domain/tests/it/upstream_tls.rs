@@ -1,6 +1,6 @@
 //! The TLS settings of an upstream: their validation and their feature level.
 
-use only1mcp_domain::limits::{DOCUMENT_BYTES_MAX, FEATURE_LEVEL_INFRASTRUCTURE, LIST_MAX};
+use only1mcp_domain::limits::{DOCUMENT_BYTES_MAX, LIST_MAX, release_35};
 use only1mcp_domain::model::{Handling, Transport, Upstream, UpstreamTls};
 
 use crate::apply_records::put_upstream;
@@ -21,8 +21,7 @@ fn pinned(count: usize) -> UpstreamTls {
 
 #[test]
 fn tls_settings_need_level_31_and_are_validated() {
-    let (before, world) =
-        (at_level(FEATURE_LEVEL_INFRASTRUCTURE - 1), at_level(FEATURE_LEVEL_INFRASTRUCTURE));
+    let (before, world) = (at_level(release_35::INFRASTRUCTURE - 1), at_level(release_35::INFRASTRUCTURE));
     assert_refused(&before, secured("https", pinned(1)), "needs feature level 31");
     assert_eq!(refusal(&world, secured("https", pinned(1))), None);
     assert_refused(&world, secured("http", pinned(1)), "whose URLs are https");

@@ -49,7 +49,7 @@ fn signing(world: &World, after_ms: u64) -> Vec<u8> {
 
 #[test]
 fn only_the_duty_holder_disables_a_webhook() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let mut world = world(release_17::STANDARD_WEBHOOKS);
     let fence = assign(&mut world, "w", 1);
     let command = disable(&world, fence, "gone");
     assert!(
@@ -82,10 +82,10 @@ fn only_the_duty_holder_disables_a_webhook() {
     assert_eq!(stored(&world).1.disabled.unwrap().why, "an administrator disabled it");
 }
 
-/// FEATURE_LEVEL_STANDARD_WEBHOOKS: below it, nodes of older versions must reach the same state from every entry.
+/// release_17::STANDARD_WEBHOOKS: below it, nodes of older versions must reach the same state from every entry.
 #[test]
 fn disabling_and_old_secrets_need_feature_level_8() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS - 1);
+    let mut world = world(release_17::STANDARD_WEBHOOKS - 1);
     let fence = assign(&mut world, "w", 1);
     let command = disable(&world, fence, "gone");
     let refused = world.submit(&node(1), command).outcome;
@@ -106,7 +106,7 @@ fn disabling_and_old_secrets_need_feature_level_8() {
 
 #[test]
 fn replaced_secrets_sign_until_they_expire() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let mut world = world(release_17::STANDARD_WEBHOOKS);
     world.must(rekey(Some(8), Some(2_000)));
     assert_eq!((signing(&world, 1_999), signing(&world, 2_000)), (vec![8, 7], vec![8]));
     // A second rotation, for instance after the new secret was lost. The receiver still has the first one.
@@ -130,7 +130,7 @@ fn replaced_secrets_sign_until_they_expire() {
 
 #[test]
 fn old_secrets_come_only_from_rotation() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let mut world = world(release_17::STANDARD_WEBHOOKS);
     let old_keys = vec![OldKey { key: Secret32([1; 32]), until: TimestampMs(u64::MAX) }];
     let disabled = Some(Disabled { since: TimestampMs(0), why: String::new() });
     world.must(put(Webhook { old_keys, disabled, ..webhook("w") }));
@@ -140,7 +140,7 @@ fn old_secrets_come_only_from_rotation() {
 
 #[test]
 fn webhook_old_secrets_max_and_webhook_overlap_ms_max() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let mut world = world(release_17::STANDARD_WEBHOOKS);
     for key in 0..WEBHOOK_OLD_SECRETS_MAX {
         world.must(rekey(Some(10 + key as u8), Some(WEBHOOK_OVERLAP_MS_MAX)));
     }
@@ -153,7 +153,7 @@ fn webhook_old_secrets_max_and_webhook_overlap_ms_max() {
 
 #[test]
 fn job_error_bytes_max_of_a_cause() {
-    let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
+    let mut world = world(release_17::STANDARD_WEBHOOKS);
     let fence = assign(&mut world, "w", 1);
     let of = |len| disable(&world, fence, &letters(len));
     let (most, over) = (of(JOB_ERROR_BYTES_MAX), of(JOB_ERROR_BYTES_MAX + 1));

@@ -30,7 +30,7 @@ pub(super) fn check_protocol(provider: &Provider, state: &State) -> Check {
     let has_client = || filled("client_id", &provider.client_id, limits::URL_BYTES_MAX);
     match provider.protocol() {
         OpenId => {
-            let may_wait = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+            let may_wait = state.feature_level() >= limits::release_17::PEOPLE;
             let issuer = provider.realm();
             safe_url("issuer", &if may_wait { issuer.replace(PLACEHOLDER, "tenant") } else { issuer })?;
             has_client()

@@ -14,13 +14,13 @@ use crate::validate::{Check, document, ensure, filled, invalid, list, list_of, o
 const RECIPIENTS_MAX: usize = 16;
 
 pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
-    let takes_token = sink.kind() == ServiceNow && level >= limits::FEATURE_LEVEL_INTEROP;
+    let takes_token = sink.kind() == ServiceNow && level >= limits::release_24::INTEROP;
     let types: Vec<&str> = SinkType::ALL.iter().map(|kind| kind.name()).collect();
     ensure(types.contains(&sink.r#type.as_str()), "type", &format!("is none of {}", types.join(", ")))?;
     word("id", sink.id.as_str(), "-_")?;
     for (name, types, values) in sink.fields_set() {
         let is_known = types.contains(&sink.kind())
-            || (level >= limits::FEATURE_LEVEL_INTEROP && sink.kind().has_interop_field(name));
+            || (level >= limits::release_24::INTEROP && sink.kind().has_interop_field(name));
         ensure(is_known, name, &format!("means nothing for the type {}", sink.r#type))?;
         list(name, values.len())?;
         values.iter().try_for_each(|value| match name {
@@ -35,10 +35,10 @@ pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
     selection(&sink.tenant, &sink.tenants, &sink.filter)?;
     one_of("severity_min", &sink.severity_min, &Severity::ALL.map(Severity::name))?;
     let mut forms = sink.kind().forms().to_vec();
-    if sink.kind() == S3 && level >= limits::FEATURE_LEVEL_ANALYTICS {
+    if sink.kind() == S3 && level >= limits::release_24::ANALYTICS {
         forms.push(Sink::REPORTS);
     }
-    if sink.kind() == Postgres && level >= limits::FEATURE_LEVEL_TRANSPARENCY {
+    if sink.kind() == Postgres && level >= limits::RELEASE_36 {
         forms.push(Sink::COSTS);
     }
     one_of("form", &sink.form, &forms)?;
@@ -56,7 +56,7 @@ pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
     roles(sink)?;
     // A disabled sink can stand in for a channel whose recipients are not known yet.
     let is_placeholder = !sink.enabled && sink.kind() == Mail && sink.to.is_empty();
-    if !is_placeholder || level < limits::FEATURE_LEVEL_ANALYTICS {
+    if !is_placeholder || level < limits::release_24::ANALYTICS {
         place(sink)?;
     }
     if sink.enabled { credentials(sink, old, takes_token) } else { Ok(()) }

@@ -174,9 +174,9 @@ pub enum Matching {
 impl Matching {
     pub fn of(state: &State) -> Self {
         match state.feature_level() {
-            limits::FEATURE_LEVEL_SUCCESSION.. => Self::Uris,
-            limits::FEATURE_LEVEL_DELEGATION => Self::LiteralOrigins,
-            limits::FEATURE_LEVEL_AUTHORITY => Self::UnnormalizedUris,
+            limits::release_35::SUCCESSION.. => Self::Uris,
+            limits::release_35::DELEGATION => Self::LiteralOrigins,
+            limits::release_35::AUTHORITY => Self::UnnormalizedUris,
             _ => Self::Literal,
         }
     }
