@@ -135,7 +135,7 @@ pub struct Faults {
     /// Nodes with a stalled disk, and when it recovers.
     stalled: BTreeMap<u64, u64>,
     is_severe: bool,
-    /// Whether several clocks may be wrong at once. Below feature level 27 that needs an operator's repair.
+    /// Whether several clocks may be wrong at once. Before release 36 that can need an operator's repair.
     may_skew_many: bool,
     /// The highest number that may be drawn for the next fault.
     draw_max: u64,

@@ -274,7 +274,7 @@ pub fn settings(timing: Timing, shape: &Shape) -> ClusterSettings {
         election_ms_min: timing.election_ms_min,
         election_ms_max: timing.election_ms_max,
         stale_wait_ms_max: shape.stale_wait_ms,
-        feature_level: if shape.upgrades { limits::FEATURE_LEVEL_INTEROP } else { limits::FEATURE_LEVEL_MAX },
+        feature_level: if shape.upgrades { limits::RELEASE_35 } else { limits::FEATURE_LEVEL_MAX },
         ..ClusterSettings::new("sim")
     }
 }

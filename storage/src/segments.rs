@@ -108,7 +108,7 @@ pub trait Segments: Send + Sync + 'static {
         Ok(0)
     }
 
-    /// Compresses the files that are begun from now on, if the store can. Versions below feature level 19 cannot read
+    /// Compresses the files that are begun from now on, if the store can. The first two releases cannot read
     /// them.
     fn enable_compression(&self) {}
 

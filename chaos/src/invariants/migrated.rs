@@ -3,7 +3,7 @@
 //! Source: `raft/consensus/OVERVIEW.md`, "Cost files"; `storage/OVERVIEW.md`, "Compression and encryption".
 
 use only1mcp_domain::ids::Digest;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::row::{RowValue, Table};
 use only1mcp_proto::codec::decode_row;
 use only1mcp_storage::{EncryptedEngine, Engine as _, Segments as _};
@@ -19,7 +19,7 @@ const UNCOMPRESSED_MAX: usize = 2;
 pub fn check(host: &SimHost) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let handle = host.running().ok_or("it is down")?.handle;
-    if handle.state().feature_level() < FEATURE_LEVEL_GROWTH {
+    if handle.state().feature_level() < RELEASE_36 {
         return Err("the feature level is not raised".to_owned());
     }
     let in_rows = handle.history().costs_in_rows;

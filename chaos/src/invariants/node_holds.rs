@@ -117,9 +117,7 @@ fn is_overrun_reported(step: &Step<'_>, key: &AccountKey, more: i128) -> bool {
     let reports =
         |e: &Effect| matches!(e, Effect::Overrun { account, amount } if account == key && *amount >= more);
     // An account without a limit is not charged.
-    step.after.feature_level() < limits::FEATURE_LEVEL_OVERRUNS
-        || !step.after.ledger.accounts.contains_key(key)
-        || step.applied.effects.iter().any(reports)
+    !step.after.ledger.accounts.contains_key(key) || step.applied.effects.iter().any(reports)
 }
 
 #[cfg(test)]

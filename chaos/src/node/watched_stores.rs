@@ -22,7 +22,7 @@ use crate::storage_steps::StorageStep;
 const SEGMENT_KEYS: [&[u8]; 2] = [b"\0s", b"\0t"];
 const COMPRESSED: &[u8] = b"o1mcpzst";
 
-/// Whether a whole copy exists in the format of feature levels below 19. `files` is below compression.
+/// Whether a whole copy exists in the old, uncompressed format. `files` is below compression.
 pub fn is_uncompressed(files: &MemSegments, address: &Digest) -> bool {
     files.read(address, SegmentCopy::Whole, 0, COMPRESSED.len()).is_ok_and(|start| start != COMPRESSED)
 }

@@ -1,7 +1,7 @@
-//! A cluster with priced history from feature level 18 raises its level under load. Every node crashes once at each step
+//! A cluster with priced history in the old formats raises its level under load. Every node crashes once at each step
 //! of migration, compression and upload, and starts again. The seed selects the files at which that happens.
 //!
-//! Storms that begin at level 18 use the same parts, with a few steps for each node.
+//! Storms that begin at level 35 use the same parts, with a few steps for each node.
 //!
 //! Source: `raft/consensus/OVERVIEW.md`, "Cost files"; DESIGN, "The promises", P1, P3 and P6.
 

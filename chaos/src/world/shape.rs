@@ -30,7 +30,7 @@ const ARCHIVES_EVERY: u64 = 3;
 /// The remainder of their seeds.
 const ARCHIVES_AT: u64 = 2;
 
-/// Two in this many worlds begin at feature level 18.
+/// Two in this many worlds begin at feature level 35, at which nodes write the old formats.
 const UPGRADES_EVERY: u64 = 7;
 /// The remainders of their seeds.
 const UPGRADES_AT: [u64; 2] = [5, 6];
@@ -69,7 +69,7 @@ pub struct Shape {
     pub has_models: bool,
     /// Whether old segments move to an archive, which is unreachable at times.
     pub archives: bool,
-    /// Whether the cluster begins at feature level 18, and migrates its history later.
+    /// Whether the cluster begins at feature level 35, and migrates its history later.
     pub upgrades: bool,
     /// How long a call waits for its node to be fresh again.
     pub stale_wait_ms: u64,

@@ -4,7 +4,7 @@
 //! Faults they have found: a node that crashed twice sent its journal again, because opening an incarnation forgot
 //! which batches of the one before were posted (seeds 1 and 3). A simulated node did not read all its rows when it
 //! started (seed 11). In six of ten worlds a node is replaced meanwhile. In seeds 11 and 31 more than rows may be
-//! damaged. Seeds that leave 5 or 6 when divided by 7 begin at feature level 18, and migrate.
+//! damaged. Seeds that leave 5 or 6 when divided by 7 begin at feature level 35, and migrate.
 
 use std::path::PathBuf;
 use std::process::Command;

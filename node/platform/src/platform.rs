@@ -50,11 +50,6 @@ pub trait Platform: Sync {
     /// Asks the kernel to kill this process first if the host runs out of memory.
     fn raise_oom_score(&self);
 
-    /// Whether this process ignores the signal. False if the system does not say.
-    fn ignores_signal(&self, _number: i32) -> bool {
-        false
-    }
-
     /// Returns `None` if the system cannot list the descendants of a process.
     fn process_tree(&self) -> Option<&'static dyn ProcessTree>;
 

@@ -182,8 +182,6 @@ async fn create_if_missing(cluster: &Cluster, kind: model::plain_record::Kind) -
     let request = pb::ApplyRequest { records, ..pb::ApplyRequest::default() };
     match RecordsClient::new(api(cluster, 0).await?).apply(request).await {
         Ok(_) => Ok(()),
-        // A cluster that an earlier version made keeps its feature level until somebody raises it.
-        Err(status) if status.message().contains("feature level") => Ok(()),
         // The tenant has a login policy with another id.
         Err(status) if status.code() == Code::ResourceExhausted => Ok(()),
         Err(status) => Err(status.into()),

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use only1mcp_consensus::offline::StoredHistory;
-use only1mcp_domain::limits;
 use only1mcp_storage::stores as files;
 use only1mcp_storage::{DataDirectory, FileKind, FileSegments, SegmentCopy, StorageError, StoredFile};
 use serde_json::{Value, json};
@@ -49,9 +48,7 @@ pub async fn import_segments(args: &ImportArgs) -> anyhow::Result<()> {
     // The log stays closed. Opening it would cut a torn tail, which the node must find itself before it votes.
     let history = StoredHistory::load(&*files::rows(directory.state(), keys.as_ref())?)?;
     let segments = files::segments(FileSegments::open(directory.segments())?, keys.as_ref());
-    if history.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH {
-        segments.enable_compression();
-    }
+    segments.enable_compression();
     let archive = if args.archive { Some(ArchivedFiles::open(&config, &history.state).await?) } else { None };
     let mut wanted = history.files();
     wanted.retain(|file| args.archive || !file.archived);

@@ -6,10 +6,11 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use only1mcp_backup::{CheckedBackup, KeyTable, Manifest, Target, check, lineage_of};
 use only1mcp_consensus::offline::{copy_file, plant};
 use only1mcp_consensus::{Stores, inspect};
+use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, EpochCause, Restored, Secret32};
 use only1mcp_domain::ids::{Digest, NodeId};
-use only1mcp_domain::{State, limits};
 use only1mcp_keys::unwrap_subject;
+use only1mcp_node_protocols::members::raise;
 use only1mcp_storage::Key32;
 
 use super::output::file_progress;
@@ -75,9 +76,7 @@ impl Backup {
         stores: Stores,
     ) -> anyhow::Result<(NodeId, Arc<State>)> {
         let (engine, files) = (stores.engine.clone(), stores.segments.clone());
-        if self.checked.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH {
-            files.enable_compression();
-        }
+        files.enable_compression();
         for (done, file) in self.checked.files.iter().enumerate() {
             file_progress("copied", done, self.checked.files.len());
             copy_file(file, self.target.segments(), &*files)
@@ -122,7 +121,7 @@ impl Backup {
 fn purges(table: &KeyTable, backup: &State) -> Vec<Command> {
     let mut commands = Vec::new();
     for tenant in table.purged_since(backup) {
-        if backup.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION {
+        if raise::can_purge_at_restore(backup) {
             print::progress(format!("tenant {tenant} was purged after the backup, and is purged again"));
             commands.push(Command::PurgeTenant { tenant });
         } else {

@@ -4,7 +4,7 @@
 //! node's sandboxed processes: they have the node's user, and before Linux 7.1 Landlock hides only files, not sockets.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -173,12 +173,9 @@ fn write_secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     Ok(secret)
 }
 
-/// A node of an older version, which may still run after its package was upgraded, has no secret.
 fn read_secret(path: &Path) -> anyhow::Result<String> {
-    match std::fs::read_to_string(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
-        read => read.with_context(|| format!("cannot read {}: run this as the node's user", path.display())),
-    }
+    std::fs::read_to_string(path)
+        .with_context(|| format!("cannot read {}: run this as the node's user", path.display()))
 }
 
 async fn serve(stream: UnixStream, secret: Arc<Zeroizing<String>>, asked: mpsc::Sender<PendingRequest>) {
@@ -332,18 +329,10 @@ mod tests {
             matches!(answer, ControlAnswer::Failed { code, .. } if code == "CONTROL_SECRET_WRONG")
         };
         std::fs::remove_file(&file).unwrap();
-        assert!(is_refused().await);
+        assert!(request(&path, &ControlRequest::Leave).await.is_err());
         std::fs::write(&file, "0".repeat(64)).unwrap();
         assert!(is_refused().await);
         drop(socket);
         assert!(!file.exists());
-    }
-
-    #[test]
-    fn older_nodes_read_requests_with_a_secret() {
-        for request in [ControlRequest::Status, ControlRequest::Init { administrator: "root".to_owned() }] {
-            let sent = serde_json::to_string(&Envelope { request, secret: "s".to_owned() }).unwrap();
-            assert!(serde_json::from_str::<ControlRequest>(&sent).is_ok(), "{sent}");
-        }
     }
 }

@@ -14,7 +14,7 @@ use only1mcp_node_protocols::listed::{certificate, seek};
 use only1mcp_node_protocols::listener::listen;
 use only1mcp_node_protocols::members::feature_level::StoredLevel;
 use only1mcp_node_protocols::members::identity::Identity;
-use only1mcp_node_protocols::members::{first_entry, form, join, leave, timing_change};
+use only1mcp_node_protocols::members::{first_entry, form, join, leave, raise, timing_change};
 use only1mcp_node_protocols::phase::Phase;
 use only1mcp_ports::{DeferredRoutes, Threads};
 use only1mcp_storage::{DataDirectory, StorageError};
@@ -280,8 +280,15 @@ impl Node {
         }
         let authorities = std::mem::take(&mut self.authorities);
         let (handle, personal) = (joined.handle.clone(), joined.personal.clone());
+        self.readiness.starting("waits for a quorum of its cluster");
+        let entering = async {
+            raise::reach_serving_level(&handle, self.readiness.shared_phase()).await;
+            StoredLevel::default().update(&handle, &self.directory);
+            let routes = (&self.later, &self.front.guard);
+            joined.enter(&self.config, &self.readiness, routes, &self.admin_keeper, authorities).await
+        };
         let member = tokio::select! {
-            entered = joined.enter(&self.config, &self.readiness, (&self.later, &self.front.guard), &self.admin_keeper, authorities) => entered?,
+            entered = Box::pin(entering) => entered?,
             () = answer_while_starting(&mut self.asked, &handle, &self.readiness) => return Ok(None),
             why = handle.stopped() => anyhow::bail!("the node failed: {why}"),
             () = leave::wait_until_removed(&handle) => {
@@ -316,7 +323,6 @@ impl Node {
     async fn run_member(mut self, member: Member, ended: impl Future<Output = ()>) -> anyhow::Result<Next> {
         self.readiness.next_start().lock().personal = Arc::downgrade(&member.personal);
         let mut stored_level = StoredLevel::default();
-        stored_level.update(&member.handle, &self.directory);
         self.readiness.set(Phase::Serving);
         tracing::info!(node = %member.handle.node(), "serving");
         let patience = Duration::from_millis(self.config.shutdown_ms);
@@ -444,10 +450,7 @@ impl Node {
                 Err(error) => failed("KEYS_NOT_ROTATED", format!("{error:#}")),
             },
             ControlRequest::RecoverAdmin { administrator } => {
-                let made = form::recover_administrator(&member.handle, administrator).await;
-                let made = made
-                    .map_err(|error| founding::name_operators(error, &member.handle.state(), administrator));
-                key_answer(made, member.handle.node().0)
+                recover_admin(&member.handle, administrator).await
             }
             ControlRequest::AcceptLogLoss => log_damage::accept_loss(&member.handle).await,
             ControlRequest::Init { .. } => {
@@ -460,6 +463,12 @@ impl Node {
             }
         }
     }
+}
+
+async fn recover_admin(handle: &Handle, administrator: &str) -> ControlAnswer {
+    let made = form::recover_administrator(handle, administrator).await;
+    let made = made.map_err(|error| founding::name_operators(error, &handle.state(), administrator));
+    key_answer(made, handle.node().0)
 }
 
 fn key_answer(made: anyhow::Result<(String, only1mcp_domain::ids::Digest)>, node: u64) -> ControlAnswer {
@@ -514,6 +523,10 @@ async fn answer_while_starting(
     while let Some((request, answer)) = asked.recv().await {
         let response = match request {
             ControlRequest::AcceptLogLoss => log_damage::accept_loss(handle).await,
+            // An old cluster needs an operator to raise its level.
+            ControlRequest::RecoverAdmin { administrator } if raise::is_old(&handle.state()) => {
+                recover_admin(handle, &administrator).await
+            }
             _ => not_ready(&request, "starting", &readiness.why_not().unwrap_or_default()),
         };
         drop(answer.send(response));

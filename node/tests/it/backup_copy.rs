@@ -17,7 +17,7 @@ use only1mcp_backup::{
 use only1mcp_consensus::{Consensus, Handle, Options, Stores, Timing};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{Digest, NodeId};
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::model::{ClusterSettings, NodeRole};
 use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SledEngine, StoredFile, stores};
 use tokio::time::Instant;
@@ -191,7 +191,7 @@ async fn interrupted_backup_resumes_where_it_stopped() {
 async fn compressed_frames_are_copied_and_can_be_continued_with_plain_bytes() {
     let node = Node::start().await;
     let settings = node.handle.state().cluster.as_ref().unwrap().settings.value.clone();
-    let settings = ClusterSettings { feature_level: FEATURE_LEVEL_GROWTH, ..settings };
+    let settings = ClusterSettings { feature_level: RELEASE_36, ..settings };
     let mut raise = entry(Command::SetSettings { settings, if_revision: None }, Via::ClientCertificate);
     raise.command_id = None;
     node.handle.propose(raise, soon()).await.unwrap().outcome.unwrap();

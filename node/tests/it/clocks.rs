@@ -6,7 +6,6 @@ use crate::cluster::{Cluster, eventually};
 use crate::runbooks::documented;
 
 const AHEAD: (&str, &str) = ("ONLY1MCP_TEST_DAYS_AHEAD", "100");
-const LEVEL_26: (&str, &str) = ("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "26");
 
 /// Runs the manual's `ctl` command that has these words.
 async fn follow(cluster: &Cluster, heading: &str, words: &str, more: &[&str]) -> Result<(), String> {
@@ -50,8 +49,8 @@ async fn call(cluster: &Cluster, key: &str, count: usize) {
 }
 
 /// Makes a call, and another after a reboot 100 days ahead. Also returns two keys, of which the second has then expired.
-async fn ahead(base_port: u16, environment: &[(&str, &str)]) -> (Cluster, [String; 2]) {
-    let mut cluster = Cluster::start_at(base_port, &[], environment).await;
+async fn ahead(base_port: u16) -> (Cluster, [String; 2]) {
+    let mut cluster = Cluster::start_at(base_port, &[], &[]).await;
     cluster.keep_demo();
     cluster.ctl_text("price set echo --tools demo__echo --line call=0.02 --tenant acme --wait").await;
     let create = ["key", "create", "--tenant", "acme", "--principal", "developer", "--wait", "--ttl"];
@@ -59,7 +58,7 @@ async fn ahead(base_port: u16, environment: &[(&str, &str)]) -> (Cluster, [Strin
         async |ttl| cluster.ctl(1, &[&create[..], &[ttl]].concat()).await["key"].as_str().unwrap().to_owned();
     let keys = [new_key("200d").await, new_key("80d").await];
     call(&cluster, &keys[1], 1).await;
-    reboot(&mut cluster, &[environment, &[AHEAD]].concat());
+    reboot(&mut cluster, &[AHEAD]);
     call(&cluster, &keys[0], 1).await;
     assert!(cluster.try_ctl(1, &keys[1], &["whoami"]).await.is_err());
     // Builds the totals of the days that only seem to have ended.
@@ -69,7 +68,7 @@ async fn ahead(base_port: u16, environment: &[(&str, &str)]) -> (Cluster, [Strin
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_a_cluster_that_booted_ahead_returns_with_its_clocks() {
-    let (mut cluster, [_, short]) = ahead(11_300, &[]).await;
+    let (mut cluster, [_, short]) = ahead(11_300).await;
     assert!(cluster.metric(1, "only1mcp_clock_unconfirmed_seconds").await > 99.0 * 86_400.0);
     assert!(cluster.ctl_text("cluster status").await.contains("clock confirm"));
     let refusal = follow(&cluster, "Confirm the time", "clock confirm", &[]).await.unwrap_err();
@@ -80,12 +79,12 @@ async fn extended_a_cluster_that_booted_ahead_returns_with_its_clocks() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn extended_an_operator_repairs_log_time_after_an_upgrade() {
-    let (mut cluster, [long, short]) = ahead(11_400, &[LEVEL_26]).await;
+async fn extended_an_operator_repairs_log_time_that_was_confirmed_by_mistake() {
+    let (mut cluster, [long, short]) = ahead(11_400).await;
+    confirm(&cluster).await;
     reboot(&mut cluster, &[]);
-    for words in ["upgrade finish", "clock repair"] {
-        eventually(words, async || follow(&cluster, "Repair log time", words, &[]).await.is_ok()).await;
-    }
+    let repair = async || follow(&cluster, "Repair log time", "clock repair", &[]).await.is_ok();
+    eventually("log time is repaired", repair).await;
     call(&cluster, &long, 3).await;
     assert!(cluster.try_ctl(1, &short, &["whoami"]).await.is_err());
     assert!(

@@ -70,12 +70,31 @@ impl Cluster {
         Self::start_on(tempfile::tempdir().unwrap(), program, base_port, args, variables).await
     }
 
-    /// Resumes the cluster whose directory is in `archive`, and which was started with that `number`.
-    pub async fn resume(number: u16, archive: &str) -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        let unpacked = Command::new("tar").args(["-xzf", archive, "-C"]).arg(directory.path()).status();
-        assert!(unpacked.unwrap().success(), "{archive}");
-        Self::start_on(directory, BINARY, 20_000 + 100 * number, &[], &[]).await
+    /// Resumes the cluster of the fixture `name`, which was started with that `number`.
+    pub async fn resume(number: u16, name: &str) -> Self {
+        Self::start_on(unpack(name), BINARY, 20_000 + 100 * number, &[], &[]).await
+    }
+
+    /// Prepares the single node of the fixture `name` for the ports of `number`, and starts nothing.
+    pub async fn unpack(number: u16, name: &str) -> Self {
+        let (directory, base_port) = (unpack(name), 20_000 + 100 * number);
+        let mut cluster =
+            Self { directory, base_port, file: Value::Null, dev: None, nodes: Vec::new(), demo: None };
+        cluster.file = serde_json::from_str(&cluster.log("dev.json")).unwrap();
+        // The ports of a cluster differ only in their last two digits.
+        let address = cluster.file["nodes"][0]["peer_addr"].as_str().unwrap();
+        let config = cluster
+            .log("node-1.yaml")
+            .replace(&address[..address.len() - 2], &format!("127.0.0.1:{}", base_port / 100));
+        std::fs::write(cluster.path("node-1.yaml"), config).unwrap();
+        // The fixture's certificates expire.
+        let pki = cluster.path("pki").display().to_string();
+        std::fs::remove_dir_all(&pki).unwrap();
+        for args in [&["ca"][..], &["node", "node-1", "--ip", "127.0.0.1", "--out", &pki]] {
+            let (made, output) = run(&[&["pki"], args, &["--dir", &pki]].concat()).await;
+            assert!(made, "{output}");
+        }
+        cluster
     }
 
     async fn start_on(
@@ -452,6 +471,14 @@ pub async fn run_in(args: &[&str], environment: &[(&str, &str)]) -> (bool, Strin
     let output = command.kill_on_drop(true).output().await.unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.success(), String::from_utf8_lossy(&text).into_owned())
+}
+
+fn unpack(fixture: &str) -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let archive = format!("{}/tests/fixtures/{fixture}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+    let unpacked = Command::new("tar").args(["-xzf", &archive, "-C"]).arg(directory.path()).status();
+    assert!(unpacked.unwrap().success(), "{archive}");
+    directory
 }
 
 fn signal(pid: u32, name: &str) {

@@ -95,6 +95,7 @@ mod monitoring;
 #[cfg(target_os = "linux")]
 mod network;
 mod next_start;
+mod old_releases;
 mod outbound;
 mod packages;
 mod packs;

@@ -58,7 +58,7 @@ async fn extended_model_apis_with_a_scripted_provider() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_a_pool_serves_fifty_agents_within_its_quotas() {
-    scripts::run(&Cluster::start(46).await, "model_proxy", &["pool_load"]).await;
+    scripts::run(&Cluster::start(65).await, "model_proxy", &["pool_load"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -12,8 +12,7 @@ use crate::mcp::Client;
 use crate::upgrade::{finish, level};
 
 async fn opens_whole(number: u16, name: &str) {
-    let archive = format!("{}/tests/fixtures/{name}.tar.gz", env!("CARGO_MANIFEST_DIR"));
-    let cluster = Cluster::resume(number, &archive).await;
+    let cluster = Cluster::resume(number, name).await;
     if level(&cluster).await < u64::from(FEATURE_LEVEL_MAX) {
         assert_eq!(finish(&cluster).await, u64::from(FEATURE_LEVEL_MAX));
     }

@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, eventually};
 use crate::joining::{prepare, token};
 use crate::load::Load;
 
-const OLD: [(&str, &str); 1] = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "1")];
+const OLD: [(&str, &str); 1] = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "36")];
 
 pub async fn level(cluster: &Cluster) -> u64 {
     cluster.ctl(1, &["cluster", "status"]).await["feature_level"].as_u64().unwrap()
@@ -30,12 +30,9 @@ pub async fn restart_as(cluster: &mut Cluster, number: usize, variables: &[(&str
 
 /// Upgrades and downgrades one node during calls. The feature level does not rise while an old node is left.
 async fn upgrade_and_downgrade_one(cluster: &mut Cluster) {
-    assert_eq!(level(cluster).await, 1);
+    assert_eq!(level(cluster).await, 36);
     restart_as(cluster, 3, &[]).await;
-    assert_eq!(finish(cluster).await, 1, "nodes of the old version are left");
-    let set = ["cluster", "settings", "set", "--feature-level", "2"];
-    let refused = cluster.try_ctl(2, &cluster.root_key(), &set).await.unwrap_err();
-    assert!(refused.contains("node 1 knows levels up to 1"), "{refused}");
+    assert_eq!(finish(cluster).await, 36, "nodes of the old version are left");
     restart_as(cluster, 3, &OLD).await;
 }
 
@@ -56,7 +53,7 @@ async fn extended_two_versions_serve_together_in_one_cluster() {
     assert_eq!(answers.refused, Vec::<String>::new());
     assert_same_chain(&cluster, &[1, 2, 3], &answers.receipts).await;
 
-    // Released versions read only format 1. They would discard the rows that they cannot decode.
+    // An older version must refuse the directory, or it would discard the rows that it cannot decode.
     cluster.keep_demo();
     for number in 1..=3 {
         restart_as(&mut cluster, number, &[]).await;
@@ -65,8 +62,8 @@ async fn extended_two_versions_serve_together_in_one_cluster() {
         let directory = DataDirectory::unlocked(cluster.path(&format!("node-{number}")));
         serde_json::from_slice::<Value>(&directory.identity().unwrap().unwrap()).unwrap()["format"].clone()
     };
-    assert_eq!([1, 2, 3].map(format), [1; 3]);
-    eventually("the level is raised", async || finish(&cluster).await > 1).await;
+    assert_eq!([1, 2, 3].map(format), [36; 3]);
+    eventually("the level is raised", async || finish(&cluster).await > 36).await;
     let newest = level(&cluster).await;
     eventually("every directory names the level", async || [1, 2, 3].map(format) == [newest; 3]).await;
 }
@@ -88,7 +85,7 @@ async fn faults_soak_rolling_upgrade_raises_the_feature_level() {
     cluster.keep_demo();
     restart_as(&mut cluster, 1, &[]).await;
     load.more(20).await;
-    assert_eq!(level(&cluster).await, 1);
+    assert_eq!(level(&cluster).await, 36);
     let newest = u64::from(only1mcp_domain::limits::FEATURE_LEVEL_MAX);
     assert_eq!(finish(&cluster).await, newest);
     assert_eq!(level(&cluster).await, newest);
@@ -99,7 +96,7 @@ async fn faults_soak_rolling_upgrade_raises_the_feature_level() {
     cluster.spawn_in(3, &OLD);
     assert_eq!(cluster.exit_code(3).await, Some(1));
     let log = cluster.log("node-3.log");
-    assert!(log.contains("this version knows levels up to 1"), "{log}");
+    assert!(log.contains("this version knows levels up to 36"), "{log}");
     cluster.restart(3).await;
     let fresh = token(&cluster).await;
     prepare(&cluster, 4, "node-4", "pki", &fresh).await;

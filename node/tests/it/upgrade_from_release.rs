@@ -1,9 +1,9 @@
-//! A rolling upgrade under load from the binary of a release, whose calls have prices and count against a budget.
+//! A rolling upgrade under load from the binary of the last release, whose calls have prices and count against a budget.
 
 use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
 
 use crate::audit::{Export, assert_same_chain};
-use crate::cluster::{BINARY, Cluster, eventually};
+use crate::cluster::{BINARY, Cluster};
 use crate::costs::{export, groups, posted, priced, report, sum, usd};
 use crate::load::Load;
 use crate::upgrade::{finish, level};
@@ -54,10 +54,6 @@ async fn rolling_upgrade_keeps_every_call_and_cost() {
     assert_eq!(level(&cluster).await, old_level);
     assert_eq!(finish(&cluster).await, u64::from(FEATURE_LEVEL_MAX));
     load.more(CALLS_PER_STEP).await;
-    for node in NODES {
-        let moved = async || cluster.metric(node, "only1mcp_cost_segments_pending").await == 0.0;
-        eventually("the cost records have moved to files", moved).await;
-    }
     answers.push(load.end().await);
 
     let refused: Vec<&String> = answers.iter().flat_map(|step| &step.refused).collect();

@@ -43,14 +43,13 @@ fn quota(bound: &str, tenant: &Tenant, used: u64, quota: Quota, unit: u64) -> Op
 }
 
 fn of_cluster(state: &State) -> Vec<Usage> {
-    let level = state.feature_level();
     let nodes = state.nodes.values().filter(|record| record.value.role != NodeRole::Removed);
     let join_tokens = state.join_tokens.values().filter(|token| token.expires_at > state.log_time);
     vec![
         counted("nodes", None, nodes.count(), limits::NODES_MAX),
         counted("join_tokens", None, join_tokens.count(), limits::JOIN_TOKENS_MAX),
-        counted("cluster_accounts", None, state.ledger.accounts.len(), limits::accounts_max(level)),
-        counted("closed_sessions", None, state.closed_sessions.len(), limits::closed_sessions_max(level)),
+        counted("cluster_accounts", None, state.ledger.accounts.len(), limits::ACCOUNTS_MAX),
+        counted("closed_sessions", None, state.closed_sessions.len(), limits::CLOSED_SESSIONS_MAX),
         counted("legal_holds", None, state.persons_under_legal_hold().len(), limits::RETENTION_HOLDS_MAX),
     ]
 }
@@ -72,12 +71,12 @@ fn of_records(state: &State) -> Vec<Usage> {
 }
 
 fn of_tenant(state: &State, tenant: &Tenant) -> impl Iterator<Item = Usage> {
-    let (id, level) = (&tenant.id, state.feature_level());
+    let id = &tenant.id;
     let corrections = (id.clone(), AuditIndex(0), 0)..=(id.clone(), AuditIndex(u64::MAX), u32::MAX);
     let bounds = [
-        ("accounts", state.ledger.count_in(id), limits::accounts_of_each_per_tenant_max(level)),
-        ("persons", state.lookup.subject_count(id), limits::subjects_per_tenant_max(level)),
-        ("policy_history_bytes", state.past.size_bytes(id), limits::past_bytes_per_tenant_max(level)),
+        ("accounts", state.ledger.count_in(id), limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX),
+        ("persons", state.lookup.subject_count(id), limits::SUBJECTS_PER_TENANT_MAX),
+        ("policy_history_bytes", state.past.size_bytes(id), limits::PAST_BYTES_PER_TENANT_MAX),
         ("cost_corrections", state.corrected.range(corrections).count(), limits::CORRECTIONS_PER_TENANT_MAX),
     ];
     let storage = quota("storage_bytes", tenant, state.storage_bytes(id), tenant.quotas.storage_mib, 1 << 20);
@@ -106,13 +105,12 @@ fn of_rate_quotas(state: &State) -> Vec<Usage> {
 }
 
 fn of_principals(state: &State) -> Vec<Usage> {
-    let (level, mut highest) = (state.feature_level(), Highest::default());
+    let mut highest = Highest::default();
     let is_past = |at: Option<TimestampMs>| at.is_some_and(|at| at <= state.log_time);
-    let counts = |expires_at| level < limits::FEATURE_LEVEL_GROWTH || !is_past(expires_at);
 
-    let grants = state.grants.values().map(|record| &record.value).filter(|grant| counts(grant.expires_at));
+    let grants = state.grants.values().map(|record| &record.value).filter(|grant| !is_past(grant.expires_at));
     let grants = grants.map(|grant| (&grant.tenant, grant.principal.as_str()));
-    highest.add_counts("grants_per_principal", limits::grants_per_principal_max(level), grants);
+    highest.add_counts("grants_per_principal", limits::GRANTS_PER_PRINCIPAL_MAX, grants);
 
     // Logins count too, but the oldest ones make room for new ones, so a full set of them is normal.
     for (bound, max, of_runs) in [
@@ -122,7 +120,7 @@ fn of_principals(state: &State) -> Vec<Usage> {
         let keys =
             state.api_keys.values().map(|record| &record.value).filter(|key| key.run().is_some() == of_runs);
         let keys =
-            keys.filter(|key| key.login.is_none() && !is_past(key.revoked_at) && counts(key.expires_at));
+            keys.filter(|key| key.login.is_none() && !is_past(key.revoked_at) && !is_past(key.expires_at));
         highest.add_counts(bound, max, keys.map(|key| (&key.tenant, key.principal.as_str())));
     }
 
@@ -150,11 +148,7 @@ fn of_upstreams_and_alerts(state: &State) -> Vec<Usage> {
     highest.add_counts("pins_per_upstream", limits::PINS_PER_UPSTREAM_MAX, pins);
 
     let discounts = state.discounts.keys().map(|(tenant, _)| (tenant, ""));
-    highest.add_counts(
-        "discount_records",
-        limits::discounts_per_tenant_max(state.feature_level()),
-        discounts,
-    );
+    highest.add_counts("discount_records", limits::DISCOUNTS_PER_TENANT_MAX, discounts);
 
     for alert in state.plain.alerts.values().map(|record| &record.value) {
         let (used, limit) =

@@ -70,8 +70,8 @@ async fn search(
     for (member, answer) in members.into_iter().zip(answers) {
         match answer {
             Ok(addresses) => hints.extend(addresses),
-            // The member is there, but runs an older version or does not accept this node.
-            Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {}
+            // The member is there, but does not accept this node.
+            Err(status) if status.code() == Code::PermissionDenied => {}
             Err(status) => {
                 missing.push((member, status));
                 continue;

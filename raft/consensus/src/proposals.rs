@@ -121,11 +121,9 @@ impl Handle {
         });
         sign_changes(&mut entry, node, &key);
         let mut bytes = encode(&entry);
-        if state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_CRITICAL {
-            let entry = Digest(Sha256::digest(&bytes).into());
-            let signature = key.sign(&OriginStatement { node, entry }.bytes());
-            codec::append_origin(&mut bytes, &Origin { node, entry, signature });
-        }
+        let entry = Digest(Sha256::digest(&bytes).into());
+        let signature = key.sign(&OriginStatement { node, entry }.bytes());
+        codec::append_origin(&mut bytes, &Origin { node, entry, signature });
         bytes
     }
 

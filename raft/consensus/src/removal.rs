@@ -3,7 +3,6 @@
 use futures_util::future::join_all;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::peer::StatusRequest;
 use tokio::time::{Duration, Instant, timeout};
@@ -25,10 +24,7 @@ impl Handle {
             return Err(refused("expected a command that removes a node".to_owned()));
         };
         let node = *node;
-        let counted = self.check_removal(node).await.map_err(refused)?;
-        if self.state().feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY {
-            *voters = counted;
-        }
+        *voters = self.check_removal(node).await.map_err(refused)?;
         let committed = self.propose(entry, deadline).await?;
         if committed.outcome.is_ok() {
             self.remove(node, deadline).await?;

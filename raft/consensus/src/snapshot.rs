@@ -17,7 +17,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_domain::row::RowValue;
-use only1mcp_proto::image::{FORMAT, FORMAT_WITH_FILES, ImageError, encode_frame as encode};
+use only1mcp_proto::image::{FORMAT_WITH_FILES, ImageError, encode_frame as encode};
 use only1mcp_proto::{codec, snapshot as wire};
 use only1mcp_storage::{SegmentEntry, SegmentName, StorageError};
 use sha3::{Digest as _, Sha3_256};
@@ -144,7 +144,6 @@ pub fn frames(point: &SnapshotPoint) -> Result<Frames<'_>, SnapshotError> {
     Ok(Frames {
         stage: Stage::Header,
         cost_files: costs.files,
-        has_files: costs.files > 0 || point.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH,
         archived: AuditIndex(0),
         roots: RootReader::default(),
         segments: 0..segments,
@@ -170,8 +169,6 @@ pub struct Frames<'a> {
     segments: std::ops::Range<usize>,
     /// The number of segments whose cost files are named. The cost records of later ones are sent as rows.
     cost_files: usize,
-    /// Whether cost files and archived segments may be named.
-    has_files: bool,
     /// The last event of the archived segments that were named so far.
     archived: AuditIndex,
     roots: RootReader,
@@ -185,7 +182,7 @@ impl Frames<'_> {
     fn header(&self) -> Bytes {
         let state = &self.point.state;
         encode(wire::frame::Part::Header(wire::Header {
-            format: if self.has_files { FORMAT_WITH_FILES } else { FORMAT },
+            format: FORMAT_WITH_FILES,
             meta: Some(convert::meta_to_wire(&self.point.meta)),
             cluster_id: state
                 .cluster
@@ -237,7 +234,6 @@ impl Frames<'_> {
             entry.retired.retain(|file| file.address != name.address);
             (entry.name, entry.archived) = (*name, false);
         }
-        entry.archived &= self.has_files;
         entry.costs = entry.costs.filter(|_| place < self.cost_files);
         entry
     }

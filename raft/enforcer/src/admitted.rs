@@ -278,15 +278,7 @@ impl Admitted {
         held.plan.settle_model(&self.enforcer, &self.admission, used);
         let (charges, cost) = held.charge(&self.admission, used);
         let tokens = held.tokens();
-        let is_supported =
-            || self.enforcer.view().state.feature_level() >= limits::FEATURE_LEVEL_TRANSPARENCY;
-        let model = held
-            .plan
-            .priced
-            .request
-            .as_ref()
-            .filter(|_| is_supported())
-            .and_then(|price| price.report(used, &charges));
+        let model = held.plan.priced.request.as_ref().and_then(|price| price.report(used, &charges));
         drop(held);
         let record = Record::Completion(Completion {
             call: self.admission.call,
@@ -319,11 +311,7 @@ impl Admitted {
         let in_arguments = self.admission.rules.data.as_deref()?;
         let searched: Vec<_> = self.finder.iter().flat_map(|finder| finder.classes()).collect();
         let found = self.subjects.lock().take().unwrap_or_default();
-        let mut data = found.finish(in_arguments, &searched, outcome, has_answer);
-        if self.enforcer.view().state.feature_level() < limits::FEATURE_LEVEL_CONTENT {
-            data.incomplete.clear();
-        }
-        Some(Box::new(data))
+        Some(Box::new(found.finish(in_arguments, &searched, outcome, has_answer)))
     }
 }
 

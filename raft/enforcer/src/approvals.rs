@@ -1,10 +1,11 @@
 //! Supplies a call's approvals to the decision. The evaluator only knows which rules are satisfied.
 
+use only1mcp_cluster::{CallFacts, CallerInfo};
 use only1mcp_domain::decide::{Decision, Denial, Reason};
 use only1mcp_domain::ids::{Digest, RecordId, RuleId};
 use only1mcp_domain::model::{Approval, ApprovalStatus};
 
-use crate::call::{CallFacts, NotAdmitted};
+use crate::call::NotAdmitted;
 use crate::enforcer::Enforcer;
 use crate::judge::Evaluator;
 use crate::view::View;
@@ -13,15 +14,15 @@ use crate::view::View;
 pub(crate) struct CallApprovals<'a>(Vec<&'a Approval>);
 
 impl<'a> CallApprovals<'a> {
-    pub(crate) fn find(view: &'a View, facts: &'a CallFacts, item: &'a str, digest: Digest) -> Self {
-        let CallFacts { tenant, caller_tenant, principal, .. } = facts;
+    pub(crate) fn find(view: &'a View, facts: &'a CallFacts<'a>, item: &'a str, digest: Digest) -> Self {
+        let CallerInfo { identity, tenant, .. } = &*facts.caller;
         let all = view.state.approvals_of_call(
-            (tenant, principal),
-            (facts.agent.as_ref(), facts.key.as_ref()),
+            (tenant, &identity.principal),
+            (identity.agent.as_ref(), identity.key.as_ref()),
             item,
             digest,
         );
-        Self(all.filter(|one| tenant == caller_tenant && one.ends_at > view.now()).collect())
+        Self(all.filter(|one| *tenant == identity.tenant && one.ends_at > view.now()).collect())
     }
 
     /// Returns the rules that are satisfied, and the approvals that the call would use up.
@@ -51,7 +52,12 @@ impl<'a> CallApprovals<'a> {
 impl Enforcer {
     /// If only a missing approval blocks the call, returns the rule that requires it: a denied one first, otherwise the
     /// next pending one. Records nothing.
-    pub fn rule_that_asks(&self, facts: &CallFacts, item: &str, argument_digest: Digest) -> Option<RuleId> {
+    pub fn rule_that_asks(
+        &self,
+        facts: &CallFacts<'_>,
+        item: &str,
+        argument_digest: Digest,
+    ) -> Option<RuleId> {
         let view = self.view();
         let approvals = CallApprovals::find(&view, facts, item, argument_digest);
         let judge = Evaluator { approved: approvals.approved().0, ..self.judge(&view, facts) };

@@ -125,19 +125,7 @@ mod tests {
         let acme = TenantId::new("acme").unwrap();
         AuditRead {
             kind,
-            caller: Caller {
-                tenant: acme.clone(),
-                principal: PrincipalId::new(principal).unwrap(),
-                key: None,
-                session: None,
-                project: None,
-                ip: None,
-                user_agent: String::new(),
-                personal: None,
-                request_id: String::new(),
-                agent: None,
-                agent_session: String::new(),
-            },
+            caller: Caller::new(acme.clone(), PrincipalId::new(principal).unwrap()),
             tenant: acme,
             everyone: false,
             asked: asked.to_owned(),

@@ -1,106 +1,23 @@
 //! A call to admit, and the reasons for refusing it.
 
-use std::net::IpAddr;
-use std::sync::Arc;
-
-use bytestring::ByteString;
-use only1mcp_cluster::ModelDemand;
-use only1mcp_domain::activity::{Caller, ItemKind};
-use only1mcp_domain::agent::AgentId;
-use only1mcp_domain::decide::{Denial, Hints, Reason};
-use only1mcp_domain::ids::{
-    ApiKeyId, CallId, Digest, McpSessionId, PrincipalId, ProjectId, RecordId, TenantId, UpstreamId,
-};
-use only1mcp_domain::inspection::{ArgumentReport, Finding};
+use only1mcp_cluster::{CallFacts, ModelDemand};
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::{Denial, Reason};
+use only1mcp_domain::ids::{CallId, Digest, UpstreamId};
 use only1mcp_domain::ledger::{AccountKey, LimitId};
-use only1mcp_domain::model::Tags;
 use only1mcp_domain::price::{CostError, QuoteError};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::estimates::Estimated;
 use crate::local_allowances::Shortage;
 use crate::model_calls::Crowding;
-use crate::routes::{CompiledRoute, RouteKey};
-
-/// What the gateway knows about one request.
-#[derive(Clone, Debug)]
-pub struct CallFacts {
-    /// The tenant whose item is used.
-    pub tenant: TenantId,
-    pub caller_tenant: TenantId,
-    pub principal: PrincipalId,
-    pub key: Option<ApiKeyId>,
-    pub agent: Option<AgentId>,
-    /// The id of its agent session, as sent; empty if there is none.
-    pub agent_session: String,
-    pub session: Option<McpSessionId>,
-    pub project: Option<ProjectId>,
-    /// The virtual server that it came through.
-    pub server: Option<RecordId>,
-    pub ip: Option<IpAddr>,
-    pub mfa: bool,
-    pub user_agent: String,
-    pub request_id: String,
-    /// Tags supplied by the call. They apply as far as its tenant allows.
-    pub tags: Tags,
-    /// Size of its arguments as received.
-    pub input_bytes: u64,
-    /// The estimate for its arguments; `None` if its tenant counts no tokens.
-    pub argument_tokens: Option<u64>,
-    /// Its arguments as received; `None` where nothing is called yet.
-    pub arguments: Option<ByteString>,
-    /// The annotations of its tool; `None` if they were not looked up.
-    pub hints: Option<Hints>,
-    /// What inspection rules made of its arguments; `None` if none has run.
-    pub inspected: Option<Arc<ArgumentReport>>,
-    /// The purpose that the caller stated; empty if there is none.
-    pub purpose: String,
-}
-
-impl CallFacts {
-    pub fn route_key<'a>(&'a self, upstream: &'a UpstreamId, item: &'a str) -> RouteKey<'a> {
-        let Self { key, caller_tenant, principal, project, tenant, .. } = self;
-        RouteKey {
-            key: key.as_ref(),
-            caller_tenant,
-            principal,
-            project: project.as_ref(),
-            tenant,
-            upstream,
-            item,
-        }
-    }
-
-    /// Returns as many findings in its arguments as a record holds.
-    pub(crate) fn findings(&self) -> Vec<Finding> {
-        let mut findings = self.inspected.as_ref().map(|report| report.findings.clone()).unwrap_or_default();
-        Finding::bound(&mut findings);
-        findings
-    }
-
-    /// Returns the caller without its agent session, which may have to be encrypted first.
-    pub(crate) fn caller(&self) -> Caller {
-        Caller {
-            tenant: self.caller_tenant.clone(),
-            principal: self.principal.clone(),
-            key: self.key.clone(),
-            session: self.session,
-            project: self.project.clone(),
-            ip: self.ip,
-            user_agent: self.user_agent.clone(),
-            personal: None,
-            request_id: self.request_id.clone(),
-            agent: self.agent.clone(),
-            agent_session: String::new(),
-        }
-    }
-}
+use crate::routes::CompiledRoute;
 
 /// A call to be admitted.
 #[derive(Clone, Copy)]
 pub(crate) struct CallToAdmit<'a> {
     pub(crate) id: CallId,
-    pub(crate) facts: &'a CallFacts,
+    pub(crate) facts: &'a CallFacts<'a>,
     pub(crate) kind: ItemKind,
     pub(crate) item: &'a str,
     pub(crate) upstream: &'a UpstreamId,

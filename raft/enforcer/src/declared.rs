@@ -6,7 +6,6 @@ use only1mcp_content::pointer::scalars_in_arguments;
 use only1mcp_domain::data_access::{DataAccess, DeclaredData, SubjectFinder};
 use only1mcp_domain::decide::{Action, ActiveRule, Evidence, Reason};
 use only1mcp_domain::inspection::Objection;
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallPart, Recipient};
 
 use crate::call::NotAdmitted;
@@ -50,7 +49,7 @@ impl<'a> Evaluator<'a> {
             return None;
         }
         let (view, facts) = (self.view, self.facts);
-        DeclaredData::of(&view.state, &facts.tenant, route.key().item)
+        DeclaredData::of(&view.state, &facts.caller.tenant, route.key().item)
     }
 
     pub(crate) fn check_declared(
@@ -71,14 +70,11 @@ impl<'a> Evaluator<'a> {
                 |error| NotAdmitted { detail: Some(error.to_string()), ..Reason::TooManySubjects.into() },
             )?;
         }
-        if view.state.feature_level() < limits::FEATURE_LEVEL_CONTENT {
-            access.incomplete.clear();
-        }
         Ok(DeclaredCall { access: Box::new(access), finder: data.finder(CallPart::Result).map(Arc::new) })
     }
 
     fn check_checkers(&self, data: &DeclaredData<'_>, rules: &[Arc<ActiveRule>]) -> Result<(), Objection> {
-        let (view, tenant) = (self.view, &self.facts.tenant);
+        let (view, tenant) = (self.view, &self.facts.caller.tenant);
         let mut checkers = rules.iter().filter_map(|rule| view.state.checker(tenant, &rule.record.checker));
         checkers.try_for_each(|checker| data.check_recipient(Recipient::Checker(checker), view.now()))
     }

@@ -4,22 +4,21 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-use only1mcp_cluster::ReportedUsage;
-use only1mcp_domain::activity::{Caller, Completion, ItemKind, Record};
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity, ReportedUsage};
+use only1mcp_domain::activity::{Admission, CallOutcome, Caller, Completion, ItemKind, Record};
 use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::{Action, Decision, split_item};
 use only1mcp_domain::free_text::is_free_item;
 use only1mcp_domain::ids::{ApiKeyId, CallId, Digest, ProjectId, TenantId, UpstreamId};
-use only1mcp_domain::limits;
 use only1mcp_domain::tokens::{DeliveredKind, DeliveredTokens};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::allowance::WAIT_MAX;
-use crate::call::{CallFacts, CallToAdmit};
+use crate::call::CallToAdmit;
 use crate::enforcer::Enforcer;
 use crate::estimates::Estimated;
-use crate::expose::empty_completion;
+use crate::routes::RouteKey;
 
 /// A caller's further responses within this time are combined, so that polling does not fill the trail.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -54,7 +53,8 @@ impl PendingTokens {
     }
 }
 
-async fn record_pending(enforcer: Weak<Enforcer>, facts: CallFacts, key: Key) {
+async fn record_pending(enforcer: Weak<Enforcer>, caller: CallerInfo, key: Key) {
+    let facts = CallFacts::owning(caller);
     loop {
         let Some(enforcer) = enforcer.upgrade() else { return };
         let Some(items) = enforcer.pending_tokens.take(&key) else { return };
@@ -108,26 +108,26 @@ impl Enforcer {
     /// Records the tokens of each item in the background. `items` is read only if the tenant counts tokens.
     pub fn count_delivered<'a>(
         self: &Arc<Self>,
-        mut facts: CallFacts,
+        caller: &CallerInfo,
         kind: DeliveredKind,
         items: impl Iterator<Item = (&'a str, u64)>,
     ) {
-        if !self.view().state.counts_tokens(&facts.tenant) {
+        if !self.view().state.counts_tokens(&caller.tenant) {
             return;
         }
         let items: Vec<_> = items.filter(|(_, tokens)| *tokens > 0).collect();
-        let recipient =
-            (facts.tenant.clone(), facts.key.clone(), facts.project.clone(), kind, facts.agent.clone());
+        let Identity { key, agent, .. } = &caller.identity;
+        let recipient = (caller.tenant.clone(), key.clone(), caller.project.clone(), kind, agent.clone());
         let mut pending = self.pending_tokens.lock();
         let sessions = pending.range((recipient.clone(), String::new())..);
         let sessions = sessions.take_while(|((of, _), _)| *of == recipient).count();
-        let mut key = (recipient, facts.agent_session.clone());
+        let mut key = (recipient, caller.agent_session.clone());
         if sessions >= SESSIONS_MAX && !pending.contains_key(&key) {
             key.1.clear();
-            facts.agent_session.clear();
         }
         let sums = pending.entry(key).or_insert_with_key(|key| {
-            tokio::spawn(record_pending(Arc::downgrade(self), facts, key.clone()));
+            let caller = CallerInfo { agent_session: key.1.clone(), headers: Vec::new(), ..caller.clone() };
+            tokio::spawn(record_pending(Arc::downgrade(self), caller, key.clone()));
             Items::new()
         });
         for (item, tokens) in items {
@@ -141,11 +141,11 @@ impl Enforcer {
     /// Charges the tokens of each item, and submits their records.
     pub async fn record_delivered(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: DeliveredKind,
         items: BTreeMap<String, u64>,
     ) {
-        if self.view().state.feature_level() < limits::FEATURE_LEVEL_COST_BASIS || !self.has_usable_disk() {
+        if !self.has_usable_disk() {
             return;
         }
         let caller =
@@ -173,7 +173,7 @@ impl Enforcer {
 
     async fn settle_group(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: DeliveredKind,
         item: &str,
         group: &Group,
@@ -186,7 +186,7 @@ impl Enforcer {
             },
         };
         let upstream = &UpstreamId::new(split_item(item)?.0).ok()?;
-        let route = self.view().route(facts.route_key(upstream, item));
+        let route = self.view().route(RouteKey::new(&facts.caller, upstream, item));
         let tokens = group.items.values().sum();
         // INVARIANT: P1 (what a limit on money has no room for is counted, but not charged)
         for is_priced in [true, false] {
@@ -208,5 +208,24 @@ impl Enforcer {
             return Some(Completion { charges, cost, tokens: held.tokens(), ..empty_completion(&admission) });
         }
         None
+    }
+}
+
+fn empty_completion(admission: &Admission) -> Completion {
+    Completion {
+        call: admission.call,
+        tenant: admission.tenant.clone(),
+        outcome: CallOutcome::Success,
+        result_digest: Digest::default(),
+        result_bytes: 0,
+        duration_ms: 0,
+        observed_at: admission.observed_at,
+        charges: Vec::new(),
+        cost: None,
+        taken_out: Vec::new(),
+        tokens: None,
+        findings: Vec::new(),
+        data: None,
+        model: None,
     }
 }

@@ -4,12 +4,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use only1mcp_cluster::{ModelDemand, Refused};
+use only1mcp_cluster::{CallFacts, ModelDemand, Refused};
 use only1mcp_domain::activity::{Admission, AuditRead, ItemKind, Record, RulesMet, SessionEvent};
 use only1mcp_domain::data_access::DataAccess;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Reason};
 use only1mcp_domain::ids::{ApiKeyId, CallId, DecisionId, Digest, RecordId, TenantId, UpstreamId};
-use only1mcp_domain::limits;
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::time::TimestampMs;
 use tokio::sync::{broadcast, watch};
@@ -20,7 +19,7 @@ use crate::allowance::Held;
 use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
 use crate::batcher::Intake;
-use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
+use crate::call::{CallToAdmit, NotAdmitted};
 use crate::declared::DeclaredCall;
 use crate::delivered_tokens::PendingTokens;
 use crate::estimates::Estimated;
@@ -32,7 +31,7 @@ use crate::metrics::Metrics;
 use crate::pace::Paces;
 use crate::ports::Parts;
 use crate::refusals::RefusalAggregator;
-use crate::routes::CompiledRoute;
+use crate::routes::{CompiledRoute, RouteKey};
 use crate::seal_mode::seal_mode;
 use crate::truncate::ITEM_BYTES_MAX;
 use crate::verified_keys::VerifiedKeys;
@@ -201,11 +200,11 @@ impl Enforcer {
 
     /// Decides on the current view whether the request could be allowed: arguments and annotations missing from `facts`
     /// are assumed to pass. Records nothing.
-    pub fn decide(&self, facts: &CallFacts, action: Action<'_>) -> Decision {
+    pub fn decide(&self, facts: &CallFacts<'_>, action: Action<'_>) -> Decision {
         Evaluator { lenient: true, ..self.judge(&self.view(), facts) }.decide(action, None)
     }
 
-    pub(crate) fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts) -> Evaluator<'a> {
+    pub(crate) fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts<'a>) -> Evaluator<'a> {
         let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
         let arguments = facts.arguments.as_deref().map(Arguments::new);
         Evaluator {
@@ -233,14 +232,14 @@ impl Enforcer {
     /// INVARIANT: P2, P4, P5
     pub async fn admit(
         self: &Arc<Self>,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         upstream: &UpstreamId,
         argument_digest: Digest,
         deadline: Instant,
     ) -> Result<Admitted, Refused> {
-        let route = self.view().route(facts.route_key(upstream, item));
+        let route = self.view().route(RouteKey::new(&facts.caller, upstream, item));
         self.admit_on(&route, facts, kind, argument_digest, deadline).await
     }
 
@@ -248,7 +247,7 @@ impl Enforcer {
     pub fn admit_on(
         self: &Arc<Self>,
         route: &CompiledRoute,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         argument_digest: Digest,
         deadline: Instant,
@@ -260,7 +259,7 @@ impl Enforcer {
     pub async fn admit_with(
         self: &Arc<Self>,
         route: &CompiledRoute,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         model: Option<&ModelDemand>,
         argument_digest: Digest,
@@ -268,7 +267,7 @@ impl Enforcer {
     ) -> Result<Admitted, Refused> {
         let (item, upstream) = (route.key().item, route.key().upstream);
         // INVARIANT: P5, P7
-        if route.key() != facts.route_key(upstream, item) {
+        if route.key() != RouteKey::new(&facts.caller, upstream, item) {
             return Err(self.refuse(facts, kind, item, Reason::BrokenRule, None));
         }
         let (argument_digest, digest_key) = self.keyed_digest(facts, item, argument_digest);
@@ -333,7 +332,7 @@ impl Enforcer {
     ) -> Result<Allowed, NotAdmitted> {
         self.takes_calls(call.item)?;
         self.check_disk()?;
-        self.wait_until_fresh(&call.facts.tenant, deadline).await?;
+        self.wait_until_fresh(&call.facts.caller.tenant, deadline).await?;
         let view = self.view();
         let is_provider =
             call.route.upstream_or_in(&view.state).is_some_and(|found| found.is_model_provider());
@@ -359,12 +358,12 @@ impl Enforcer {
     ) -> Admission {
         let mode = seal_mode(evidence, !approvals.is_empty(), data.is_some());
         let (view, facts) = (self.view(), call.facts);
-        let caller = (&facts.caller_tenant, &facts.principal);
-        let recording = view.state.recording_plan(&facts.tenant, caller, call.item, || view.now());
+        let caller = (&facts.caller.identity.tenant, &facts.caller.identity.principal);
+        let recording = view.state.recording_plan(&facts.caller.tenant, caller, call.item, || view.now());
         Admission {
             call: call.id,
             caller: self.caller_in_session(facts),
-            tenant: call.facts.tenant.clone(),
+            tenant: call.facts.caller.tenant.clone(),
             kind: call.kind,
             item: call.item.to_owned(),
             upstream: call.upstream.clone(),
@@ -397,15 +396,15 @@ impl Enforcer {
     /// Records a login by key: once per MCP session.
     pub fn session_opened(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         client_name: &str,
         client_version: &str,
         protocol_version: &str,
     ) {
         self.record_key(facts);
         let event = SessionEvent {
-            caller: facts.caller(),
-            tenant: facts.tenant.clone(),
+            caller: facts.caller.to_record(),
+            tenant: facts.caller.tenant.clone(),
             client_name: client_name.to_owned(),
             client_version: client_version.to_owned(),
             protocol_version: protocol_version.to_owned(),
@@ -414,8 +413,8 @@ impl Enforcer {
         let _ = self.intake.submit(Record::SessionOpened(Box::new(event)));
     }
 
-    fn record_key(&self, facts: &CallFacts) {
-        if let Some(key) = &facts.key {
+    fn record_key(&self, facts: &CallFacts<'_>) {
+        if let Some(key) = &facts.caller.identity.key {
             self.key_used(key);
         }
     }
@@ -437,12 +436,7 @@ impl Enforcer {
 
     /// Records something about the node itself.
     pub fn notice(&self, kind: only1mcp_domain::activity::NoticeKind, detail: String) {
-        use only1mcp_domain::activity::NoticeKind;
-        // Nodes below that feature level cannot read the record.
-        let level = self.view().state.feature_level();
-        if kind != NoticeKind::Keys || level >= limits::FEATURE_LEVEL_KEY_NOTICES {
-            let _ = self.intake.submit(Record::NodeNotice { kind, detail });
-        }
+        let _ = self.intake.submit(Record::NodeNotice { kind, detail });
     }
 
     /// Resolves when `bytes` of a call in `tenant` may pass. INVARIANT: P7 (no other tenant waits for them)

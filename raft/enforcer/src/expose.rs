@@ -1,15 +1,14 @@
 //! Exposes a key that is about to receive content of an earlier call. The record is an admission that has no arguments,
 //! holds nothing and costs nothing, so `apply` checks and orders it like any other. INVARIANT: P9
 
-use only1mcp_cluster::Refused;
-use only1mcp_domain::activity::{Admission, CallOutcome, Completion, ItemKind, Record, RulesMet};
+use only1mcp_cluster::{CallFacts, Refused};
+use only1mcp_domain::activity::{Admission, ItemKind, Record, RulesMet};
 use only1mcp_domain::decide::{Action, Arguments, Decision, Denial, Evidence, Reason, split_item};
-use only1mcp_domain::ids::{CallId, DecisionId, Digest, UpstreamId};
-use only1mcp_domain::limits;
+use only1mcp_domain::ids::{CallId, DecisionId, UpstreamId};
 use only1mcp_domain::model::{CallFlow, FlowLabels, SealMode, Tags};
 use tokio::time::{Duration, Instant, timeout_at};
 
-use crate::call::{CallFacts, NotAdmitted};
+use crate::call::NotAdmitted;
 use crate::enforcer::Enforcer;
 use crate::judge::Evaluator;
 
@@ -21,17 +20,17 @@ const RENEWALS_MAX: u64 = 100;
 
 impl Enforcer {
     /// Resolves when the caller may still use the item, and its key's exposure to the item's labels is committed.
-    pub async fn expose(&self, facts: &CallFacts, kind: ItemKind, item: &str) -> Result<(), Refused> {
+    pub async fn expose(&self, facts: &CallFacts<'_>, kind: ItemKind, item: &str) -> Result<(), Refused> {
         match self.try_expose(facts, kind, item).await {
             Ok(()) => Ok(()),
             Err(why) => Err(self.refuse_admission(facts, kind, item, why).await),
         }
     }
 
-    async fn try_expose(&self, facts: &CallFacts, kind: ItemKind, item: &str) -> Result<(), NotAdmitted> {
+    async fn try_expose(&self, facts: &CallFacts<'_>, kind: ItemKind, item: &str) -> Result<(), NotAdmitted> {
         let deadline = Instant::now() + WAIT_MAX;
         for _ in 0..ATTEMPTS_MAX {
-            self.wait_until_fresh(&facts.tenant, deadline).await?;
+            self.wait_until_fresh(&facts.caller.tenant, deadline).await?;
             let evidence = self.decide_delivery(facts, item, None)?;
             if self.is_exposed(facts, evidence.flow) {
                 return Ok(());
@@ -50,7 +49,7 @@ impl Enforcer {
     /// call itself has used up the approvals that it needed. Records nothing.
     pub fn decide_delivery(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         item: &str,
         arguments: Option<Arguments<'_>>,
     ) -> Result<Evidence, Denial> {
@@ -69,11 +68,16 @@ impl Enforcer {
         }
     }
 
-    fn is_exposed(&self, facts: &CallFacts, flow: CallFlow) -> bool {
+    fn is_exposed(&self, facts: &CallFacts<'_>, flow: CallFlow) -> bool {
         // The view may not show the call's own admission yet.
         let state = self.parts.cluster.state();
         let until = state.log_time.plus_ms(flow.exposure_ms - flow.exposure_ms / RENEWALS_MAX);
-        let calls = facts.key.iter().flat_map(|key| state.exposing_calls(&facts.caller_tenant, key));
+        let calls = facts
+            .caller
+            .identity
+            .key
+            .iter()
+            .flat_map(|key| state.exposing_calls(&facts.caller.identity.tenant, key));
         let lasting: FlowLabels =
             calls.filter(|call| call.expires_at >= until).map(|call| call.label).collect();
         lasting.includes(flow.sources())
@@ -81,15 +85,15 @@ impl Enforcer {
 
     fn delivery(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         evidence: &Evidence,
     ) -> Option<Admission> {
         Some(Admission {
             call: CallId(self.random()),
-            caller: facts.caller(),
-            tenant: facts.tenant.clone(),
+            caller: facts.caller.to_record(),
+            tenant: facts.caller.tenant.clone(),
             kind,
             item: item.to_owned(),
             upstream: UpstreamId::new(split_item(item)?.0).ok()?,
@@ -110,41 +114,13 @@ impl Enforcer {
     }
 
     /// Returns whether the admission stands; `None` if it could not be recorded.
-    async fn commit_delivery(&self, mut admission: Box<Admission>) -> Option<bool> {
-        // Older nodes know no deliveries, so until all are upgraded it is recorded as a call that ends at once.
-        let is_known = self.view().state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY;
-        let completion = (!is_known).then(|| Record::Completion(empty_completion(&admission)));
-        if !is_known {
-            admission.argument_digest = Digest::default();
-        }
+    async fn commit_delivery(&self, admission: Box<Admission>) -> Option<bool> {
         let progress = self.intake.submit_and_follow(Record::Admission(admission), true).ok()?;
-        if let Some(completion) = completion {
-            self.intake.submit_required(completion, false);
-        }
         let stands = !progress.applied().await?.revoked_in_flight;
         if !stands {
             let applied = self.parts.cluster.state().last_applied;
             self.wait_view(applied).await;
         }
         Some(stands)
-    }
-}
-
-pub(crate) fn empty_completion(admission: &Admission) -> Completion {
-    Completion {
-        call: admission.call,
-        tenant: admission.tenant.clone(),
-        outcome: CallOutcome::Success,
-        result_digest: Digest::default(),
-        result_bytes: 0,
-        duration_ms: 0,
-        observed_at: admission.observed_at,
-        charges: Vec::new(),
-        cost: None,
-        taken_out: Vec::new(),
-        tokens: None,
-        findings: Vec::new(),
-        data: None,
-        model: None,
     }
 }

@@ -1,7 +1,7 @@
 //! Evaluates a request on one view: whether it is allowed, and by which role path. It never waits and changes nothing.
 //! INVARIANT: P4
 
-use only1mcp_cluster::{ModelDemand, PersonalPort};
+use only1mcp_cluster::{CallFacts, ModelDemand, PersonalPort};
 use only1mcp_domain::decide::{
     Action, Arguments, CallContext, Context, Decision, Denial, Evidence, Reason, Request, ResolvedRequest,
 };
@@ -10,12 +10,12 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{FlowLabels, Quota};
 use only1mcp_domain::time::Zones;
 
-use crate::call::{CallFacts, NotAdmitted};
+use crate::call::NotAdmitted;
 use crate::view::View;
 
 pub(crate) struct Evaluator<'a> {
     pub(crate) view: &'a View,
-    pub(crate) facts: &'a CallFacts,
+    pub(crate) facts: &'a CallFacts<'a>,
     pub(crate) personal: &'a dyn PersonalPort,
     pub(crate) zones: &'a dyn Zones,
     pub(crate) arguments: Option<Arguments<'a>>,
@@ -29,7 +29,7 @@ pub(crate) struct Evaluator<'a> {
 impl<'a> Evaluator<'a> {
     /// Decides by policy, after checking that this node may serve the tenant.
     pub(crate) fn decide(&self, action: Action<'a>, found: Option<&ResolvedRequest>) -> Decision {
-        if let Err(reason) = self.personal.serves(&self.view.state, &self.facts.tenant) {
+        if let Err(reason) = self.personal.serves(&self.view.state, &self.facts.caller.tenant) {
             let revision = self.view.policy.revision();
             return Decision::Deny(Denial { reason, revision, rule: None, path: None, clause: None });
         }
@@ -59,7 +59,7 @@ impl<'a> Evaluator<'a> {
     /// Checks the input against the tenant's bound on tokens. They are estimated without a tokenizer: the input's bytes
     /// divided by `CONTEXT_BYTES_PER_TOKEN`.
     pub(crate) fn check_context_size(&self) -> Result<(), NotAdmitted> {
-        let tenant = self.view.state.tenants.get(&self.facts.tenant);
+        let tenant = self.view.state.tenants.get(&self.facts.caller.tenant);
         let Some(Quota::AtMost(max)) = tenant.map(|tenant| tenant.value.quotas.max_context_size) else {
             return Ok(());
         };
@@ -74,23 +74,23 @@ impl<'a> Evaluator<'a> {
 
     /// It is left unknown for lists, and for a caller without a key, whose calls no exposure records.
     fn exposure(&self) -> Option<FlowLabels> {
-        let key = self.facts.key.as_ref().filter(|_| !self.lenient)?;
-        Some(self.view.state.exposure_of(&self.facts.caller_tenant, key))
+        let key = self.facts.caller.identity.key.as_ref().filter(|_| !self.lenient)?;
+        Some(self.view.state.exposure_of(&self.facts.caller.identity.tenant, key))
     }
 
     pub(crate) fn request(&self, action: Action<'a>) -> Request<'_> {
-        let facts = self.facts;
+        let (caller, who) = (&*self.facts.caller, &self.facts.caller.identity);
         let context = Context {
             now: self.view.now(),
-            ip: facts.ip,
-            mfa: facts.mfa,
-            project: facts.project.as_ref(),
-            server: facts.server.as_ref(),
+            ip: caller.ip,
+            mfa: who.mfa,
+            project: caller.project.as_ref(),
+            server: caller.server.as_ref().map(|server| &server.id),
             zones: self.zones,
             call: CallContext {
                 arguments: self.arguments.as_ref(),
-                hints: facts.hints,
-                agent: facts.agent.as_ref(),
+                hints: self.facts.hints,
+                agent: who.agent.as_ref(),
                 exposure: self.exposure(),
                 approved: &self.approved,
                 lenient: self.lenient,
@@ -99,10 +99,10 @@ impl<'a> Evaluator<'a> {
             },
         };
         Request {
-            tenant: &facts.tenant,
-            caller_tenant: &facts.caller_tenant,
-            principal: &facts.principal,
-            key: facts.key.as_ref(),
+            tenant: &caller.tenant,
+            caller_tenant: &who.tenant,
+            principal: &who.principal,
+            key: who.key.as_ref(),
             action,
             context,
         }

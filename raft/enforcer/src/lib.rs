@@ -59,7 +59,6 @@ mod zones;
 
 pub use admitted::Admitted;
 pub use batcher::ActivityError;
-pub use call::CallFacts;
 pub use enforcer::Enforcer;
 pub use freshness::Freshness;
 pub use incarnation::close_journal_entry;

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use only1mcp_cluster::PersonalPort;
+use only1mcp_cluster::{CallFacts, CallerInfo, PersonalPort};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::agent::AgentId;
@@ -19,7 +19,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, PROVIDER_TOOL_PREFIX, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 
-use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
+use crate::call::{CallToAdmit, NotAdmitted};
 use crate::estimates::{Counting, Estimated, check_remainder};
 use crate::local_allowances::Need;
 use crate::model_calls::price_names;
@@ -60,9 +60,14 @@ impl Terms<'_> {
 
     /// A caller from another tenant is in none of this one's groups. INVARIANT: P7
     pub(crate) fn groups<'c>(&self, call: &CallToAdmit<'c>) -> Cow<'c, [String]> {
-        let CallFacts { tenant, caller_tenant, principal, .. } = call.facts;
-        let find =
-            || if caller_tenant == tenant { self.state.groups_of(tenant, principal) } else { Vec::new() };
+        let CallerInfo { identity, tenant, .. } = &*call.facts.caller;
+        let find = || {
+            if identity.tenant == *tenant {
+                self.state.groups_of(tenant, &identity.principal)
+            } else {
+                Vec::new()
+            }
+        };
         if self.has_current_route(call) { call.route.groups.get_or_init(find).into() } else { find().into() }
     }
 
@@ -90,8 +95,8 @@ impl Terms<'_> {
         };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
         // Attributes that another tenant gives its users must not appear in this tenant's records.
-        let own =
-            (facts.caller_tenant == facts.tenant).then(|| (facts.tenant.clone(), facts.principal.clone()));
+        let own = (facts.caller.identity.tenant == facts.caller.tenant)
+            .then(|| (facts.caller.tenant.clone(), facts.caller.identity.principal.clone()));
         let sealed = own.as_ref().and_then(|(tenant, principal)| {
             let record = &state.tenants.get(tenant)?.value;
             let wanted = record.key.is_some() && !record.cost_tags.attributes.is_empty();
@@ -103,7 +108,7 @@ impl Terms<'_> {
         let priced_call = PricedCall {
             state,
             book: &self.view.prices,
-            tenant: &facts.tenant,
+            tenant: &facts.caller.tenant,
             item: call.item,
             cost_center: &owner.cost_center,
             tag_sources: TagSources { attributes, from_call: Some(&facts.tags) },
@@ -154,7 +159,7 @@ impl Terms<'_> {
 
     fn finish(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         priced: Priced,
         touched: Vec<Touched>,
         counting: Option<Counting>,
@@ -168,12 +173,16 @@ impl Terms<'_> {
                 format!("the call would count on more than {} budgets and limits", limits::CALL_ACCOUNTS_MAX);
             return Err(NotAdmitted { detail: Some(detail), ..Reason::BrokenRule.into() });
         }
-        let is_recorded =
-            priced.quote.is_some() && self.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+        let is_recorded = priced.quote.is_some();
         // A header never hides an agent that an issuer vouches for.
         let may_declare = self.state.feature_level() >= limits::FEATURE_LEVEL_DEFAULTS
-            && facts.agent.as_ref().is_none_or(|agent| AgentId::is_self_registered(agent.as_str()));
-        let declared_agent = || AgentId::self_declared(&facts.user_agent).filter(|_| may_declare);
+            && facts
+                .caller
+                .identity
+                .agent
+                .as_ref()
+                .is_none_or(|agent| AgentId::is_self_registered(agent.as_str()));
+        let declared_agent = || AgentId::self_declared(&facts.caller.user_agent).filter(|_| may_declare);
         Ok(Plan {
             priced,
             touched,
@@ -191,16 +200,20 @@ impl Terms<'_> {
         groups: &[String],
     ) -> Accounts {
         let (state, facts) = (self.state, call.facts);
-        let metering =
-            self.view.prices.metering(&facts.tenant, call.item).filter(|_| call.model.is_none()).cloned();
+        let metering = self
+            .view
+            .prices
+            .metering(&facts.caller.tenant, call.item)
+            .filter(|_| call.model.is_none())
+            .cloned();
         let limits_of_item = |item: &str, model: &str| {
             uses(
                 state,
                 &CallUse {
-                    tenant: &facts.tenant,
-                    caller_tenant: &facts.caller_tenant,
-                    principal: &facts.principal,
-                    project: facts.project.as_ref(),
+                    tenant: &facts.caller.tenant,
+                    caller_tenant: &facts.caller.identity.tenant,
+                    principal: &facts.caller.identity.principal,
+                    project: facts.caller.project.as_ref(),
                     item,
                     upstream: call.upstream,
                     model,

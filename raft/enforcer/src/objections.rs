@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::CallFacts;
 use only1mcp_domain::decide::{Action, ActiveRule, Decision, Denial, Reason, ResolvedRequest};
 use only1mcp_domain::inspection::Objection;
 
-use crate::call::CallFacts;
 use crate::enforcer::Enforcer;
 use crate::judge::Evaluator;
 use crate::routes::CompiledRoute;
@@ -55,9 +55,9 @@ impl<'a> Evaluator<'a> {
 impl Enforcer {
     /// Returns the inspection rules for a call on `route`, in the order in which they run. There are none for a call
     /// that will be refused because a checker may not see its health data.
-    pub fn inspection_rules(&self, route: &CompiledRoute, facts: &CallFacts) -> Vec<Arc<ActiveRule>> {
+    pub fn inspection_rules(&self, route: &CompiledRoute, facts: &CallFacts<'_>) -> Vec<Arc<ActiveRule>> {
         let view = self.view();
-        if self.parts.personal.serves(&view.state, &facts.tenant).is_err() {
+        if self.parts.personal.serves(&view.state, &facts.caller.tenant).is_err() {
             return Vec::new();
         }
         let judge = self.judge(&view, facts);

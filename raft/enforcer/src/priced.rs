@@ -69,8 +69,6 @@ pub(crate) struct Priced {
     choice: Option<Box<ModelChoice>>,
     /// Set when the call has ended.
     serving: Option<Box<ServingModel>>,
-    /// Whether all nodes know [`Cost::estimated`].
-    marks_estimates: bool,
     /// Set for a request to a model.
     pub(crate) request: Option<Box<ModelPrice>>,
 }
@@ -94,10 +92,8 @@ impl Priced {
         let is_call = !estimated.is_some_and(Estimated::is_delivered);
         let touches =
             |measure| touched.iter().any(|found| found.limit.hard && found.limit.measure == measure);
-        let refuses = state.feature_level() >= limits::FEATURE_LEVEL_UNPRICED;
         let budget = |found: &TouchedLimit| {
-            refuses
-                && found.limit.hard
+            found.limit.hard
                 && found.limit.measure == Measure::Cost
                 && matches!(found.account.limit, LimitId::Budget(_))
         };
@@ -126,7 +122,6 @@ impl Priced {
                 held,
             })
         });
-        let marks_estimates = state.feature_level() >= limits::FEATURE_LEVEL_COST_BASIS;
         // A limit on tokens needs no prices.
         if touches(Measure::Tokens)
             && charged_estimate.is_none()
@@ -154,7 +149,6 @@ impl Priced {
             choice,
             serving: None,
             request: None,
-            marks_estimates,
             month,
             tags,
         })
@@ -167,7 +161,6 @@ impl Priced {
             cost_center: call.cost_center.to_owned(),
             month: call.month,
             tags: call.tags(None),
-            marks_estimates: true,
             request: Some(Box::new(price)),
             ..Self::default()
         }
@@ -226,15 +219,12 @@ impl Priced {
         let mut cost = Cost::of(source, &valid_amounts(quote, &used.amounts)).ok().map(Box::new)?;
         if let Some(serving) = &self.serving {
             serving.record_in(&mut cost);
-            if self.marks_estimates {
-                cost.budget_models = serving.budget_models();
-            }
+            cost.budget_models = serving.budget_models();
         }
         if let Some(request) = &self.request {
             request.record_in(&mut cost);
         }
-        cost.estimated = used.estimated && self.marks_estimates;
-        cost.at_hold |= used.estimated && !self.marks_estimates;
+        cost.estimated = used.estimated;
         Some(cost)
     }
 }

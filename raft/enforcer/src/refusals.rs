@@ -165,19 +165,7 @@ mod tests {
     fn refusal(principal: &str) -> Refusal {
         Refusal {
             decision: DecisionId([1; 16]),
-            caller: Caller {
-                tenant: acme(),
-                principal: PrincipalId::new(principal).unwrap(),
-                key: None,
-                session: None,
-                project: None,
-                ip: None,
-                user_agent: String::new(),
-                personal: None,
-                request_id: String::new(),
-                agent: None,
-                agent_session: String::new(),
-            },
+            caller: Caller::new(acme(), PrincipalId::new(principal).unwrap()),
             tenant: acme(),
             kind: ItemKind::Tool,
             item: "demo__echo".to_owned(),

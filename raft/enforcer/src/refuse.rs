@@ -3,20 +3,17 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use only1mcp_cluster::Refused;
+use only1mcp_cluster::{CallFacts, Refused};
 use only1mcp_domain::activity::{ItemKind, Refusal, trail};
 use only1mcp_domain::decide::{Denial, Reason, split_item};
 use only1mcp_domain::ids::DecisionId;
 use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::ledger::{AccountKey, LimitId, limit_of_account};
-use only1mcp_domain::limits::{
-    EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_CONTENT, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE,
-    FEATURE_LEVEL_PROTECTION,
-};
+use only1mcp_domain::limits::EVENT_TEXT_BYTES_MAX;
 use only1mcp_domain::model::{InspectionAction, Provider};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::call::{CallFacts, NotAdmitted};
+use crate::call::NotAdmitted;
 use crate::enforcer::Enforcer;
 use crate::truncate::{ITEM_BYTES_MAX, truncate};
 
@@ -70,7 +67,7 @@ impl Enforcer {
     /// Records a refusal and returns it for the caller. Many refusals are folded into one record.
     pub fn refuse(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         reason: Reason,
@@ -84,7 +81,7 @@ impl Enforcer {
     /// seconds, and not for a stalled disk. The caller gets the refusal in any case. INVARIANT: P3
     pub async fn refuse_durably(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         reason: Reason,
@@ -98,7 +95,7 @@ impl Enforcer {
     /// Refuses a call or session that is not admitted. See [`Enforcer::refuse_durably`].
     pub(crate) async fn refuse_admission(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         why: NotAdmitted,
@@ -124,7 +121,7 @@ impl Enforcer {
             .and_then(|(account, end)| self.describe_remainder(account, *end));
         // Allowances do not show which calls hold them on other nodes.
         let may_be_held = reason == Reason::BudgetUnavailable
-            && !self.view().policy.model_providers(&facts.tenant).is_empty();
+            && !self.view().policy.model_providers(&facts.caller.tenant).is_empty();
         let holds = may_be_held.then(|| {
             "running model calls hold their maximum cost until they end; lower their output limit, or raise this limit"
                 .to_owned()
@@ -137,11 +134,11 @@ impl Enforcer {
     }
 
     /// The link is part of the message, because agents show people nothing else.
-    fn with_help(&self, facts: &CallFacts, refused: Refused) -> Refused {
+    fn with_help(&self, facts: &CallFacts<'_>, refused: Refused) -> Refused {
         if !is_for_person(refused.reason) {
             return refused;
         }
-        let page = self.view().state.start_page(&facts.caller_tenant);
+        let page = self.view().state.start_page(&facts.caller.identity.tenant);
         Refused { message: format!("{}. Help: {page}#refused", refused.message), ..refused }
     }
 
@@ -171,7 +168,7 @@ impl Enforcer {
 
     fn describe_refusal(
         &self,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
         kind: ItemKind,
         item: &str,
         reason: Reason,
@@ -193,7 +190,7 @@ impl Enforcer {
         let refusal = Refusal {
             decision,
             caller: self.caller_in_session(facts),
-            tenant: facts.tenant.clone(),
+            tenant: facts.caller.tenant.clone(),
             kind,
             item,
             reason,
@@ -204,27 +201,13 @@ impl Enforcer {
             first_at: now,
             last_at: now,
         };
-        (Refused { reason: shown, decision, revision, message, limit: None }, self.at_feature_level(refusal))
+        (Refused { reason: shown, decision, revision, message, limit: None }, refusal)
     }
 
     /// Records a refusal that administration decided. Returns the id of the event that counts it.
     pub fn record_refusal(&self, refusal: Refusal) -> DecisionId {
         self.metrics.denied(refusal.reason);
-        self.write_refusal(self.at_feature_level(refusal))
-    }
-
-    /// Placeholders are refused at every feature level, but older nodes must be able to read the record.
-    fn at_feature_level(&self, refusal: Refusal) -> Refusal {
-        if refusal.reason != Reason::PlaceholderNotAllowed {
-            return refusal;
-        }
-        match self.view().state.feature_level() {
-            FEATURE_LEVEL_CONTENT.. => refusal,
-            FEATURE_LEVEL_PROTECTION..FEATURE_LEVEL_CONTENT => {
-                Refusal { reason: Reason::ContentNotAllowed, ..refusal }
-            }
-            _ => Refusal { reason: Reason::ArgumentNotAllowed, findings: Vec::new(), ..refusal },
-        }
+        self.write_refusal(refusal)
     }
 
     fn write_refusal(&self, refusal: Refusal) -> DecisionId {
@@ -246,9 +229,8 @@ impl Enforcer {
 
     /// Counts a failed login by an unidentified user. `cause` may be empty.
     pub fn login_failed(&self, provider: &Provider, source: Option<IpAddr>, cause: &str) {
-        let level = self.view().state.feature_level();
-        let at = (level >= FEATURE_LEVEL_PEOPLE).then(|| (provider.tenant.clone(), provider.id.clone()));
-        let cause = (level >= FEATURE_LEVEL_INTEROP && !cause.is_empty()).then(|| without_addresses(cause));
+        let at = Some((provider.tenant.clone(), provider.id.clone()));
+        let cause = (!cause.is_empty()).then(|| without_addresses(cause));
         self.metrics.unauthenticated();
         self.fold.login_failed(at, source, cause, self.now());
     }

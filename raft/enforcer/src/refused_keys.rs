@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use only1mcp_domain::activity::{Caller, ItemKind, Refusal};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{ApiKeyId, DecisionId, PrincipalId, TenantId};
-use only1mcp_domain::{limits, secret};
+use only1mcp_domain::secret;
 
 use crate::enforcer::Enforcer;
 use crate::view::View;
@@ -15,9 +15,6 @@ impl Enforcer {
     /// be able to fill the trail, so a node records each key at most once a minute.
     pub fn key_refused(&self, presented: &str, source: Option<IpAddr>) {
         let view = self.view();
-        if view.state.feature_level() < limits::FEATURE_LEVEL_PROTECTION {
-            return;
-        }
         let Some((tenant, principal, key, reason)) = recognize(&view, presented) else { return };
         let now = self.now();
         if !self.refused_keys.first_use(&key, now.0) {
@@ -29,17 +26,9 @@ impl Enforcer {
             kind: ItemKind::ApiKey,
             item: key.to_string(),
             caller: Caller {
-                tenant,
-                principal,
                 key: Some(key),
-                session: None,
-                project: None,
                 ip: source.map(|ip| ip.to_canonical()),
-                user_agent: String::new(),
-                personal: None,
-                request_id: String::new(),
-                agent: None,
-                agent_session: String::new(),
+                ..Caller::new(tenant, principal)
             },
             reason,
             limit: None,

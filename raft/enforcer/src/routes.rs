@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
+use only1mcp_cluster::CallerInfo;
 use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath, upstream_in};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
@@ -29,6 +30,20 @@ pub struct RouteKey<'a> {
     pub tenant: &'a TenantId,
     pub upstream: &'a UpstreamId,
     pub item: &'a str,
+}
+
+impl<'a> RouteKey<'a> {
+    pub fn new(caller: &'a CallerInfo, upstream: &'a UpstreamId, item: &'a str) -> Self {
+        Self {
+            key: caller.identity.key.as_ref(),
+            caller_tenant: &caller.identity.tenant,
+            principal: &caller.identity.principal,
+            project: caller.project.as_ref(),
+            tenant: &caller.tenant,
+            upstream,
+            item,
+        }
+    }
 }
 
 /// An enabled upstream with its decrypted secrets, shared by all routes to it.

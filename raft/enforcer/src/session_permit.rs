@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use only1mcp_cluster::Refused;
+use only1mcp_cluster::{CallFacts, Refused};
 use only1mcp_domain::activity::{Hold, ItemKind};
 
-use crate::call::CallFacts;
 use crate::enforcer::Enforcer;
 
 /// An open session's permit, returned when dropped. It is empty if the tenant has no such limit.
@@ -18,12 +17,12 @@ impl Enforcer {
     /// Takes a permit for one more session of the tenant, and waits for it as calls do. Errors: a recorded refusal.
     pub async fn acquire_session_permit(
         self: &Arc<Self>,
-        facts: &CallFacts,
+        facts: &CallFacts<'_>,
     ) -> Result<SessionPermit, Refused> {
         if let Err(why) = self.check_disk() {
             return Err(self.refuse_admission(facts, ItemKind::Tool, "session", why).await);
         }
-        match self.hold_session(&facts.tenant).await {
+        match self.hold_session(&facts.caller.tenant).await {
             Ok(permits) => Ok(SessionPermit { enforcer: self.clone(), permits }),
             Err(why) => Err(self.refuse_admission(facts, ItemKind::Tool, "session", why).await),
         }

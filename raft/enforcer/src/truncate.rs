@@ -98,17 +98,9 @@ mod tests {
         let mut record = Record::AuditRead(Box::new(AuditRead {
             kind: AuditReadKind::Query,
             caller: Caller {
-                tenant: TenantId::system(),
-                principal: PrincipalId::new("root").unwrap(),
-                key: None,
-                session: None,
-                project: None,
-                ip: None,
                 user_agent: long.clone(),
-                personal: None,
                 request_id: long.clone(),
-                agent: None,
-                agent_session: String::new(),
+                ..Caller::new(TenantId::system(), PrincipalId::new("root").unwrap())
             },
             tenant: TenantId::system(),
             everyone: true,

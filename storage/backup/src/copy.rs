@@ -189,17 +189,14 @@ impl<R: FnMut(Progress)> Copier<'_, R> {
         let shared = manifest.addresses().chain(listed.iter().map(recordings::address));
         marker.protect(&shared.chain([image_address(name)]).collect())?;
         target.images().finish(&image_address(name))?;
-        // Below this level, an older version must be able to restore the backup. The image is never compressed, because
-        // its size would then depend on how closely a tenant's own records resemble the secrets in it.
-        let is_compressed = image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
         drop(image);
-        if is_compressed {
-            target.segments().enable_compression();
-        }
+        // The image is never compressed, because its size would then depend on how closely a tenant's own records resemble
+        // the secrets in it.
+        target.segments().enable_compression();
         let present = target.present(&files)?;
         let lacking: Vec<&StoredFile> =
             files.iter().filter(|file| !present.contains(&file.address)).collect();
-        self.take_segments(&lacking, is_compressed, &mut progress).await?;
+        self.take_segments(&lacking, &mut progress).await?;
         let recording_ids = self.take_recordings(listed, &present, &mut progress).await?;
         manifest.recordings = recording_ids.iter().map(|id| recordings::address(id).to_string()).collect();
         if let Some(scrub) = &mut self.scrub {
@@ -257,14 +254,12 @@ impl<R: FnMut(Progress)> Copier<'_, R> {
     async fn take_segments(
         &mut self,
         lacking: &[&StoredFile],
-        is_compressed: bool,
         progress: &mut Progress,
     ) -> anyhow::Result<()> {
         let target = self.target;
         progress.segments = lacking.len();
         progress.segment_bytes = lacking.iter().map(|file| file.bytes).sum();
-        let ratio = if is_compressed { COMPRESSION_RATIO } else { 1 };
-        let needed = (progress.segment_bytes / ratio).saturating_add(MARGIN_BYTES);
+        let needed = (progress.segment_bytes / COMPRESSION_RATIO).saturating_add(MARGIN_BYTES);
         if let Some(free) = target.free_bytes()? {
             ensure!(needed <= free, "the segments need {needed} bytes, {} has {free}", target.location());
         }

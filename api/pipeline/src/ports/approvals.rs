@@ -49,8 +49,6 @@ pub struct PendingApproval {
 /// Why no approval is asked for.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApprovalError {
-    /// Some node is too old for approvals.
-    NotYet,
     /// The caller belongs to another tenant or impersonates someone.
     Foreign,
     TooLarge {

@@ -91,14 +91,6 @@ impl Platform for Linux {
         let _ = fs::write(OOM_SCORE_FILE, "1000");
     }
 
-    fn ignores_signal(&self, number: i32) -> bool {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let mask = status
-            .lines()
-            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-        mask.is_some_and(|mask| (1..=64).contains(&number) && mask >> (number - 1) & 1 == 1)
-    }
-
     fn process_tree(&self) -> Option<&'static dyn ProcessTree> {
         Some(&Self)
     }

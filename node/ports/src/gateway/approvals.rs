@@ -1,8 +1,8 @@
 //! Implements the gateway's port to approvals: proposes them for a caller that this node has verified, and reads them.
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::Opened;
-use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_cluster::{CallFacts, Opened};
+use only1mcp_domain::command::{Command, Entry, Via};
 use only1mcp_domain::ids::{CommandId, Digest, RecordId, RuleId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
@@ -10,13 +10,13 @@ use only1mcp_domain::model::{
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::query::approvals::Requester;
-use only1mcp_enforcer::{CallFacts, View};
+use only1mcp_enforcer::View;
 use only1mcp_gateway::ports::{
     ApprovalError, ApprovalRequest, Approvals, CallerInfo, ClusterView as _, PendingApproval, Verdict,
 };
 use tokio::time::{Duration, Instant, sleep};
 
-use super::{GatewayPort, PROPOSAL_DEADLINE, facts};
+use super::{GatewayPort, PROPOSAL_DEADLINE, actor};
 
 /// The retry delay for an expired approval, which the next entry removes.
 const REMOVED_SOON: Duration = Duration::from_millis(250);
@@ -32,7 +32,7 @@ fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v App
 }
 
 fn requester(caller: &CallerInfo) -> Requester<'_> {
-    (caller.identity.agent.as_ref(), Some(&caller.identity.key))
+    (caller.identity.agent.as_ref(), caller.identity.key.as_ref())
 }
 
 fn pending(port: &GatewayPort, view: &View, approval: &Approval) -> PendingApproval {
@@ -61,21 +61,8 @@ impl GatewayPort {
     ) -> Option<Result<(), Rejection>> {
         let change =
             ApprovalChange { tenant: caller.tenant.clone(), id: id.clone(), encrypted_item: None, step };
-        let CallFacts { caller_tenant: tenant, principal, key, ip, user_agent, request_id, .. } =
-            facts(caller);
-        let via = Via::Node(self.node());
         let mut entry = Entry {
-            actor: Actor {
-                tenant,
-                principal,
-                key,
-                via,
-                ip,
-                user_agent,
-                personal: None,
-                request_id,
-                conditions_met: None,
-            },
+            actor: actor(caller, Via::Node(self.node())),
             ..Entry::of_node(self.node(), self.enforcer.now(), Command::Approval(change.into()))
         };
         self.personal.seal_entry(&mut entry).await.ok()?;
@@ -89,12 +76,8 @@ impl GatewayPort {
         ApprovalRequest { caller, shown, .. }: &ApprovalRequest<'_>,
     ) -> Result<(), ApprovalError> {
         let state = self.state();
-        if state.feature_level() < limits::FEATURE_LEVEL_POLICY {
-            return Err(ApprovalError::NotYet);
-        }
         // An impersonator could approve their own call.
-        let is_own_key =
-            state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_none());
+        let is_own_key = caller.identity.key_record(&state).is_some_and(|key| key.run_as.is_none());
         if !is_own_key || caller.identity.tenant != caller.tenant {
             return Err(ApprovalError::Foreign);
         }
@@ -160,7 +143,7 @@ impl Approvals for GatewayPort {
                 arguments: Some(parking.arguments.clone()),
                 hints: parking.hints,
                 inspected: parking.inspection.map(|inspection| inspection.report().clone()),
-                ..facts(parking.caller)
+                ..CallFacts::of(parking.caller)
             };
             let argument_digest =
                 self.enforcer.recorded_digest(&facts, parking.item, parking.argument_digest);
@@ -179,7 +162,7 @@ impl Approvals for GatewayPort {
 
     fn exists(&self, caller: &CallerInfo, item: &str, argument_digest: Digest) -> bool {
         let (view, who) = (self.enforcer.view(), &caller.identity);
-        let digest = self.enforcer.recorded_digest(&facts(caller), item, argument_digest);
+        let digest = self.enforcer.recorded_digest(&CallFacts::of(caller), item, argument_digest);
         let mut all =
             view.state.approvals_of_call((&caller.tenant, &who.principal), requester(caller), item, digest);
         all.any(|one| own(&view, caller, &one.id).is_some())

@@ -31,22 +31,15 @@ impl GatewayPort {
         let why = match self.tokens.find_key(&view.state, tenant, &token, self.enforcer.now()).await {
             Ok((key, agent)) => {
                 return Ok(Identity {
-                    tenant: tenant.clone(),
-                    principal: key.principal.clone(),
-                    key: key.id.clone(),
-                    agent: agent.filter(|_| view.state.records_agents()),
+                    agent,
+                    ..Identity::of_key(tenant.clone(), key.principal.clone(), key.id.clone())
                 });
             }
             Err(why) => why,
         };
         let found = Box::pin(self.logins.by_foreign_token(tenant, &token, source)).await;
         let (principal, key, agent) = found.map_err(|other| other.max(why))?;
-        Ok(Identity {
-            tenant: tenant.clone(),
-            principal,
-            key,
-            agent: agent.filter(|_| view.state.records_agents()),
-        })
+        Ok(Identity { agent, ..Identity::of_key(tenant.clone(), principal, key) })
     }
 
     /// Finds a login by a token of this cluster; `None` for a token of another issuer.
@@ -65,10 +58,8 @@ impl GatewayPort {
         let view = self.enforcer.view();
         let key = access.key(&view.state, view.now()).filter(|key| key.tenant == *tenant);
         let identity = |key: &ApiKey| Identity {
-            tenant: key.tenant.clone(),
-            principal: key.principal.clone(),
-            key: key.id.clone(),
             agent: access.agent(),
+            ..Identity::of_key(key.tenant.clone(), key.principal.clone(), key.id.clone())
         };
         Some(key.map(identity).ok_or(TokenError::LoginEnded))
     }
@@ -78,7 +69,7 @@ impl Authentication for GatewayPort {
     fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason> {
         let (tenant, principal, key) = self.enforcer.authenticate(presented_key, source)?;
         let agent = self.enforcer.view().state.run(&key).and_then(|run| run.agent.clone());
-        Ok(Identity { tenant, principal, key, agent })
+        Ok(Identity { agent, ..Identity::of_key(tenant, principal, key) })
     }
 
     fn catch_up_for<'a>(&'a self, presented_key: &'a str) -> Option<BoxFuture<'a, ()>> {

@@ -1,12 +1,12 @@
 //! Rotates the archive's key, by age and on request.
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use only1mcp_cluster::idle;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Secret32};
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::limits::{ARCHIVE_ROTATIONS_MAX, FEATURE_LEVEL_INFRASTRUCTURE};
+use only1mcp_domain::limits::ARCHIVE_ROTATIONS_MAX;
 use only1mcp_domain::time::{DAY_MS, TimestampMs};
 use only1mcp_tls::host::HostEntropy;
 use tokio::time::{Duration, Instant, sleep};
@@ -25,11 +25,6 @@ pub fn newest(state: &State) -> Option<(u32, TimestampMs)> {
 
 /// Adds a random key, and returns its number.
 pub async fn rotate(handle: &Handle) -> anyhow::Result<u32> {
-    // An older node could not read the entry.
-    ensure!(
-        handle.state().feature_level() >= FEATURE_LEVEL_INFRASTRUCTURE,
-        "this needs feature level {FEATURE_LEVEL_INFRASTRUCTURE}: run `ctl cluster upgrade finish`"
-    );
     let number = newest(&handle.state()).context("the cluster is not formed")?.0.saturating_add(1);
     let command = Command::RotateArchiveKey { number, key: Secret32(HostEntropy.bytes()) };
     let committed = Box::pin(propose_own(handle, command, PROPOSE_TIMEOUT)).await?;
@@ -45,8 +40,7 @@ fn is_old(created_at: TimestampMs, days: u32, horizon: TimestampMs, log_time: Ti
 }
 
 fn is_due(state: &State, days: u32) -> bool {
-    state.feature_level() >= FEATURE_LEVEL_INFRASTRUCTURE
-        && state.cluster.as_ref().is_some_and(|cluster| cluster.archive_keys.len() < ARCHIVE_ROTATIONS_MAX)
+    state.cluster.as_ref().is_some_and(|cluster| cluster.archive_keys.len() < ARCHIVE_ROTATIONS_MAX)
         && newest(state)
             .is_some_and(|(_, created_at)| is_old(created_at, days, state.horizon(), state.log_time))
 }

@@ -44,9 +44,7 @@ fn is_invented(state: &State, refusal: &Refusal) -> bool {
             kind == PinKind::Tool && !name.bytes().all(|byte| byte.is_ascii_graphic())
         }
     };
-    state.feature_level() >= limits::FEATURE_LEVEL_SUCCESSION
-        && refusal.reason != Reason::DecoyTool
-        && split_item(&refusal.item).is_some_and(is_unknown)
+    refusal.reason != Reason::DecoyTool && split_item(&refusal.item).is_some_and(is_unknown)
 }
 
 fn is_declared_model(state: &State, refusal: &Refusal) -> bool {
@@ -68,9 +66,6 @@ impl PersonalKeys {
         entry: &mut Entry,
         new_key: Option<(SubjectKeyId, Key32)>,
     ) -> Result<(), EncryptError> {
-        if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
-            return Ok(());
-        }
         match &mut entry.command {
             Command::Approval(change) => self.encrypt_item(state, change, &entry.actor.principal),
             Command::LogIn(login) => self.encrypt_client(state, &mut login.key, new_key),
@@ -183,7 +178,7 @@ impl PersonalKeys {
         let state = self.handle().state();
         let subject = state.subjects.get(&(home.clone(), principal.clone()))?;
         let never_had_key = subject.key.is_none() && subject.erased.is_none();
-        if text.is_empty() || never_had_key || state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
+        if text.is_empty() || never_had_key {
             return None;
         }
         let key = self.of(&state, home, principal);

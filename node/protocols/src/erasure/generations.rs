@@ -30,8 +30,6 @@ const FIRST_GENERATION_WAIT: Duration = Duration::from_secs(15);
 /// How long after a person's erasure the next generation begins. It leaves a day for the generation to end, and the
 /// time until the key that wrapped it can no longer be restored, all within the bound.
 const ERASURE_DUE_MS: u64 = limits::ERASURE_MS_MAX - limits::DELETION_MS_MAX - 24 * 3_600_000;
-/// Feature level from which personal data is encrypted.
-const SINCE_LEVEL: u32 = 3;
 /// The maximum number of keys made or rewrapped in one entry.
 const KEYS_PER_ENTRY: usize = 200;
 
@@ -93,19 +91,15 @@ pub async fn first_generation(handle: &Handle, keys: &PersonalKeys) {
     }
 }
 
-fn is_sealing(state: &State) -> bool {
-    state.cluster.as_ref().is_some_and(|cluster| cluster.settings.value.feature_level >= SINCE_LEVEL)
-}
-
 /// Whether personal data has to be encrypted while no generation exists yet.
 pub(super) fn is_first_generation_pending(state: &State) -> bool {
-    is_sealing(state) && state.erasure.generation == 0
+    state.cluster.is_some() && state.erasure.generation == 0
 }
 
 /// Does the next pending step. Returns false if there is none.
 pub async fn next_step(handle: &Handle, keys: &PersonalKeys) -> anyhow::Result<bool> {
     let state = handle.state();
-    if !is_sealing(&state) || !state.is_member(handle.node()) {
+    if !state.is_member(handle.node()) {
         return Ok(false);
     }
     keys.forget_erased(&state);

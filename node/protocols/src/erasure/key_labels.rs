@@ -1,9 +1,9 @@
 //! Encrypts the label of a new API key as erasable text, under its owner's key.
 
+use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::model::ApiKey;
-use only1mcp_domain::{State, limits};
 
 use super::keys::{EncryptError, PersonalKeys};
 use super::reasons::{NOT_STORED, encrypt};
@@ -15,9 +15,6 @@ impl PersonalKeys {
         state: &State,
         command: &mut Command,
     ) -> Result<(), EncryptError> {
-        if state.feature_level() < limits::FEATURE_LEVEL_SUCCESSION {
-            return Ok(());
-        }
         match command {
             // The label of a run-as key holds only an id.
             Command::Record(RecordCommand::CreateApiKey(key)) if key.run_as.is_none() => {

@@ -198,9 +198,7 @@ impl PersonalKeys {
 
     /// Returns the generations whose keys this node holds, as it reports them to the cluster; `None` if it holds none.
     pub(super) fn held(&self, state: &State) -> Option<HeldGenerations> {
-        let level = state.feature_level();
-        let reports_destruction = level >= limits::FEATURE_LEVEL_GENERATION_KEYS;
-        let destroyed_at = TimestampMs(if reports_destruction { self.store.destroyed_at_ms() } else { 0 });
+        let destroyed_at = TimestampMs(self.store.destroyed_at_ms());
         let generations = self.generations.read();
         let (oldest, _) = generations.first_key_value()?;
         let (newest, key) = generations.last_key_value()?;
@@ -380,9 +378,6 @@ impl PersonalKeys {
     /// Errors: personal data has to be encrypted, and this node cannot.
     pub(super) async fn seal_all(&self, entry: &mut Entry) -> Result<(), EncryptError> {
         let mut state = self.handle.state();
-        if state.erasure.generation == 0 && !is_first_generation_pending(&state) {
-            return Ok(());
-        }
         self.encrypt_reason(&state, entry).await?;
         self.encrypt_key_label(&state, &mut entry.command).await?;
         let encryptable = Encryptable::of(&mut entry.command, &entry.actor.principal);
@@ -403,9 +398,6 @@ impl PersonalKeys {
         let mut about =
             encryptable.confidential.as_ref().and_then(|(tenant, id, _)| self.of(&state, tenant, id));
         let mut incidents = encryptable.incidents;
-        if state.feature_level() < limits::FEATURE_LEVEL_DELEGATION {
-            incidents.clear();
-        }
         for principal in encryptable.principals {
             let key = self.seal_record(&state, principal)?;
             // The state does not have the key of a person whom this entry creates.
@@ -483,10 +475,7 @@ impl PersonalKeys {
         // Decisions read the attributes from the record. Events have their values only here.
         let names: Vec<String> = attributes.keys().map(|name| format!("{ATTRIBUTE} {name}")).collect();
         let bytes: usize = names.iter().chain(attributes.values()).map(String::len).sum();
-        if !resident
-            && state.feature_level() >= limits::FEATURE_LEVEL_AUTHORITY
-            && bytes <= limits::RESIDENT_BYTES_MAX / 2
-        {
+        if !resident && bytes <= limits::RESIDENT_BYTES_MAX / 2 {
             fields.extend(names.iter().map(String::as_str).zip(attributes.values().map(String::as_str)));
         }
         // The same slot is used before and after a change; the event says which of the two it belongs to.

@@ -12,7 +12,6 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
 use only1mcp_keys::{RecoveryPublic, open_slot, table_context};
 
-use super::generations::is_first_generation_pending;
 use super::keys::{EncryptError, PersonalKeys, attributes_of};
 use super::residents::Residence;
 
@@ -37,12 +36,10 @@ impl PersonalPort for PersonalKeys {
     }
 
     fn seal(&self, caller: &mut Caller) {
-        let state = self.handle().state();
-        let seals = state.erasure.generation > 0 || is_first_generation_pending(&state);
-        if !seals || (caller.ip.is_none() && caller.user_agent.is_empty()) {
+        if caller.ip.is_none() && caller.user_agent.is_empty() {
             return;
         }
-        caller.personal = self.context(&state, caller);
+        caller.personal = self.context(&self.handle().state(), caller);
         caller.ip = None;
         caller.user_agent.clear();
     }
@@ -68,9 +65,6 @@ impl PersonalPort for PersonalKeys {
     }
 
     fn pseudonym_key(&self, state: &State, tenant: &TenantId) -> Option<DigestKey> {
-        if state.feature_level() < only1mcp_domain::limits::FEATURE_LEVEL_SUCCESSION {
-            return DigestKey::of_pseudonyms(state, tenant);
-        }
         self.in_force(state).map(|(_, key)| DigestKey::of_generation(key.bytes(), tenant))
     }
 

@@ -5,11 +5,11 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use only1mcp_cluster::{Opened, PersonalPort as _};
+use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Entry, RecordCommand};
 use only1mcp_domain::erasable::Erasable;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::model::{ApprovalStep, EncryptedSlot, Incident, SlotPart};
-use only1mcp_domain::{State, limits};
 use only1mcp_keys::{KeyError, seal_slot, seal_slot_deterministic};
 use only1mcp_storage::Key32;
 
@@ -98,7 +98,7 @@ impl PersonalKeys {
     /// Errors: the person's data stays in another region.
     pub(super) async fn encrypt_reason(&self, state: &State, entry: &mut Entry) -> Result<(), EncryptError> {
         let Some((tenant, reason, about)) = reason_of(state, &mut entry.command) else { return Ok(()) };
-        if state.feature_level() < limits::FEATURE_LEVEL_AUTHORITY || reason.trim().is_empty() {
+        if reason.trim().is_empty() {
             return Ok(());
         }
         if reason.contains(char::is_control) {

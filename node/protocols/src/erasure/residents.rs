@@ -13,7 +13,6 @@ use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
 use only1mcp_domain::backoff::Backoff;
 use only1mcp_domain::ids::{SubjectKeyId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_RESIDENCY;
 use only1mcp_domain::model::{HeaderSecret, SlotPart, Tenant, TenantKey, Transport, Upstream};
 use only1mcp_keys::{KeyError, TenantKeys, open_slot, seal_slot};
 use only1mcp_storage::Key32;
@@ -103,7 +102,6 @@ impl Residents {
     /// Sets the key of a tenant that is about to be written: a new key, its existing one, or the existing one
     /// rewrapped if the tenant names another key-encryption key. Invalid combinations are left for `apply` to refuse.
     pub async fn provide(&self, state: &State, tenant: &mut Tenant) -> Result<(), EncryptError> {
-        let level = state.feature_level();
         let old = state.tenants.get(&tenant.id).map(|old| &old.value);
         let wanted = &tenant.encryption_key_id;
         tenant.key = match old.and_then(|old| old.key.as_ref().map(|key| (old, key))) {
@@ -122,7 +120,7 @@ impl Residents {
                 let words = |tenant: &Tenant| (tenant.data_region.clone(), tenant.encryption_key_id.clone());
                 let as_it_was = old.is_some_and(|old| words(old) == words(tenant));
                 let incomplete = tenant.data_region.is_empty() || wanted.is_empty();
-                if incomplete || as_it_was || level < FEATURE_LEVEL_RESIDENCY {
+                if incomplete || as_it_was {
                     None
                 } else if tenant.data_region != self.region {
                     return Err(EncryptError::Elsewhere { region: tenant.data_region.clone() });

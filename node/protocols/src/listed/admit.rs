@@ -7,7 +7,7 @@ use only1mcp_consensus::{Handle, PeerIdentity};
 use only1mcp_domain::command::{Command, RegisterNode};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
-use only1mcp_domain::{Outcome, State, limits};
+use only1mcp_domain::{Outcome, State};
 use only1mcp_proto::peer::listed_server::Listed;
 use only1mcp_proto::peer::{AdmitRequest, JoinResponse, StatusRequest, SurveyRequest, SurveyResponse};
 use only1mcp_tls::tls::{CertificateStore, ExpectedPeer};
@@ -89,11 +89,6 @@ impl Admissions {
         let config = self.config.reread();
         if !config.peers.contains(address) {
             return Err(format!("{address} is not in the members' cluster.peers: add it there"));
-        }
-        if state.feature_level() < limits::FEATURE_LEVEL_LISTED {
-            return Err(
-                "a list of peers needs feature level 16: `only1mcp ctl cluster upgrade finish`".to_owned()
-            );
         }
         let mut members =
             state.nodes.values().map(|record| &record.value).filter(|known| known.role != NodeRole::Removed);

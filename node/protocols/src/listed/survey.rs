@@ -51,7 +51,7 @@ pub(super) async fn ask(
     let answer = timeout(ANSWER_TIMEOUT, client(cert_store, address, expect).survey(SurveyRequest {})).await;
     let answer = answer.map_err(|_| "no answer in time".to_owned())?;
     answer.map(tonic::Response::into_inner).map_err(|status| match status.code() {
-        tonic::Code::Unimplemented => "it runs without a list of peers, or an older version".to_owned(),
+        tonic::Code::Unimplemented => "it runs without a list of peers".to_owned(),
         _ => status.message().to_owned(),
     })
 }

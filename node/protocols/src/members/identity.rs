@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use only1mcp_consensus::{Seed, Timing};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_storage::DataDirectory;
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ use super::feature_level::feature_level_max;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Identity {
-    /// 1, or from feature level 36 the cluster's level. Older versions then stop here. They would otherwise take rows
+    /// 1, or since release 36 the cluster's level. Older versions then stop here. They would otherwise take rows
     /// that they cannot decode for damage, and discard them.
     pub format: u32,
     pub node: u64,
@@ -76,7 +76,7 @@ impl Identity {
 
     /// Notes the cluster's feature level. Returns whether that changed the identity.
     pub fn raise_format(&mut self, level: u32) -> bool {
-        let is_raised = level >= FEATURE_LEVEL_TRANSPARENCY && level > self.format;
+        let is_raised = level >= RELEASE_36 && level > self.format;
         if is_raised {
             self.format = level;
         }

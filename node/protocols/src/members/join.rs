@@ -142,6 +142,7 @@ impl MembershipService {
 
     async fn remove_node(&self, node: NodeId, lose_journal: bool) -> Result<peer::LeaveResponse, Status> {
         let handle = self.handle()?;
+        super::raise::check_raised(&handle.state())?;
         let entry = node_entry(node, Command::RemoveNode { node, lose_journal, voters: 0 });
         let removed = handle.remove_member(entry, Instant::now() + CHANGE_TIMEOUT).await.map_err(
             |error| match error {
@@ -155,7 +156,8 @@ impl MembershipService {
 }
 
 pub fn check_level(state: &State, request: &peer::JoinRequest) -> Result<(), Status> {
-    let (level, known) = (state.feature_level(), request.feature_level_max.max(1));
+    super::raise::check_raised(state)?;
+    let (level, known) = (state.feature_level(), request.feature_level_max);
     if level > known {
         return Err(Status::failed_precondition(format!(
             "the cluster is at feature level {level}, and this version knows levels up to {known}: join with a newer one"

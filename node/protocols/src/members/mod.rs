@@ -1,4 +1,5 @@
-//! Membership operations: bootstrap, join, leave, leadership transfer, timing changes, and recalls of allowances.
+//! Membership operations: bootstrap, join, leave, leadership transfer, timing changes, raising old clusters,
+//! and recalls of allowances.
 
 pub mod feature_level;
 pub mod first_entry;
@@ -9,5 +10,6 @@ pub mod leadership;
 pub mod leave;
 pub mod node_record;
 pub mod own;
+pub mod raise;
 pub mod recall;
 pub mod timing_change;

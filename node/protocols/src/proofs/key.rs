@@ -4,9 +4,7 @@
 use std::sync::Arc;
 
 use only1mcp_consensus::Handle;
-use only1mcp_domain::State;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::limits;
 use only1mcp_proofs::SigningKey;
 use only1mcp_storage::stores;
 use only1mcp_storage::{CiphertextHeader, DataDirectory, Encryptor, StorageError};
@@ -60,12 +58,6 @@ pub fn reencrypt_signing_key(directory: &DataDirectory, encryptor: &Encryptor) -
     Ok(u64::try_from(sealed.len()).unwrap_or(u64::MAX))
 }
 
-/// Whether nodes sign at the cluster's feature level.
-pub fn signs(state: &State) -> bool {
-    let level = state.feature_level();
-    level >= limits::FEATURE_LEVEL_SIGNING
-}
-
 /// Stores this node's public key in the cluster's records.
 pub async fn publish_key(handle: Handle, key: Arc<SigningKey>) {
     let node = handle.node();
@@ -75,7 +67,7 @@ pub async fn publish_key(handle: Handle, key: Arc<SigningKey>) {
         if record.and_then(|record| record.signing_key) == Some(key.public()) {
             return;
         }
-        if record.is_some() && signs(&state) {
+        if record.is_some() {
             let command = Command::SetSigningKey { node, key: key.public() };
             if update_own_record(&handle, command, "signing key").await.is_break() {
                 return;

@@ -16,7 +16,6 @@ use tonic::Status;
 
 use super::checkpoint_age::Uncovered;
 use super::gather::{GatherTimeouts, gather};
-use super::key::signs;
 use super::record::{Complete, Record};
 use super::witness::Witnesses;
 
@@ -37,9 +36,9 @@ pub struct Checkpoints {
     uncovered: Mutex<Uncovered>,
 }
 
-/// Returns the chain's current name; `None` before there is a cluster, or if nodes do not sign.
+/// Returns the chain's current name; `None` before there is a cluster.
 pub fn origin(state: &State) -> Option<Origin> {
-    let cluster = state.cluster.as_ref().filter(|_| signs(state))?;
+    let cluster = state.cluster.as_ref()?;
     Some(Origin { cluster: cluster.id, epoch: cluster.epoch })
 }
 

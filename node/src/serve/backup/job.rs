@@ -80,20 +80,13 @@ impl BackupJob {
         let (handle, me) = (&self.node.handle, self.node.handle.node());
         let interval = test_setting("ONLY1MCP_TEST_BACKUP_INTERVAL_MS")
             .map_or(Duration::from_mins(config.interval_minutes.into()), Duration::from_millis);
-        let is_supported = || handle.state().feature_level() >= limits::FEATURE_LEVEL_RECOVERY;
-        if !is_supported() {
-            tracing::warn!(
-                code = "FEATURE_LEVEL_LOW",
-                "scheduled backups begin after `ctl cluster upgrade finish`"
-            );
-        }
         let (mut runner, mut last) = (None, None::<LastRun>);
         let (mut seen, mut seen_at) = (None, Instant::now());
         loop {
             sleep(CHECK_INTERVAL).await;
             let state = handle.state();
             let job = job_of(&state);
-            if job != seen.as_ref() || !is_supported() {
+            if job != seen.as_ref() {
                 (seen, seen_at) = (job.cloned(), Instant::now());
                 continue;
             }

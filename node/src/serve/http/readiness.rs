@@ -2,7 +2,6 @@
 
 use std::sync::{Arc, OnceLock};
 
-use only1mcp_domain::limits::FEATURE_LEVEL_TRANSPARENCY;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_node_protocols::phase::{Phase, SharedPhase};
 use parking_lot::RwLock;
@@ -140,10 +139,9 @@ impl Readiness {
 pub fn straying_ms(enforcer: &Enforcer) -> Option<i64> {
     let (offset, state, now) = (clock_offset_ms(enforcer), &enforcer.view().state, enforcer.now());
     let is_with_voters = || {
-        let agreed = state.agreed_time(now).filter(|_| state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY);
         offset < 0
             && state.return_time(now).is_none()
-            && agreed.is_some_and(|at| at.since_ms(now) <= CLOCK_OFFSET_MS_MAX.unsigned_abs())
+            && state.agreed_time(now).is_some_and(|at| at.since_ms(now) <= CLOCK_OFFSET_MS_MAX.unsigned_abs())
     };
     (offset.abs() > CLOCK_OFFSET_MS_MAX && !is_with_voters()).then_some(offset)
 }

@@ -336,7 +336,7 @@ impl ClusterPort for AdminCluster {
                         let offset = i128::from(status.now_ms) - i128::from(now.0);
                         observation.clock_offset_ms = i64::try_from(offset).ok();
                         observation.reachable = Some(true);
-                        observation.feature_level_max = Some(status.feature_level_max.max(1));
+                        observation.feature_level_max = Some(status.feature_level_max);
                         let timing = timing_change::reported(&status);
                         observation.timed = Some(timing_change::replicated(&self.handle) == Some(timing));
                         observation.certificate_days_left = status.certificate_days_left;

@@ -5,14 +5,14 @@ use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::ledger::{Account, AccountKey, Lent, LimitId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::model::{ApiKey, ClusterSettings, Quota, ResourceQuotas, Tenant};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain_test_support::apply_world::*;
 
-fn at_level(feature_level: u32) -> World {
+fn formed() -> World {
     let mut world = World::with_acme();
-    let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
+    let settings = ClusterSettings { feature_level: RELEASE_36, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     world
 }
@@ -41,45 +41,40 @@ fn fill(world: &mut World, bound: &str, command: impl Fn(String) -> Command) -> 
 
 #[test]
 fn limits_are_full_when_apply_refuses() {
-    for level in [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH] {
-        let world = &mut at_level(level);
-        set_quotas(world, |quotas| {
-            (quotas.max_users, quotas.max_backends) = (Quota::AtMost(10), Quota::AtMost(5))
-        });
-        assert_eq!(of_state(&world.state).iter().find(|usage| usage.is_warning()), None);
-        let record = Command::Record;
-        fill(world, "max_users", |id| record(RecordCommand::CreatePrincipal(principal("acme", &id))));
-        fill(world, "max_backends", |id| put_upstream(upstream("acme", &id)));
-        fill(world, "join_tokens", |id| Command::CreateJoinToken(token(&id)));
-        let keys = fill(world, "keys_per_principal", |id| {
-            record(RecordCommand::CreateApiKey(key("acme", "dev", &id)))
-        });
-        let grants = |id: String| record(RecordCommand::CreateGrant(grant("acme", &id, "bot", "viewer")));
-        assert_eq!(
-            (keys.subject.as_str(), fill(world, "grants_per_principal", grants).subject.as_str()),
-            ("dev", "bot")
-        );
-        assert_eq!(usage(world, "principal_records").unwrap().used, 10);
-        assert!(usage(world, "policy_history_bytes").unwrap().used > 0);
-    }
+    let world = &mut formed();
+    set_quotas(world, |quotas| {
+        (quotas.max_users, quotas.max_backends) = (Quota::AtMost(10), Quota::AtMost(5))
+    });
+    assert_eq!(of_state(&world.state).iter().find(|usage| usage.is_warning()), None);
+    let record = Command::Record;
+    fill(world, "max_users", |id| record(RecordCommand::CreatePrincipal(principal("acme", &id))));
+    fill(world, "max_backends", |id| put_upstream(upstream("acme", &id)));
+    fill(world, "join_tokens", |id| Command::CreateJoinToken(token(&id)));
+    let keys =
+        fill(world, "keys_per_principal", |id| record(RecordCommand::CreateApiKey(key("acme", "dev", &id))));
+    let grants = |id: String| record(RecordCommand::CreateGrant(grant("acme", &id, "bot", "viewer")));
+    assert_eq!(
+        (keys.subject.as_str(), fill(world, "grants_per_principal", grants).subject.as_str()),
+        ("dev", "bot")
+    );
+    assert_eq!(usage(world, "principal_records").unwrap().used, 10);
+    assert!(usage(world, "policy_history_bytes").unwrap().used > 0);
 }
 
 #[test]
-fn expired_keys_count_as_long_as_apply_counts_them() {
-    for (level, counted) in [(FEATURE_LEVEL_INTEROP, 2), (FEATURE_LEVEL_GROWTH, 1)] {
-        let mut world = at_level(level);
-        let expiring =
-            ApiKey { expires_at: Some(TimestampMs(world.now_ms + 60_000)), ..key("acme", "dev", "brief") };
-        world.must(Command::Record(RecordCommand::CreateApiKey(expiring)));
-        world.now_ms += 120_000;
-        world.tick();
-        assert_eq!(usage(&world, "keys_per_principal").unwrap().used, counted);
-    }
+fn expired_keys_do_not_count() {
+    let mut world = formed();
+    let expiring =
+        ApiKey { expires_at: Some(TimestampMs(world.now_ms + 60_000)), ..key("acme", "dev", "brief") };
+    world.must(Command::Record(RecordCommand::CreateApiKey(expiring)));
+    world.now_ms += 120_000;
+    world.tick();
+    assert_eq!(usage(&world, "keys_per_principal").unwrap().used, 1);
 }
 
 #[test]
 fn rate_quotas_count_the_current_period_and_the_last_minute() {
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = formed();
     set_quotas(&mut world, |quotas| {
         (quotas.max_requests_per_minute, quotas.max_tokens_per_day) =
             (Quota::AtMost(100), Quota::AtMost(1_000));
@@ -106,7 +101,7 @@ fn rate_quotas_count_the_current_period_and_the_last_minute() {
 
 #[test]
 fn permits_count_while_in_use_or_out_of_reach() {
-    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    let mut world = formed();
     set_quotas(&mut world, |quotas| quotas.max_concurrent_requests = Quota::AtMost(100));
     let limit = LimitId::QuotaConcurrency;
     let key = AccountKey { tenant: tenant_id("acme"), limit, subject: "".into(), start: TimestampMs(0) };

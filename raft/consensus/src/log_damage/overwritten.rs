@@ -68,8 +68,7 @@ fn compare_ids(ids: &[LogId], committed: LogId, own: impl Fn(u64) -> Option<LogI
 }
 
 /// Checks a snapshot that ends with the entry `last` and the event `head`. Its leader has purged the entries that could be
-/// compared, so the audit chains are. Without an answer the snapshot is accepted, or a node could never catch up with an
-/// older version.
+/// compared, so the audit chains are. Without an answer the snapshot is accepted, so that the node can catch up.
 pub async fn check_snapshot(
     handle: &Handle,
     vote: RaftVote,

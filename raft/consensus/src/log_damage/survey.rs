@@ -22,8 +22,7 @@ use crate::types::{LogId, RaftMembership, RaftVote};
 pub struct LogSummary {
     vote: RaftVote,
     last: Option<LogId>,
-    /// `None` from an older version.
-    membership: Option<RaftMembership>,
+    membership: RaftMembership,
 }
 
 impl LogSummary {
@@ -32,13 +31,13 @@ impl LogSummary {
         let summary = handle.read_raft(|state| Self {
             vote: *state.vote_ref(),
             last: state.log_ids.last().or(state.log_ids.purged()).copied(),
-            membership: Some(state.membership_state.effective().membership().clone()),
+            membership: state.membership_state.effective().membership().clone(),
         });
         summary.await
     }
 
     pub fn to_wire(&self, posted: Option<peer::BatchId>) -> peer::VoteResponse {
-        let membership = self.membership.as_ref().map(convert::membership_to_wire);
+        let membership = Some(convert::membership_to_wire(&self.membership));
         peer::VoteResponse {
             vote: Some(convert::vote_to_wire(&self.vote)),
             granted: false,
@@ -48,15 +47,10 @@ impl LogSummary {
     }
 
     fn from_wire(response: peer::VoteResponse) -> Option<Self> {
-        // An older version omits its last entry while its own gate is closed.
-        if response.survey.is_none() && response.last.is_none() {
-            return None;
-        }
-        let membership = response.survey.and_then(|details| details.membership);
         Some(Self {
             vote: convert::vote_from_wire(response.vote).ok()?,
             last: response.last.map(convert::log_id_from_wire),
-            membership: membership.map(convert::membership_from_wire).transpose().ok()?,
+            membership: convert::membership_from_wire(response.survey?.membership?).ok()?,
         })
     }
 }
@@ -87,9 +81,8 @@ impl Survey {
     }
 
     fn of(own: u64, answers: BTreeMap<u64, LogSummary>) -> Self {
-        let newest =
-            answers.values().filter(|answer| answer.membership.is_some()).max_by_key(|answer| answer.last);
-        let membership = newest.and_then(|answer| answer.membership.clone()).unwrap_or_default();
+        let newest = answers.values().max_by_key(|answer| answer.last);
+        let membership = newest.map(|answer| answer.membership.clone()).unwrap_or_default();
         Self { answers, own, membership }
     }
 
@@ -142,7 +135,7 @@ impl Survey {
         let [_, voters] = self.membership.get_joint_config().as_slice() else { return None };
         // A later leader may have replaced the joint membership.
         let leader = own.last?.leader_id;
-        let is_current = own.membership.as_ref() == Some(&self.membership)
+        let is_current = own.membership == self.membership
             && self.answers.values().all(|answer| answer.vote.leader_id <= leader);
         (is_current && voters.len() > 1).then_some(voters)
     }
@@ -175,7 +168,7 @@ mod tests {
         LogSummary {
             vote: RaftVote::new_committed(term, leader),
             last: Some(convert::log_id(LogPosition { term: 1, node: 1, index })),
-            membership: Some(RaftMembership::new(vec![(1..=voters).collect()], members).unwrap()),
+            membership: RaftMembership::new(vec![(1..=voters).collect()], members).unwrap(),
         }
     }
 
@@ -213,11 +206,7 @@ mod tests {
             let members: BTreeMap<u64, Member> = (1..=last).map(|id| (id, Member::default())).collect();
             let joint =
                 RaftMembership::new(vec![(1..=last).collect(), (1..last).collect()], members).unwrap();
-            LogSummary {
-                vote: RaftVote::new(term, 1),
-                membership: Some(joint),
-                ..summary(last, (1, 1), index)
-            }
+            LogSummary { vote: RaftVote::new(term, 1), membership: joint, ..summary(last, (1, 1), index) }
         };
         let [own, behind, departing] = [8, 5, 9].map(|index| removing(3, 1, index));
         assert_eq!(floor(&[own.clone(), behind.clone(), departing.clone()]), Some(8));
@@ -236,12 +225,5 @@ mod tests {
             |count, ended| survey(&answers[..count]).highest_vote(ended).map(|vote| vote.leader_id.term);
         assert_eq!([term(3, true), term(4, false)], [None, None]);
         assert_eq!([term(4, true), term(5, false)], [Some(4), Some(4)]);
-    }
-
-    #[test]
-    fn an_older_version_counts_once_it_reports_its_last_entry() {
-        let older = peer::VoteResponse { survey: None, ..summary(2, (1, 9), 7).to_wire(None) };
-        assert!(LogSummary::from_wire(peer::VoteResponse { last: None, ..older.clone() }).is_none());
-        assert_eq!(floor(&[summary(2, (1, 9), 5), LogSummary::from_wire(older).unwrap()]), Some(7));
     }
 }

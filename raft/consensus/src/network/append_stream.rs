@@ -1,7 +1,7 @@
 //! Sends appends to one peer over a long-lived gRPC stream, which costs less than a call for each.
 //!
 //! One request is in flight at a time, as with single calls. The stream is only an optimization: after any failure the
-//! request is repeated as a single call, which is also all that older versions accept.
+//! request is repeated as a single call.
 
 use only1mcp_proto::peer::peer_client::PeerClient;
 use only1mcp_proto::peer::{AppendEntriesRequest, AppendEntriesResponse};

@@ -144,8 +144,8 @@ impl RaftPeer {
     /// Records what the peer acknowledges, and detects a peer that lacks entries it acknowledged.
     ///
     /// A peer that reports a truncated log does not vote until it has caught up, so this leader resends the missing
-    /// entries. An older version does not learn of its loss from the request, and might vote for a node that also lacks
-    /// them, so its responses are ignored.
+    /// entries. A peer that does not know of its loss might vote for a node that also lacks them, so
+    /// its responses are ignored.
     /// INVARIANT: P6
     fn check_append_answer(
         &self,

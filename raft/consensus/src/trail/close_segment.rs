@@ -10,7 +10,6 @@ use only1mcp_cluster::Background;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_index::{IndexBuilder, Span};
 use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentEntry, SegmentWriter, StorageError};
 use tokio::task::yield_now;
@@ -18,6 +17,7 @@ use tokio::time::{Duration, sleep, timeout};
 
 use super::costs;
 use super::error::TrailError;
+use super::formats::may_convert;
 use super::manifest::Trail;
 use crate::handle::WeakHandle;
 use crate::store::rows;
@@ -86,7 +86,7 @@ async fn close_due(
     state: &State,
     background: &Background,
 ) -> Result<(), TrailError> {
-    let has_cost_files = state.feature_level() >= FEATURE_LEVEL_GROWTH;
+    let has_cost_files = may_convert(state);
     loop {
         while !trail.delete_closed_rows()? {
             yield_now().await;

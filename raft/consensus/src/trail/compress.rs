@@ -1,13 +1,14 @@
-//! Enables compression of segments and blobs once no member can be downgraded, and compresses the older files.
+//! Enables compression of segments and blobs, and compresses the older files.
 //!
 //! Progress is not stored: each pass skips the files that are compressed already.
 
 use only1mcp_cluster::idle;
+use only1mcp_domain::State;
 use only1mcp_domain::backoff::Backoff;
-use only1mcp_domain::{State, limits};
 use only1mcp_storage::StorageError;
 use tokio::time::{Duration, sleep};
 
+use super::formats::may_convert;
 use super::manifest::Trail;
 use crate::handle::{Handle, WeakHandle};
 
@@ -18,7 +19,7 @@ const PASS_BACKOFF: Backoff = Backoff::new(Duration::from_secs(3_600), Duration:
 
 /// Enables compression if the feature level of `state` allows it. Returns whether it does.
 pub fn enable_compression(trail: &Trail, state: &State) -> bool {
-    let allowed = state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+    let allowed = may_convert(state);
     if allowed {
         trail.files().enable_compression();
     }

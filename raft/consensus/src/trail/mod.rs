@@ -22,6 +22,7 @@ mod expire;
 #[cfg(test)]
 mod expire_tests;
 mod fetch;
+mod formats;
 mod import;
 mod index;
 mod index_builder;

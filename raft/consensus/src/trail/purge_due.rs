@@ -3,7 +3,6 @@
 use only1mcp_cluster::RetentionDue;
 use only1mcp_domain::audit::DropRule;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_DELEGATION;
 use only1mcp_index::{Probe, Selector, Span};
 use tokio::task::yield_now;
 
@@ -23,7 +22,6 @@ impl Handle {
         mut from: AuditIndex,
     ) -> Result<Option<RetentionDue>, TrailError> {
         let (trail, state) = (self.trail(), self.state());
-        let purges_costs = state.feature_level() >= FEATURE_LEVEL_DELEGATION;
         while let Some(segment) =
             trail.next_segment(from).filter(|_| purges.iter().any(|(_, last)| from <= *last))
         {
@@ -37,8 +35,7 @@ impl Handle {
                 if !is_done
                     && (*last <= name.last
                         || self.may_have_events(tenant, span)
-                        || (purges_costs
-                            && self.with_archive(|| trail.has_costs_of(name.first, tenant)).await?))
+                        || self.with_archive(|| trail.has_costs_of(name.first, tenant)).await?)
                 {
                     purged.push(tenant.clone());
                 }
@@ -62,11 +59,8 @@ impl Handle {
             self.download(name.first, name.address).await?;
             let rule = DropRule { purged, ..state.exemptions() };
             let mut due = plan_drop(&trail, &state, segment, number.saturating_add(1), rule, newest).await?;
-            if purges_costs {
-                let costs =
-                    self.with_archive(|| trail.costs_without(name.first, &due.drop.rule.purged)).await?;
-                due.drop.costs = costs.map(|(rewrite, _)| rewrite);
-            }
+            let costs = self.with_archive(|| trail.costs_without(name.first, &due.drop.rule.purged)).await?;
+            due.drop.costs = costs.map(|(rewrite, _)| rewrite);
             return Ok(Some(due));
         }
         Ok(None)

@@ -107,8 +107,7 @@ async fn held_call_events(
     rule: &DropRule,
 ) -> Result<EventSet, StorageError> {
     let earlier: Vec<_> = state.drops_of(name.first).map(|dropped| &dropped.drop.rule).collect();
-    let is_known = state.feature_level() >= limits::FEATURE_LEVEL_HELD_CALLS;
-    let Some(mut calls) = HeldCalls::new(rule, &earlier).filter(|_| is_known) else {
+    let Some(mut calls) = HeldCalls::new(rule, &earlier) else {
         return Ok(EventSet::default());
     };
     for_each_event(trail, name, |event| {

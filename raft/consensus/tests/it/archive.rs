@@ -7,7 +7,7 @@ use only1mcp_consensus::{ArchiveOptions, Handle};
 use only1mcp_domain::audit::{ChainedEvent, Expired};
 use only1mcp_domain::command::{Command, Secret32, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INFRASTRUCTURE};
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::Fault;
@@ -34,13 +34,9 @@ struct Archived {
 
 impl Archived {
     async fn start(nodes: u64, segment_events: usize, batches: u64) -> Self {
-        Self::start_at(FEATURE_LEVEL_GROWTH, nodes, segment_events, batches).await
-    }
-
-    async fn start_at(level: u32, nodes: u64, segment_events: usize, batches: u64) -> Self {
         let (mut world, archive) = (World::new(nodes).await, Arc::new(MemArchive::default()));
         (world.segment_events, world.snapshot_every, world.keep) = (segment_events, 10, 2);
-        world.level = level;
+        world.level = RELEASE_36;
         world.archive = Some(ArchiveOptions {
             store: archive.clone(),
             after_ms: AFTER_DAYS * DAY_MS,
@@ -101,7 +97,7 @@ async fn archived_events_and_costs_are_read_through_a_bounded_cache() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_state_from_before_a_key_rotation_opens_exactly_its_own_segments() {
-    let mut cluster = Archived::start_at(FEATURE_LEVEL_INFRASTRUCTURE, 2, 8, 12).await;
+    let mut cluster = Archived::start(2, 8, 12).await;
     let handle = cluster.world.handle(1);
     let key = only1mcp_consensus::offline::archive_key(
         handle.state().cluster.as_ref().unwrap(),

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_RECOVERY;
+use only1mcp_domain::limits::release_35;
 use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_index::Probe;
@@ -16,8 +16,7 @@ use crate::world::World;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_history_survives_a_jump_and_stays_in_order_after_the_rewind() {
     let mut world = World::new(2).await;
-    (world.segment_events, world.snapshot_every, world.keep, world.level) =
-        (16, 10, 2, FEATURE_LEVEL_RECOVERY);
+    (world.segment_events, world.snapshot_every, world.keep, world.level) = (16, 10, 2, release_35::RECOVERY);
     world.form().await;
     let (mut spender, handle) = (Spender::start(&mut world).await, world.handle(1));
     spender.spend(&mut world, 12).await;

@@ -1,7 +1,7 @@
 //! Compression of segments begins with feature level 19, because older versions cannot read compressed files.
 
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::limits::{RELEASE_17, RELEASE_36};
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{SegmentCheck, Segments as _};
 
@@ -24,12 +24,12 @@ async fn raising_the_feature_level_compresses_old_and_fetched_segments() {
     world.can_compress = true;
     world.form().await;
     events(&mut world, 40).await;
-    world.set(1, |settings| settings.feature_level = FEATURE_LEVEL_GROWTH - 1).await;
+    world.set(1, |settings| settings.feature_level = RELEASE_17).await;
     wait_for_segments(&world, 1).await;
     assert!(matches!(readable(&world, 1), (8.., 0)));
     let before = world.handle(1).audit_events(AuditIndex(1), 40).unwrap();
 
-    world.set(1, |settings| settings.feature_level = FEATURE_LEVEL_GROWTH).await;
+    world.set(1, |settings| settings.feature_level = RELEASE_36).await;
     until("every segment is compressed", || readable(&world, 1).0 == 0).await;
     assert_eq!(world.handle(1).audit_events(AuditIndex(1), 40).unwrap(), before);
 

@@ -4,7 +4,7 @@ use futures_util::StreamExt as _;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::command::{Command, RecordCommand, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
-use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_DELEGATION, FEATURE_LEVEL_GROWTH};
+use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, RELEASE_17, RELEASE_36};
 use only1mcp_domain::model::{RetentionDays, Tenant, TenantStatus};
 use only1mcp_domain::row::Table;
 use only1mcp_domain::time::TimestampMs;
@@ -28,7 +28,7 @@ async fn cluster(nodes: u64, level: u32) -> (World, Spender) {
 }
 
 async fn finish_upgrade(world: &mut World) {
-    world.set(1, |settings| settings.feature_level = FEATURE_LEVEL_GROWTH).await;
+    world.set(1, |settings| settings.feature_level = RELEASE_36).await;
 }
 
 async fn wait_until_moved(world: &World, id: u64) {
@@ -51,7 +51,7 @@ async fn cost_rows_in_snapshot(handle: &Handle) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_leave_rows_and_snapshots_and_reach_a_new_node() {
-    let (mut world, mut spender) = cluster(2, FEATURE_LEVEL_GROWTH).await;
+    let (mut world, mut spender) = cluster(2, RELEASE_36).await;
     spender.spend(&mut world, 30).await;
     spender.assert_complete(&world.handle(1)).await;
     wait_until_closed(&world, 1).await;
@@ -70,7 +70,7 @@ async fn records_leave_rows_and_snapshots_and_reach_a_new_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_period_has_the_same_records_in_files_as_in_rows() {
-    let (mut world, mut spender) = cluster(1, FEATURE_LEVEL_GROWTH - 1).await;
+    let (mut world, mut spender) = cluster(1, RELEASE_17).await;
     let (start, acme) = (world.now_ms, TenantId::new("acme").unwrap());
     spender.spend(&mut world, 20).await;
     let (handle, end) = (world.handle(1), world.now_ms + 1);
@@ -83,7 +83,7 @@ async fn a_period_has_the_same_records_in_files_as_in_rows() {
     };
     let from_rows = periods().await;
     assert_eq!(from_rows.iter().map(Vec::len).max(), Some(20));
-    assert!(files_of_kind(&world, 1, Some(BlobKind::Costs)).is_empty(), "older members need the rows");
+    assert!(files_of_kind(&world, 1, Some(BlobKind::Costs)).is_empty(), "the old release needs the rows");
     finish_upgrade(&mut world).await;
     wait_until_moved(&world, 1).await;
     assert_eq!(periods().await, from_rows);
@@ -93,7 +93,7 @@ async fn a_period_has_the_same_records_in_files_as_in_rows() {
 // INVARIANT: P1, P6
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_the_migration_survives_a_crash_at_every_write() {
-    let (mut world, mut spender) = cluster(1, FEATURE_LEVEL_GROWTH - 1).await;
+    let (mut world, mut spender) = cluster(1, RELEASE_17).await;
     spender.spend(&mut world, 8).await;
     wait_until_closed(&world, 1).await;
     world.handle(1).snapshot_now().await.unwrap();
@@ -106,7 +106,7 @@ async fn extended_the_migration_survives_a_crash_at_every_write() {
         world.start(1).await;
         world.tick(1).await;
         let mut settings = world.handle(1).state().cluster.as_ref().unwrap().settings.value.clone();
-        settings.feature_level = FEATURE_LEVEL_GROWTH;
+        settings.feature_level = RELEASE_36;
         let upgrade = world.entry(Command::SetSettings { settings, if_revision: None }, Via::ApiKey);
         disk.fail_after(writes, Fault::Io);
         let handle = world.handle(1);
@@ -132,7 +132,7 @@ async fn extended_the_migration_survives_a_crash_at_every_write() {
 /// The snapshot names no cost file, and its rows are read only after all records have moved.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_keeps_the_records_that_move_while_it_is_sent() {
-    let (mut world, mut spender) = cluster(1, FEATURE_LEVEL_GROWTH - 1).await;
+    let (mut world, mut spender) = cluster(1, RELEASE_17).await;
     spender.spend(&mut world, 20).await;
     wait_until_closed(&world, 1).await;
     let (handle, calls) = (world.handle(1), spender.calls());
@@ -154,7 +154,7 @@ async fn a_snapshot_keeps_the_records_that_move_while_it_is_sent() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_file_is_an_error_until_it_is_fetched_again() {
-    let (mut world, mut spender) = cluster(2, FEATURE_LEVEL_GROWTH).await;
+    let (mut world, mut spender) = cluster(2, RELEASE_36).await;
     world.join(2).await;
     spender.spend(&mut world, 10).await;
     world.agree(&[1, 2]).await;
@@ -169,7 +169,7 @@ async fn a_damaged_file_is_an_error_until_it_is_fetched_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn expired_files_are_removed_and_later_records_stay() {
-    let (mut world, mut spender) = cluster(1, FEATURE_LEVEL_GROWTH).await;
+    let (mut world, mut spender) = cluster(1, RELEASE_36).await;
     let days = RetentionDays { costs: COST_RETENTION_DAYS_MIN, ..world.handle(1).state().retention.days };
     world.command(1, Command::SetRetention { days, if_revision: None }, Via::ApiKey).await;
     spender.spend(&mut world, 10).await;
@@ -194,7 +194,7 @@ async fn expired_files_are_removed_and_later_records_stay() {
 /// Node 2 rewrites its files, but fetches the successor of a damaged one. Node 3 joins afterwards.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_a_purge_removes_only_its_tenant_from_the_files_of_every_node() {
-    let (mut world, mut spender) = cluster(3, FEATURE_LEVEL_DELEGATION).await;
+    let (mut world, mut spender) = cluster(3, RELEASE_36).await;
     world.join(2).await;
     let key = only1mcp_proofs::SigningKey::from_seed([1; 32]).public();
     world.command(1, Command::SetSigningKey { node: NodeId(1), key }, Via::Node(NodeId(1))).await;

@@ -294,17 +294,8 @@ async fn add_spending(world: &mut World) {
     let refusal = Refusal {
         decision: DecisionId([2; 16]),
         caller: Caller {
-            tenant: acme.clone(),
-            principal: PrincipalId::new("ann").unwrap(),
-            key: None,
-            session: None,
-            project: None,
-            ip: None,
-            user_agent: String::new(),
-            personal: None,
             request_id: "r-1".to_owned(),
-            agent: None,
-            agent_session: String::new(),
+            ..Caller::new(acme.clone(), PrincipalId::new("ann").unwrap())
         },
         tenant: acme,
         kind: ItemKind::Tool,
@@ -455,7 +446,7 @@ async fn write(to: &Path) {
     world.keep = 1_000;
     world.directories.insert(1, directory.path().to_owned());
     // From the next feature level on a drop must be signed, which these tests do not do.
-    world.level = limits::FEATURE_LEVEL_RETENTION;
+    world.level = limits::release_7::RETENTION;
     world.form().await;
     add_sealed_persons(&mut world).await;
     for number in 0..24 {

@@ -333,19 +333,7 @@ async fn add_records(world: &mut World) {
 pub fn activity(state: &State) -> Vec<Record> {
     let (tenant, now, revision) = (TenantId::system, state.log_time, state.policy_revision);
     let [in_arguments, in_result] = accesses().map(|access| Some(Box::new(access)));
-    let caller = Caller {
-        tenant: tenant(),
-        principal: principal_id("person-5"),
-        key: None,
-        session: None,
-        project: None,
-        ip: None,
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        agent: None,
-        agent_session: String::new(),
-    };
+    let caller = Caller::new(tenant(), principal_id("person-5"));
     let admission = Admission {
         call: RUNNING,
         caller: caller.clone(),

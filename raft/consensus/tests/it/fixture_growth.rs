@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{DiscountId, RecordId, RuleId, TenantId};
-use only1mcp_domain::limits::{EARLIER_LONG_LIST_MAX, FEATURE_LEVEL_TRANSPARENCY};
+use only1mcp_domain::limits::{EARLIER_LONG_LIST_MAX, RELEASE_36};
 use only1mcp_domain::model::{AnyRecord, DenyRule, VirtualServer};
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{CommitmentDiscount, Currency, Discount, DiscountKind, ExchangeRate, Validity};
@@ -55,10 +55,10 @@ pub async fn add(world: &mut World) {
     let changes = Changes { source: None, take_over: false, list: records.map(put).into() };
     world.command(1, Command::Change(changes), Via::ApiKey).await;
     let after = world.handle(1).state();
-    let kept_rates = if state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY { 3 } else { 2 };
+    let kept_rates = if state.feature_level() >= RELEASE_36 { 3 } else { 2 };
     assert_eq!((after.rates.len(), after.denies.len()), (state.rates.len() + kept_rates, state.denies.len()));
     assert_eq!(after.discounts.len(), state.discounts.len() + 3);
-    if state.feature_level() >= FEATURE_LEVEL_TRANSPARENCY {
+    if state.feature_level() >= RELEASE_36 {
         let AnyRecord::Discount(first) = discount(1) else { panic!("it is a discount") };
         let validity = Validity { until: Some(TimestampMs(9)), is_dated: Some(true) };
         let later = Discount {

@@ -296,19 +296,8 @@ async fn add_evaluations(world: &mut World) {
 fn activity(state: &State) -> Vec<Record> {
     let (tenant, now, revision) = (TenantId::system, state.log_time, state.policy_revision);
     let [admitted, answered, refused] = findings();
-    let caller = Caller {
-        tenant: tenant(),
-        principal: PrincipalId::new("root").unwrap(),
-        key: Some(key_id("key-root")),
-        session: None,
-        project: None,
-        ip: None,
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        agent: None,
-        agent_session: String::new(),
-    };
+    let caller =
+        Caller { key: Some(key_id("key-root")), ..Caller::new(tenant(), PrincipalId::new("root").unwrap()) };
     let part = |bytes_max| Some(PartPlan { expires_at: now.plus_ms(HOUR_MS), bytes_max });
     let admission = Admission {
         call: RUNNING,

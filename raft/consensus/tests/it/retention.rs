@@ -11,7 +11,7 @@ use only1mcp_domain::audit::{
 };
 use only1mcp_domain::command::{Command, RecordCommand, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_RETENTION;
+use only1mcp_domain::limits::release_7;
 use only1mcp_domain::model::{ClusterSettings, JobId, NodeRole, PayloadDrop, RetentionDays};
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::ImageCheck;
@@ -45,7 +45,7 @@ pub async fn cluster_with_segments(nodes: u64, snapshot_every: u64) -> World {
     world.segment_events = SEGMENT;
     world.snapshot_every = snapshot_every;
     world.keep = 5;
-    world.level = FEATURE_LEVEL_RETENTION;
+    world.level = release_7::RETENTION;
     world.form().await;
     for id in 2..=nodes.min(3) {
         world.join(id).await;

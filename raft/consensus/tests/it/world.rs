@@ -191,7 +191,7 @@ pub struct World {
     pub locations: BTreeMap<u64, (&'static str, &'static str)>,
     /// The feature level the cluster is formed at.
     pub level: u32,
-    /// Whether segments on disks in memory are compressed from feature level 19 on.
+    /// Whether segments on disks in memory are compressed from feature level 36 on.
     pub can_compress: bool,
     /// Nodes that run an old version, which supports feature level 1 only and has no append streams.
     pub old_version: std::collections::BTreeSet<u64>,

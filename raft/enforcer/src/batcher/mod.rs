@@ -22,6 +22,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use only1mcp_cluster::{AppliedNote, BatchNote, OnSync};
+use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, Record, keeps_open_calls};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
@@ -29,7 +30,6 @@ use only1mcp_domain::ledger::Limit;
 use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{State, limits};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tracing::warn;
@@ -362,7 +362,7 @@ impl Batcher {
 /// Whether `node` may skip its journal. This ends when another node is registered, long before that node votes.
 pub(crate) fn is_only_member(state: &State, node: NodeId) -> bool {
     let is_other_member = |other: &NodeId| *other != node && state.is_member(*other);
-    state.feature_level() >= limits::FEATURE_LEVEL_ALONE && !state.nodes.keys().any(is_other_member)
+    !state.nodes.keys().any(is_other_member)
 }
 
 /// Returns an entry that this node proposes for itself.

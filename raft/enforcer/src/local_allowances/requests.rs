@@ -22,8 +22,6 @@ use super::table::{AllowanceTable, Decisions, Need, Shortage, StateAt, permanent
 
 /// How long a place in the cluster's queue lasts without renewal, so that a failed node loses it.
 const LEASE_MS: u64 = 6_000;
-/// The same while the cluster has no priorities, so that the place blocks tool calls.
-const BLOCKING_LEASE_MS: u64 = 1_500;
 /// Asks for one plan, in case the cluster ignores them.
 const ASKS_MAX: u32 = 3;
 /// Requests of one node, and of one tenant on it, in the cluster's queue. Further ones wait on the node. INVARIANT: P7
@@ -161,7 +159,7 @@ impl AllowanceTable {
         let holds = self.requests.line.remove(at).needs;
         let refills = self.assign(now, call, &holds);
         if !refills.is_empty() {
-            turn.records.push(record(slices(now.state, call, refills)));
+            turn.records.push(record(slices(call, refills)));
         }
         Ok(holds)
     }
@@ -256,9 +254,9 @@ impl AllowanceTable {
                 Some(waiter) => request.renewal(waiter),
                 None if wants_slices => {
                     let parts = short.iter().map(|need| self.ask_part(now, need)).collect();
-                    Some(slices(state, request.call, parts))
+                    Some(slices(request.call, parts))
                 }
-                None => request.entry(state, &short).filter(|_| places.take(request)),
+                None => request.entry(state).filter(|_| places.take(request)),
             };
             let Some(ask) = ask else { continue };
             request.asks += 1;
@@ -272,11 +270,7 @@ impl AllowanceTable {
         // No request waits for these places anymore.
         for (call, _) in waiters.into_iter().filter(|(_, waiter)| waiter.low_priority) {
             if self.requests.in_flight.insert(call) {
-                turn.records.push(record(Ask {
-                    direct: true,
-                    replaces: true,
-                    ..slices(state, call, Vec::new())
-                }));
+                turn.records.push(record(Ask { direct: true, replaces: true, ..slices(call, Vec::new()) }));
             }
         }
     }
@@ -310,13 +304,8 @@ impl Request {
     }
 
     /// Returns the ask for a place in the cluster's queue.
-    fn entry(&self, state: &State, short: &[&Need]) -> Option<Ask> {
-        if state.supports_low_priority() {
-            return (!state.ledger.is_queue_full(true)).then(|| self.direct());
-        }
-        let until = self.planned_at.plus_ms(BLOCKING_LEASE_MS);
-        let parts = short.iter().copied().map(exact_part).collect();
-        (!short.is_empty()).then_some(Ask { until, parts, low_priority: false, ..self.direct() })
+    fn entry(&self, state: &State) -> Option<Ask> {
+        (!state.ledger.is_queue_full(true)).then(|| self.direct())
     }
 
     /// Returns the update of its waiter, if its needs have changed or half of the lease is over.
@@ -346,9 +335,8 @@ fn waiters_of(state: &State, node: NodeId) -> BTreeMap<CallId, &Waiter> {
         .collect()
 }
 
-fn slices(state: &State, call: CallId, parts: Vec<AskPart>) -> Ask {
-    let low_priority = state.supports_low_priority();
-    Ask { call, direct: false, until: TimestampMs(0), parts, low_priority, replaces: false }
+fn slices(call: CallId, parts: Vec<AskPart>) -> Ask {
+    Ask { call, direct: false, until: TimestampMs(0), parts, low_priority: true, replaces: false }
 }
 
 fn record(ask: Ask) -> Record {

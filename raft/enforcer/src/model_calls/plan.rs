@@ -5,7 +5,6 @@ use only1mcp_cluster::{HeldLimits, ModelDemand, Remainder};
 use only1mcp_domain::activity::Hold;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ledger::{AccountKey, Limit, LimitId, TouchedLimit};
-use only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS;
 use only1mcp_domain::model::{DeclaredModel, Measure, PeriodKind};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::{CostError, ModelPricing, PriceBook, Quote, TokenLimits};
@@ -282,7 +281,6 @@ fn price(
         tokens_expected: request.bounds.input_expected.map(|input| input.saturating_add(answers)),
         estimated_input_max: request.bounds.estimated_input_max,
         is_composite: !fees.is_empty(),
-        marks_composite: state.feature_level() >= FEATURE_LEVEL_AGENT_SESSIONS,
         fees,
         limits,
         unknown_fields: demand.unknown_fields.clone(),

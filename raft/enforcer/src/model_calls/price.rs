@@ -29,8 +29,6 @@ pub(crate) struct ModelPrice {
     pub(super) estimated_input_max: Option<u64>,
     pub(super) fees: ToolFees,
     pub(super) is_composite: bool,
-    /// Whether all nodes know [`Cost::composite`].
-    pub(super) marks_composite: bool,
     pub(crate) limits: HeldLimits,
     pub(super) unknown_fields: Vec<String>,
     pub(crate) remainder: Option<Remainder>,
@@ -80,7 +78,7 @@ impl ModelPrice {
         cost.model.clone_from(&self.model);
         cost.service.clone_from(&self.service);
         cost.held = self.held;
-        cost.composite = self.is_composite && self.marks_composite;
+        cost.composite = self.is_composite;
     }
 }
 

@@ -16,6 +16,7 @@ use crate::call::{CallToAdmit, NotAdmitted};
 use crate::estimates::Estimated;
 use crate::local_allowances::permanent_shortage;
 use crate::needs::Terms;
+use crate::routes::RouteKey;
 
 impl Preview {
     /// Tries the role paths as `fallback.rs` does. A project that is left open may be any of the caller's.
@@ -33,7 +34,7 @@ impl Preview {
         let caller = self.state.principals.get(&(request.caller_tenant.clone(), request.principal.clone()));
         for project in caller.into_iter().flat_map(|caller| &caller.value.projects) {
             let (mut call, mut request) = (call.clone(), *request);
-            call.facts.project = Some(project.clone());
+            call.facts.caller.to_mut().project = Some(project.clone());
             (request.context.project, request.context.call.unknown.project) = (Some(project), false);
             if let (Decision::Allow(decided), _) = decide::best_case(&self.policy, &request)
                 && let Err(why) = self.fit_paths(&call, &request, &decided, &mut Outlook::default())
@@ -97,7 +98,9 @@ impl Preview {
     ) -> Result<(), NotAdmitted> {
         let Some(provider) = call.upstream.model_provider() else {
             self.plan(call, None, path, outlook)?;
-            if session_limit(&self.state, &call.facts.tenant).is_some_and(|found| found.limit.amount == 0) {
+            if session_limit(&self.state, &call.facts.caller.tenant)
+                .is_some_and(|found| found.limit.amount == 0)
+            {
                 outlook
                     .conditions
                     .push(Note::new("only without an MCP session: the tenant's quota allows none"));
@@ -144,7 +147,7 @@ impl Preview {
         outlook: &mut Outlook,
     ) -> Result<(), NotAdmitted> {
         let (state, view, facts) = (&*self.state, self.view(), &trial.facts);
-        let route = view.route(facts.route_key(&trial.upstream.id, trial.item));
+        let route = view.route(RouteKey::new(&facts.caller, &trial.upstream.id, trial.item));
         let call = CallToAdmit {
             id: CallId::default(),
             facts,
@@ -160,7 +163,7 @@ impl Preview {
         let terms = Terms { state, view, personal: &*self.personal, zones: &*self.zones, now: trial.now };
         let mut groups = terms.groups(&call).into_owned();
         let assumed = trial.scope.group.iter().map(|text| {
-            let group = state.groups_referred_to(&call.facts.tenant, text).pop();
+            let group = state.groups_referred_to(&call.facts.caller.tenant, text).pop();
             group.map_or_else(|| text.clone(), |group| group.id.to_string())
         });
         groups.extend(assumed);

@@ -41,7 +41,8 @@ impl Preview {
     }
 
     fn is_tight(&self, call: &TrialCall<'_>, outlook: &Outlook) -> bool {
-        let context = self.state.tenants.get(&call.facts.tenant).map(|one| one.value.quotas.max_context_size);
+        let context =
+            self.state.tenants.get(&call.facts.caller.tenant).map(|one| one.value.quotas.max_context_size);
         matches!(context, Some(Quota::AtMost(max)) if max < SHORT_CALL_TOKENS)
             || outlook.limits.iter().any(|one| {
                 let room = one.limit.amount.saturating_sub(one.used).saturating_sub(one.needed);

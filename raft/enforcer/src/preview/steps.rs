@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use only1mcp_cluster::PersonalPort;
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity, PersonalPort};
 use only1mcp_domain::decide::{
     self, Action, CallContext, CompiledPolicy, Context, Decision, Evidence, Reason, Request,
     UnspecifiedContext, split_item,
 };
 use only1mcp_domain::ids::{PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::model::{
-    BudgetScope, CallPart, InspectionAction, InspectionRule, Quota, Tags, Upstream,
+    BudgetScope, CallPart, InspectionAction, InspectionRule, Quota, Upstream, VirtualServer,
 };
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_domain::{State, limits};
@@ -19,8 +19,9 @@ use parking_lot::Mutex;
 use super::any_caller::LimitedCaller;
 use super::checkers::IsFailing;
 use super::outlook::{Note, Obstacle, Outlook};
-use crate::call::{CallFacts, NotAdmitted};
+use crate::call::NotAdmitted;
 use crate::judge::Evaluator;
+use crate::routes::RouteKey;
 use crate::view::View;
 
 /// Previews calls on one state.
@@ -39,7 +40,7 @@ pub struct Preview {
 /// A call that is previewed.
 #[derive(Clone)]
 pub(super) struct TrialCall<'a> {
-    pub(super) facts: CallFacts,
+    pub(super) facts: CallFacts<'static>,
     pub(super) upstream: &'a Upstream,
     pub(super) item: &'a str,
     pub(super) now: TimestampMs,
@@ -137,7 +138,7 @@ impl Preview {
     /// Checks the region, the pin, the size of the input and the data declarations.
     pub(super) fn check_item(&self, call: &TrialCall<'_>, outlook: &mut Outlook) -> Result<(), NotAdmitted> {
         let (state, view, facts, upstream) = (&*self.state, self.view(), &call.facts, call.upstream);
-        if let Err(reason) = self.personal.serves(state, &facts.tenant) {
+        if let Err(reason) = self.personal.serves(state, &facts.caller.tenant) {
             outlook
                 .conditions
                 .push(Note::new(format!("not through the node that answered ({})", reason.code())));
@@ -156,7 +157,7 @@ impl Preview {
         if upstream.is_personal() {
             outlook.notes.push(Note::new("the upstream must accept the caller's own account"));
         }
-        let route = view.route(facts.route_key(&upstream.id, call.item));
+        let route = view.route(RouteKey::new(&facts.caller, &upstream.id, call.item));
         let judge = Evaluator {
             view,
             facts,
@@ -169,7 +170,7 @@ impl Preview {
         };
         judge.check_context_size()?;
         if let Some(Quota::AtMost(max)) =
-            state.tenants.get(&facts.tenant).map(|one| one.value.quotas.max_context_size)
+            state.tenants.get(&facts.caller.tenant).map(|one| one.value.quotas.max_context_size)
         {
             outlook.notes.push(Note::new(format!("the input may have at most {max} tokens")));
         }
@@ -227,27 +228,28 @@ impl Preview {
             .as_ref();
         let input_bytes = arguments.unwrap_or("{}").len() as u64;
         let counts_tokens = !upstream.is_model_provider() && self.state.counts_tokens(request.tenant);
-        let facts = CallFacts {
-            tenant: request.tenant.clone(),
-            caller_tenant: request.caller_tenant.clone(),
+        let identity = Identity {
+            tenant: request.caller_tenant.clone(),
             principal: request.principal.clone(),
             key: request.key.cloned(),
-            agent: context.call.agent.cloned(),
-            agent_session: String::new(),
-            session: None,
-            project: context.project.cloned(),
-            server: context.server.cloned(),
-            ip: context.ip,
             mfa: context.mfa,
-            user_agent: String::new(),
-            request_id: String::new(),
-            tags: Tags::new(),
+            agent: context.call.agent.cloned(),
+        };
+        // Only its id is decided on, so it need not exist.
+        let server = context.server.map(|id| VirtualServer::of_upstream(request.tenant.clone(), id.clone()));
+        let caller = CallerInfo {
+            tenant: request.tenant.clone(),
+            project: context.project.cloned(),
+            server: server.map(Arc::new),
+            ip: context.ip,
+            ..CallerInfo::new(identity)
+        };
+        let facts = CallFacts {
             input_bytes,
             argument_tokens: counts_tokens.then(|| input_bytes.div_ceil(limits::CONTEXT_BYTES_PER_TOKEN)),
             arguments: arguments.map(Into::into),
             hints: context.call.hints,
-            inspected: None,
-            purpose: String::new(),
+            ..CallFacts::owning(caller)
         };
         Ok(TrialCall {
             facts,

@@ -6,18 +6,16 @@ use std::time::Duration;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::ids::{CallId, Digest, NodeId};
-use only1mcp_domain::limits::FEATURE_LEVEL_ALONE;
 use only1mcp_domain::model::{Constraints, Measure, NodeRole};
 use only1mcp_enforcer::{Admitted, ClusterPort as _};
 
 use crate::restarts::{count_records, restarts};
 use crate::world::{World, budget, grant};
 
-async fn alone_at(level: u32) -> World {
+async fn alone() -> World {
     let world = World::new(|state| {
         grant(state, "a", Constraints::default());
         budget(state, "calls", Measure::Calls, 1_000, true);
-        state.cluster.as_mut().unwrap().settings.value.feature_level = level;
     })
     .await;
     world.cluster.alone.store(true, Ordering::SeqCst);
@@ -46,15 +44,14 @@ fn second_node(role: NodeRole) -> impl FnOnce(&mut State) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_journal_is_left_out_from_its_feature_level_on() {
-    assert!(admit(&alone_at(FEATURE_LEVEL_ALONE - 1).await).await.1);
-    assert!(!admit(&alone_at(FEATURE_LEVEL_ALONE).await).await.1);
+async fn the_journal_is_left_out() {
+    assert!(!admit(&alone().await).await.1);
 }
 
 /// INVARIANT: P2
 #[tokio::test(start_paused = true)]
 async fn no_call_is_sent_before_the_log_has_it() {
-    let world = alone_at(FEATURE_LEVEL_ALONE).await;
+    let world = alone().await;
     world.cut_off();
     assert!(
         tokio::time::timeout(Duration::from_secs(1), world.admit()).await.map_or(true, |got| got.is_err())
@@ -64,7 +61,7 @@ async fn no_call_is_sent_before_the_log_has_it() {
 /// Calls begin and end on both sides of a second node's coming and going. INVARIANT: P1, P3
 #[tokio::test(start_paused = true)]
 async fn a_restart_ends_each_call_once_and_forfeits_nothing() {
-    let mut world = alone_at(FEATURE_LEVEL_ALONE).await;
+    let mut world = alone().await;
     let (mut calls, mut open, mut last) = (Vec::new(), Vec::new(), world.admit().await.unwrap());
     open.push(world.admit().await.unwrap());
     for (role, journals) in [(NodeRole::Learner, true), (NodeRole::Removed, false)] {
@@ -90,7 +87,7 @@ async fn a_restart_ends_each_call_once_and_forfeits_nothing() {
 /// What was cut may have been the admission of a call that was sent. INVARIANT: P1
 #[tokio::test(start_paused = true)]
 async fn a_log_that_was_cut_counts_as_a_journal_that_was() {
-    let mut world = alone_at(FEATURE_LEVEL_ALONE).await;
+    let mut world = alone().await;
     world.cluster.log_was_cut.store(true, Ordering::SeqCst);
     world.crash().await;
     assert_eq!(restarts(&world, 2).await, [true, false]);
@@ -99,7 +96,7 @@ async fn a_log_that_was_cut_counts_as_a_journal_that_was() {
 /// INVARIANT: P1
 #[tokio::test(start_paused = true)]
 async fn the_journal_shows_that_the_log_is_an_older_copy() {
-    let mut world = alone_at(FEATURE_LEVEL_ALONE).await;
+    let mut world = alone().await;
     let older = world.cluster.state();
     end(&world, world.admit().await.unwrap()).await;
     world.cluster.alone.store(false, Ordering::SeqCst);

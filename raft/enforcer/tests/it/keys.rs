@@ -4,7 +4,6 @@ use only1mcp_domain::activity::{ItemKind, Record};
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
 use only1mcp_domain::model::{ApiKey, Glob, TokenRule};
 use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
@@ -58,23 +57,18 @@ async fn key_that_tokens_prove_is_not_opened_by_a_secret() {
 async fn revoked_key_is_recorded_once_a_minute_and_only_with_its_secret() {
     let (key, text) = key_with_text();
     let guessed = secret::format_key(&key.id, &[9; 32]);
-    for (level, expected) in
-        [(FEATURE_LEVEL_PROTECTION, [0, 1, 2]), (FEATURE_LEVEL_PROTECTION - 1, [0, 0, 0])]
-    {
-        let revoked =
-            Versioned { revision: 1, value: ApiKey { revoked_at: Some(TimestampMs(1)), ..key.clone() } };
-        let world = World::new(|state| {
-            state.cluster.as_mut().unwrap().settings.value.feature_level = level;
-            state.api_keys.insert(key.id.clone(), revoked);
-        })
-        .await;
-        for (presented, expected) in [&guessed, &text, &text].into_iter().zip(expected) {
-            (0..20).for_each(|_| assert!(world.enforcer.authenticate(presented, None).is_err()));
-            sleep(Duration::from_secs(60)).await;
-            let records = world.cluster.records.lock();
-            let is_of_key =
-                |record: &&Record| matches!(record, Record::Refusal(one) if one.kind == ItemKind::ApiKey);
-            assert_eq!(records.iter().filter(is_of_key).count(), expected, "level {level}");
-        }
+    let revoked =
+        Versioned { revision: 1, value: ApiKey { revoked_at: Some(TimestampMs(1)), ..key.clone() } };
+    let world = World::new(|state| {
+        state.api_keys.insert(key.id.clone(), revoked);
+    })
+    .await;
+    for (presented, expected) in [&guessed, &text, &text].into_iter().zip([0, 1, 2]) {
+        (0..20).for_each(|_| assert!(world.enforcer.authenticate(presented, None).is_err()));
+        sleep(Duration::from_secs(60)).await;
+        let records = world.cluster.records.lock();
+        let is_of_key =
+            |record: &&Record| matches!(record, Record::Refusal(one) if one.kind == ItemKind::ApiKey);
+        assert_eq!(records.iter().filter(is_of_key).count(), expected);
     }
 }

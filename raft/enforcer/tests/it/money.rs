@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::State;
 use only1mcp_domain::activity::{CallOutcome, Record};
 use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::Reason;
@@ -15,7 +16,6 @@ use only1mcp_domain::price::{
 };
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_domain::{State, limits};
 use only1mcp_enforcer::Admitted;
 
 use crate::world::{NOW, TOOL, World, acme, budget, grant, only_account, put_metering, put_price};
@@ -236,20 +236,16 @@ async fn only_priced_calls_have_cost_records() {
     assert!(records.iter().all(|record| !matches!(record, Record::Admission(a) if a.quote.is_some())));
 }
 
-/// FEATURE_LEVEL_UNPRICED: during an upgrade, a node must not refuse what the others admit.
 #[tokio::test]
-async fn unpriced_calls_are_refused_from_their_feature_level() {
-    for level in [limits::FEATURE_LEVEL_UNPRICED - 1, limits::FEATURE_LEVEL_UNPRICED] {
-        let world = World::new(|state| {
-            grant(state, "a", Constraints::default());
-            free_calls(state);
-            budget(state, "money", Measure::Cost, USD, true);
-            state.cluster.as_mut().unwrap().settings.value.feature_level = level;
-        })
-        .await;
-        let refused = world.admit().await.err().map(|refused| refused.reason);
-        assert_eq!(refused, (level >= limits::FEATURE_LEVEL_UNPRICED).then_some(Reason::NoPrice));
-    }
+async fn unpriced_calls_are_refused_under_a_hard_budget() {
+    let world = World::new(|state| {
+        grant(state, "a", Constraints::default());
+        free_calls(state);
+        budget(state, "money", Measure::Cost, USD, true);
+    })
+    .await;
+    let refused = world.admit().await.err().map(|refused| refused.reason);
+    assert_eq!(refused, Some(Reason::NoPrice));
 }
 
 /// Makes all calls free, as in a new cluster.
@@ -395,7 +391,6 @@ async fn call_left_open_by_a_crash_costs_its_hold() {
 
 /// Moves Ann to a cost center and to the team of the same name.
 fn move_to(state: &mut State, name: &str) {
-    state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_ANALYTICS;
     let id = RecordId::new("principal/ann").unwrap();
     let value = Attribution {
         tenant: acme(),
@@ -428,22 +423,6 @@ async fn call_keeps_the_owner_of_its_admission_even_through_a_crash() {
     let owners: Vec<_> =
         costs(&world).iter().map(|cost| format!("{} {}", cost.cost_center, cost.team)).collect();
     assert_eq!(owners, ["first first", "second second"]);
-}
-
-/// An older node would drop the field when it stores an open call, and its state would diverge.
-#[tokio::test]
-async fn admission_names_no_owner_below_its_feature_level() {
-    let world = world().await;
-    world.cluster.change(|state| {
-        state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_ANALYTICS - 1;
-    });
-    world.admit().await.unwrap().sealed().await.unwrap();
-    let records = world.cluster.records.lock();
-    let owners = records.iter().filter_map(|record| match record {
-        Record::Admission(admission) => Some(admission.owner.clone()),
-        _ => None,
-    });
-    assert_eq!(owners.collect::<Vec<_>>(), [None]);
 }
 
 /// By that clock the month of the call's cost had not begun in log time. Once the log refused the record, and the node
@@ -535,22 +514,18 @@ async fn low_disk_refuses_calls_and_sessions() {
 }
 
 #[tokio::test]
-async fn call_left_open_by_a_crash_keeps_its_session_from_the_feature_level() {
-    let level = limits::FEATURE_LEVEL_AGENT_SESSIONS;
-    for (level, expected) in [(level - 1, ""), (level, "run-1")] {
-        let mut world = world().await;
-        world.cluster.change(|state| state.cluster.as_mut().unwrap().settings.value.feature_level = level);
-        let admitted = world.admit().await.unwrap();
-        admitted.sealed().await.unwrap();
-        world.cut_off();
-        world.crash().await;
-        let session = || {
-            world.cluster.records.lock().iter().find_map(|record| match record {
-                Record::Completion(completion) => Some(completion.cost.as_ref()?.agent_session.clone()),
-                _ => None,
-            })
-        };
-        world.wait_until("it is charged", |_| session().is_some()).await;
-        assert_eq!(session().unwrap(), expected);
-    }
+async fn call_left_open_by_a_crash_keeps_its_session() {
+    let mut world = world().await;
+    let admitted = world.admit().await.unwrap();
+    admitted.sealed().await.unwrap();
+    world.cut_off();
+    world.crash().await;
+    let session = || {
+        world.cluster.records.lock().iter().find_map(|record| match record {
+            Record::Completion(completion) => Some(completion.cost.as_ref()?.agent_session.clone()),
+            _ => None,
+        })
+    };
+    world.wait_until("it is charged", |_| session().is_some()).await;
+    assert_eq!(session().unwrap(), "run-1");
 }

@@ -3,22 +3,23 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{ItemKind, Record};
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::ids::{Digest, GrantId, PrincipalId, RecordId, TenantId, UpstreamId};
-use only1mcp_domain::model::{ArgumentCondition, CallConditions, Constraints};
-use only1mcp_enforcer::{CallFacts, ClusterPort as _, CompiledRoute};
+use only1mcp_domain::model::{ArgumentCondition, CallConditions, Constraints, VirtualServer};
+use only1mcp_enforcer::{ClusterPort as _, CompiledRoute, RouteKey};
 use tokio::time::Instant;
 
 use crate::world::{NOW, TOOL, World, acme, grant};
 
-fn route(world: &World, facts: &CallFacts, item: &str) -> Arc<CompiledRoute> {
-    world.enforcer.view().route(facts.route_key(&UpstreamId::new("demo").unwrap(), item))
+fn route(world: &World, facts: &CallFacts<'_>, item: &str) -> Arc<CompiledRoute> {
+    world.enforcer.view().route(RouteKey::new(&facts.caller, &UpstreamId::new("demo").unwrap(), item))
 }
 
 /// All calls have the same digest, so that it cannot stand in for their arguments.
-async fn call(world: &World, route: &CompiledRoute, facts: &CallFacts) -> Result<(), Reason> {
+async fn call(world: &World, route: &CompiledRoute, facts: &CallFacts<'_>) -> Result<(), Reason> {
     let deadline = Instant::now() + Duration::from_secs(2);
     let admitted = world.enforcer.admit_on(route, facts, ItemKind::Tool, Digest([5; 32]), deadline).await;
     admitted.map(drop).map_err(|refused| refused.reason)
@@ -38,13 +39,14 @@ async fn answer_is_not_kept_for_a_call_with_another_context() {
     let ip_allowlist = Some(vec!["10.0.0.0/8".parse().unwrap()]);
     let constraints = Constraints { ip_allowlist, calls: calls.shared(), ..Constraints::default() };
     let world = World::new(|state| grant(state, "a", constraints)).await;
-    let good = CallFacts {
-        ip: "10.1.2.3".parse().ok(),
-        server: Some(desk),
+    let server = Some(Arc::new(VirtualServer::of_upstream(acme(), desk)));
+    let caller = CallerInfo { ip: "10.1.2.3".parse().ok(), server, ..World::caller() };
+    let by = |caller| CallFacts {
         hints: Some(Hints::READING),
         arguments: Some(r#"{"amount":100}"#.into()),
-        ..World::facts()
+        ..CallFacts::owning(caller)
     };
+    let good = by(caller.clone());
     let known = route(&world, &good, TOOL);
     for (other, reason) in [
         (
@@ -53,8 +55,8 @@ async fn answer_is_not_kept_for_a_call_with_another_context() {
         ),
         (CallFacts { arguments: Some("{}".into()), ..good.clone() }, Reason::ArgumentMissing),
         (CallFacts { arguments: None, ..good.clone() }, Reason::ArgumentMissing),
-        (CallFacts { ip: "192.0.2.1".parse().ok(), ..good.clone() }, Reason::IpNotAllowed),
-        (CallFacts { server: None, ..good.clone() }, Reason::ServerNotAllowed),
+        (by(CallerInfo { ip: "192.0.2.1".parse().ok(), ..caller.clone() }), Reason::IpNotAllowed),
+        (by(CallerInfo { server: None, ..caller.clone() }), Reason::ServerNotAllowed),
         (CallFacts { hints: Some(Hints::UNSTATED), ..good.clone() }, Reason::AnnotationNotAllowed),
         (CallFacts { hints: None, ..good.clone() }, Reason::AnnotationNotAllowed),
     ] {
@@ -86,11 +88,9 @@ async fn answer_is_not_kept_past_the_start_or_the_end_of_a_grant() {
 async fn requests_that_join_to_the_same_text_have_routes_of_their_own() {
     let world = World::new(|state| grant(state, "a", Constraints::default())).await;
     let ann = World::facts();
-    let other = CallFacts {
-        caller_tenant: TenantId::new("acmea").unwrap(),
-        principal: PrincipalId::new("nn").unwrap(),
-        ..World::facts()
-    };
+    let (tenant, principal) = (TenantId::new("acmea").unwrap(), PrincipalId::new("nn").unwrap());
+    let identity = Identity { tenant, principal, ..World::caller().identity };
+    let other = CallFacts::owning(CallerInfo { identity, ..World::caller() });
     let known = route(&world, &ann, TOOL);
     assert_eq!(call(&world, &known, &ann).await, Ok(()));
     assert_eq!(call(&world, &route(&world, &other, TOOL), &other).await, Err(Reason::TenantUnknown));

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use only1mcp_cluster::{NoEncryption, Refused};
+use only1mcp_domain::State;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{BudgetId, Digest};
 use only1mcp_domain::model::{Constraints, Measure, Quota};
-use only1mcp_domain::{State, limits};
 use only1mcp_enforcer::{Outlook, Preview, SystemZones};
 use tokio::time::{Duration, sleep};
 
@@ -29,7 +29,7 @@ fn preview(world: &World) -> Preview {
 }
 
 pub fn predict(world: &World, item: &str) -> Outlook {
-    preview(world).of_principal(&acme(), &World::facts().principal, None, item)
+    preview(world).of_principal(&acme(), &World::caller().identity.principal, None, item)
 }
 
 pub fn assert_agrees(outlook: &Outlook, refused: Option<&Refused>, case: &str) {
@@ -57,7 +57,6 @@ const CHANGES: [fn(&mut State); 9] = [
 
 async fn world(change: impl FnOnce(&mut State)) -> World {
     World::new(|state| {
-        state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_UNPRICED;
         grant(state, "a", hourly(3));
         change(state);
     })

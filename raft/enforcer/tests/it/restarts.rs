@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::{CallOutcome, NoticeKind, Record};
 use only1mcp_domain::ids::CallId;
-use only1mcp_domain::limits::FEATURE_LEVEL_KEY_NOTICES;
 use only1mcp_domain::model::Constraints;
 use only1mcp_enforcer::ClusterPort as _;
 
@@ -93,24 +92,15 @@ async fn copy_of_a_running_journal_completes_no_call_twice() {
     assert_eq!(count_records(&world, call), (1, 1));
 }
 
-/// FEATURE_LEVEL_KEY_NOTICES: an older member could not read the record, and would stop.
 #[tokio::test]
-async fn key_notices_require_their_feature_level() {
-    for level in [FEATURE_LEVEL_KEY_NOTICES - 1, FEATURE_LEVEL_KEY_NOTICES] {
-        let world = World::new(|state| grant(state, "a", Constraints::default())).await;
-        world.cluster.change(|state| {
-            let mut cluster = state.cluster.clone().unwrap();
-            cluster.settings.value.feature_level = level;
-            state.cluster = Some(cluster);
-        });
-        world.enforcer.wait_view(world.cluster.state().last_applied).await;
-        world.enforcer.notice(NoticeKind::Keys, "a new one".to_owned());
-        world.enforcer.notice(NoticeKind::Alarm, "then".to_owned());
-        let is_recorded = |kind: NoticeKind| {
-            let records = world.cluster.records.lock();
-            records.iter().any(|record| matches!(record, Record::NodeNotice { kind: of, .. } if *of == kind))
-        };
-        world.wait_until("the second notice is recorded", |_| is_recorded(NoticeKind::Alarm)).await;
-        assert_eq!(is_recorded(NoticeKind::Keys), level >= FEATURE_LEVEL_KEY_NOTICES);
-    }
+async fn key_notices_are_recorded() {
+    let world = World::new(|state| grant(state, "a", Constraints::default())).await;
+    world.enforcer.notice(NoticeKind::Keys, "a new one".to_owned());
+    world.enforcer.notice(NoticeKind::Alarm, "then".to_owned());
+    let is_recorded = |kind: NoticeKind| {
+        let records = world.cluster.records.lock();
+        records.iter().any(|record| matches!(record, Record::NodeNotice { kind: of, .. } if *of == kind))
+    };
+    world.wait_until("the second notice is recorded", |_| is_recorded(NoticeKind::Alarm)).await;
+    assert!(is_recorded(NoticeKind::Keys));
 }

@@ -1,18 +1,17 @@
 //! Tests of estimated tokens: checked against limits before a call, and charged after it.
 
-use only1mcp_cluster::{Refused, ReportedUsage};
+use only1mcp_cluster::{CallFacts, CallerInfo, Refused, ReportedUsage};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{CallOutcome, ItemKind, Record};
 use only1mcp_domain::cost::CostBasis;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, PriceId, UpstreamId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_AGENT_SESSIONS, FEATURE_LEVEL_COST_BASIS};
 use only1mcp_domain::model::{Constraints, Glob, Measure, Quota};
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Amounts, Currency, Meter, PriceEntry, PriceLine, PriceSubject};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::tokens::DeliveredKind;
-use only1mcp_enforcer::{Admitted, CallFacts};
+use only1mcp_enforcer::Admitted;
 use tokio::time::{Duration, Instant};
 
 use crate::money::{costs, metering, output};
@@ -27,7 +26,6 @@ async fn world(more: impl FnOnce(&mut State)) -> World {
         grant(state, "a", Constraints::default());
         let tenant = &mut state.tenants.get_mut(&acme()).unwrap().value;
         (tenant.count_tokens, tenant.quotas.max_tokens_per_day) = (Some(true), Quota::AtMost(1_000));
-        state.cluster.as_mut().unwrap().settings.value.feature_level = FEATURE_LEVEL_COST_BASIS;
         more(state);
     });
     world.await
@@ -142,7 +140,11 @@ async fn estimates_never_exceed_a_limit_on_money() {
     let world = world.await;
     assert_eq!(refusal(&world, 1).await, Reason::NoBound);
     for total in [60, 120] {
-        world.enforcer.count_delivered(World::facts(), DeliveredKind::Definitions, [(TOOL, 60)].into_iter());
+        world.enforcer.count_delivered(
+            &World::caller(),
+            DeliveredKind::Definitions,
+            [(TOOL, 60)].into_iter(),
+        );
         wait_for(&world, QUOTA, total).await;
         wait_for(&world, "budget/money", 60 * USD).await;
     }
@@ -154,7 +156,7 @@ async fn lists_are_combined_and_name_their_largest_tools() {
     let names: Vec<String> = (1..=34).map(|n| format!("demo__t{n}")).collect();
     for _ in 0..2 {
         let tools = names.iter().map(String::as_str).zip(1..);
-        world.enforcer.count_delivered(World::facts(), DeliveredKind::Definitions, tools);
+        world.enforcer.count_delivered(&World::caller(), DeliveredKind::Definitions, tools);
     }
     wait_for(&world, "budget/tokens", 34 * 35).await;
     let records = world.cluster.records.lock();
@@ -196,13 +198,10 @@ async fn call_without_tokens_costs_only_its_price_per_call() {
 
 #[tokio::test]
 async fn lists_of_a_bounded_number_of_sessions_are_kept_apart() {
-    let world = world(|state| {
-        state.cluster.as_mut().unwrap().settings.value.feature_level = FEATURE_LEVEL_AGENT_SESSIONS
-    })
-    .await;
+    let world = world(|_| {}).await;
     for number in 0..70 {
-        let facts = CallFacts { agent_session: format!("run-{number}"), ..World::facts() };
-        world.enforcer.count_delivered(facts, DeliveredKind::Definitions, [(TOOL, 1)].into_iter());
+        let caller = CallerInfo { agent_session: format!("run-{number}"), ..World::caller() };
+        world.enforcer.count_delivered(&caller, DeliveredKind::Definitions, [(TOOL, 1)].into_iter());
     }
     wait_for(&world, QUOTA, 70).await;
     let records = world.cluster.records.lock();

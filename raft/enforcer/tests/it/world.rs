@@ -9,7 +9,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_apply::Apply as _;
-use only1mcp_cluster::{AppliedNote, BatchNote, OnSync, ProposeError, Refused};
+use only1mcp_cluster::{
+    AppliedNote, BatchNote, CallFacts, CallerInfo, Identity, OnSync, ProposeError, Refused,
+};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{ItemKind, Record};
 use only1mcp_domain::command::{Command, Entry, Secret32};
@@ -342,29 +344,14 @@ impl World {
         self.cluster.cut_off.store(true, Ordering::SeqCst);
     }
 
-    pub fn facts() -> CallFacts {
-        CallFacts {
-            server: None,
-            tenant: acme(),
-            caller_tenant: acme(),
-            principal: PrincipalId::new("ann").unwrap(),
-            key: None,
-            session: None,
-            project: None,
-            ip: None,
-            mfa: true,
-            user_agent: String::new(),
-            request_id: String::new(),
-            tags: Default::default(),
-            input_bytes: 0,
-            argument_tokens: None,
-            arguments: None,
-            hints: None,
-            inspected: None,
-            purpose: String::new(),
-            agent: None,
-            agent_session: "run-1".to_owned(),
-        }
+    pub fn caller() -> CallerInfo {
+        let principal = PrincipalId::new("ann").unwrap();
+        let identity = Identity { tenant: acme(), principal, key: None, mfa: true, agent: None };
+        CallerInfo { agent_session: "run-1".to_owned(), ..CallerInfo::new(identity) }
+    }
+
+    pub fn facts() -> CallFacts<'static> {
+        CallFacts::owning(Self::caller())
     }
 
     pub async fn admit(&self) -> Result<Admitted, Refused> {
@@ -417,7 +404,10 @@ fn first_state() -> State {
     let mut state = State {
         cluster: Some(ClusterRecord {
             id: Digest([1; 32]),
-            settings: versioned(ClusterSettings::new("test")),
+            settings: versioned(ClusterSettings {
+                feature_level: only1mcp_domain::limits::RELEASE_36,
+                ..ClusterSettings::new("test")
+            }),
             key_hash_key: Secret32([1; 32]),
             session_key: Secret32([2; 32]),
             next_node: NodeId(9),

@@ -11,7 +11,6 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use only1mcp_cluster::RecordingSearch;
 use only1mcp_domain::ids::{CallId, NodeId};
-use only1mcp_domain::limits;
 use only1mcp_domain::model::{CallPart, EncryptedSlot};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::model::StoredRecording;
@@ -121,19 +120,13 @@ impl Recorder {
     pub(crate) async fn keep_copying(self: &Arc<Self>) {
         let (mut cursors, mut discarded, mut next_idle_round) = (Cursors::new(), 0, Instant::now());
         loop {
-            let (is_available, has_rules) = {
-                let state = self.host.state();
-                (
-                    state.feature_level() >= limits::FEATURE_LEVEL_PROTECTION,
-                    !state.plain.recording_rules.is_empty(),
-                )
-            };
+            let has_rules = !self.host.state().plain.recording_rules.is_empty();
             if self.store.discarded() != discarded {
                 // A damaged file may be anywhere in the lists.
                 discarded = self.store.discarded();
                 cursors.clear();
             }
-            if is_available && (has_rules || next_idle_round <= Instant::now()) {
+            if has_rules || next_idle_round <= Instant::now() {
                 let has_advanced = self.copy_round(&mut cursors).await;
                 next_idle_round = Instant::now() + if has_advanced { Duration::ZERO } else { IDLE_INTERVAL };
             }

@@ -93,10 +93,6 @@ pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
 
 pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, ApprovalError)) -> RpcError {
     let (code, ask) = match why {
-        ApprovalError::NotYet => (
-            "approval_required",
-            "approvals need feature level 17: ask an operator to finish the upgrade of all nodes".to_owned(),
-        ),
         ApprovalError::Foreign => (
             "approval_not_possible",
             "only the tenant's own people and services can ask for one, with keys of their own".to_owned(),

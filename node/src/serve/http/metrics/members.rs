@@ -9,7 +9,7 @@ use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::peer;
 use tokio::time::{Duration, Instant, timeout_at};
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::{Exposition, Sources};
 
@@ -40,9 +40,6 @@ impl MetricsService {
             let problem = match timeout_at(deadline, self.read_member(handle, node, names.to_vec())).await {
                 Ok(Ok(peer::ReadMetricsResponse { samples, why_not_ready })) => {
                     return MemberMetrics { node: node.0, samples, why_not_ready, problem: String::new() };
-                }
-                Ok(Err(status)) if status.code() == Code::Unimplemented => {
-                    "its version does not report metrics to other members".to_owned()
                 }
                 Ok(Err(status)) => status.message().to_owned(),
                 Err(_) => "it did not respond in time".to_owned(),

@@ -4,7 +4,6 @@
 //! next round repeats the steps that are left.
 
 use only1mcp_cluster::idle;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{FileKind, SegmentCopy, SegmentEntry, StorageError, StoredFile};
 use tokio::time::sleep;
@@ -13,6 +12,7 @@ use super::index;
 use super::object::{ObjectError, Objects};
 use super::state::ArchiveOptions;
 use crate::handle::{Handle, WeakHandle};
+use crate::trail::formats::may_convert;
 use crate::trail::{Location, Trail, TrailError};
 
 #[derive(Debug, thiserror::Error)]
@@ -38,7 +38,7 @@ pub(in crate::trail) async fn run(weak: WeakHandle) {
     drop(trail);
     loop {
         let Some(handle) = weak.upgrade().filter(|handle| handle.stopped_because().is_none()) else { return };
-        if handle.state().feature_level() >= FEATURE_LEVEL_GROWTH
+        if may_convert(&handle.state())
             && let Err(error) = round(&handle, &options).await
         {
             handle.count_archive_failure();

@@ -1,4 +1,4 @@
-//! Cost records. `apply` produces them as rows. From feature level 19, those of a closed segment's events move into the
+//! Cost records. `apply` produces them as rows. Those of a closed segment's events move into the
 //! segment's cost file, so that neither the rows nor snapshots grow with the number of calls.
 //!
 //! `file.rs` is the format, `read.rs` reads files and rows as one sequence, `mover.rs` writes and expires the files,

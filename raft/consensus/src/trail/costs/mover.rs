@@ -1,19 +1,19 @@
 //! Moves cost records from rows into cost files, oldest segment first, and removes the files that have expired.
 //!
-//! Usually a segment gets its cost file when it is closed. The records of segments that were closed below feature level
-//! 19 move afterwards, one segment per step. Each step is durable, so the migration resumes after a restart.
+//! Usually a segment gets its cost file when it is closed. The records of segments that an old release closed
+//! move afterwards, one segment per step. Each step is durable, so the migration resumes after a restart.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::State;
-use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::write_blob;
 use only1mcp_storage::{CostFileName, FileKind, Rows, SegmentCopy, SegmentEntry, SegmentName};
 
 use super::file;
 use super::rows::{key_of, records_between};
+use crate::trail::formats::may_convert;
 use crate::trail::{Trail, TrailError};
 
 /// Rows deleted in one step.
@@ -64,7 +64,7 @@ pub(in crate::trail) fn write_cost_file(
 
 /// Takes one step of deleting moved rows, moving records or expiring files. Returns false if there was nothing to do.
 pub(in crate::trail) fn maintain(trail: &Arc<Trail>, state: &State) -> Result<bool, TrailError> {
-    if state.feature_level() < FEATURE_LEVEL_GROWTH {
+    if !may_convert(state) {
         return Ok(false);
     }
     if delete_moved_rows(trail)? {

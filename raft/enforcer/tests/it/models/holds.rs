@@ -6,6 +6,7 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::model::{Glob, Measure, PeriodKind, Quota, ResourceQuotas, TenantTier};
 use only1mcp_domain::price::ServiceMode;
+use only1mcp_enforcer::RouteKey;
 use tokio::time::{Duration, Instant};
 
 use super::setup::*;
@@ -135,7 +136,11 @@ async fn kind_must_fit_the_upstream() {
         (ItemKind::Model, "cloud", MODEL, None),
         (ItemKind::Model, "demo", TOOL, Some(&demand)),
     ] {
-        let route = world.enforcer.view().route(facts.route_key(&UpstreamId::new(upstream).unwrap(), item));
+        let route = world.enforcer.view().route(RouteKey::new(
+            &facts.caller,
+            &UpstreamId::new(upstream).unwrap(),
+            item,
+        ));
         let deadline = Instant::now() + Duration::from_secs(2);
         let result = world.enforcer.admit_with(&route, &facts, kind, demand, Digest([5; 32]), deadline).await;
         assert_eq!(result.err().map(|refused| refused.reason), Some(Reason::UpstreamUnknown));

@@ -168,23 +168,6 @@ async fn extended_full_queue_takes_one_place_in_the_cluster_and_admits_tool_call
     assert_eq!(held(&world.admit_within(1).await.unwrap()), 1_000);
 }
 
-#[tokio::test(start_paused = true)]
-async fn request_waits_without_a_priority_during_an_upgrade() {
-    let world = world(39_000, |state| {
-        state.cluster.as_mut().unwrap().settings.value.feature_level =
-            limits::FEATURE_LEVEL_AGENT_SESSIONS - 1;
-    })
-    .await;
-    let first = admitted(&world, request(1_000, 2_000)).await;
-    let second = arrive(&world.add_node(2).await, request(1_000, 2_000)).await;
-    pass(10).await;
-    end(first, usage(0, 0)).await;
-    served(second).await;
-    let is_new = |record: &Record| matches!(record, Record::Ask(ask) if ask.low_priority || ask.replaces);
-    assert!(!world.cluster.records.lock().iter().any(is_new));
-    assert!(world.cluster.state().ledger.accounts.values().all(|account| account.measure.is_none()));
-}
-
 /// LiteLLM #34732: concurrent requests passed the same check.
 #[tokio::test(start_paused = true)]
 async fn request_waits_for_a_hold_on_any_node_and_is_planned_again() {

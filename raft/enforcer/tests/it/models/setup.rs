@@ -15,7 +15,7 @@ use only1mcp_domain::price::{
     Currency, Meter, PriceEntry, PriceLine, PriceSubject, PriceVariant, ServiceMode,
 };
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_enforcer::{Admitted, Enforcer};
+use only1mcp_enforcer::{Admitted, Enforcer, RouteKey};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::world::{World, acme, budget, grant, put_price};
@@ -49,8 +49,6 @@ pub async fn world(micro_usd: i128, change: impl FnOnce(&mut State)) -> World {
         state.upstreams.insert((acme(), cloud()), upstream);
         put_price(state, price());
         budget(state, "b", Measure::Cost, micro_usd * MICRO, true);
-        state.cluster.as_mut().unwrap().settings.value.feature_level =
-            only1mcp_domain::limits::FEATURE_LEVEL_AGENT_SESSIONS;
         change(state);
         *state = State::from_rows(state.rows().into_iter().filter_map(|row| row.value)).unwrap();
     })
@@ -133,7 +131,7 @@ pub fn admit(
     let node = node.clone();
     tokio::spawn(async move {
         let (facts, deadline) = (World::facts(), Instant::now() + Duration::from_secs(3_600));
-        let route = node.view().route(facts.route_key(&cloud(), MODEL));
+        let route = node.view().route(RouteKey::new(&facts.caller, &cloud(), MODEL));
         node.admit_with(&route, &facts, ItemKind::Model, Some(&demand), Digest([5; 32]), deadline).await
     })
 }

@@ -12,7 +12,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::Admission;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{CallId, Digest, NodeId, PrincipalId, SubjectKeyId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
+use only1mcp_domain::limits::RELEASE_36;
 use only1mcp_domain::model::{CallPart, ClusterSettings, EncryptedSlot, SlotPart};
 use only1mcp_domain::state::{Cluster, Versioned};
 use only1mcp_domain::time::TimestampMs;
@@ -46,8 +46,7 @@ pub struct Member {
 
 impl World {
     pub fn new() -> Arc<Self> {
-        let settings =
-            ClusterSettings { feature_level: FEATURE_LEVEL_PROTECTION, ..ClusterSettings::new("test") };
+        let settings = ClusterSettings { feature_level: RELEASE_36, ..ClusterSettings::new("test") };
         let cluster = Cluster {
             id: Digest::default(),
             settings: Versioned { revision: 1, value: settings },
