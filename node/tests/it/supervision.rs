@@ -21,39 +21,38 @@ const DIRECT_SPAWNS: &str = "
     api/admin/src/read_ahead.rs 1 one unit of a scan
     api/admin/src/records/watch.rs 1 one request or stream
     api/mcp/gateway/src/call/conclude.rs 1 one call or session
-    api/mcp/gateway/src/call/running.rs 1 one call or session
     api/mcp/gateway/src/catalog/review.rs 3 one review of tools
-    api/mcp/gateway/src/dispatch.rs 1 one call or session
-    api/mcp/gateway/src/http/handle.rs 1 one model call
-    api/mcp/gateway/src/lifecycle.rs 1 spawns supervised tasks
-    api/mcp/gateway/src/pool/connections.rs 2 one listing or connection
-    api/mcp/gateway/src/pool/listing.rs 1 one listing or connection
-    api/mcp/gateway/src/pool/recovery.rs 1 one listing or connection
-    api/mcp/gateway/src/pool/shared_listing.rs 1 one listing or connection
-    api/mcp/gateway/src/pool/slot.rs 1 one listing or connection
-    api/mcp/gateway/src/pool/trial.rs 1 one listing or connection
-    api/mcp/gateway/src/pool/warm.rs 1 one listing or connection
     api/mcp/gateway/src/probe.rs 1 one call or session
     api/mcp/gateway/src/reconciler.rs 1 one answer to an upstream
-    api/mcp/gateway/src/session/named_links.rs 1 one request or stream
+    api/mcp/gateway/src/request/running.rs 1 one call or session
     api/mcp/gateway/src/sessionless/listen.rs 1 one call or session
-    api/mcp/gateway/src/upstream/balance/health_check.rs 1 the checks of one replica while it is used
-    api/mcp/gateway/src/upstream/child.rs 1 one process
-    api/mcp/gateway/src/upstream/connection_health.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/homes/hosted.rs 2 one process; one grace period after an answer
-    api/mcp/gateway/src/upstream/homes/remote.rs 1 one process
-    api/mcp/gateway/src/upstream/http.rs 1 one exchange or connection
+    api/mcp/gateway/src/tasks/run.rs 1 one call or session
+    api/mcp/runtime/src/lifecycle.rs 1 spawns supervised tasks
+    api/mcp/sessions/src/pool/answers.rs 1 one call or session
+    api/mcp/sessions/src/pool/connections.rs 2 one listing or connection
+    api/mcp/sessions/src/pool/listing.rs 1 one listing or connection
+    api/mcp/sessions/src/pool/recovery.rs 1 one listing or connection
+    api/mcp/sessions/src/pool/shared_listing.rs 1 one listing or connection
+    api/mcp/sessions/src/pool/trial.rs 1 one listing or connection
+    api/mcp/sessions/src/pool/warm.rs 1 one listing or connection
+    api/mcp/sessions/src/session/slot.rs 1 one listing or connection
+    api/mcp/sessions/src/store/named_links.rs 1 one request or stream
+    api/mcp/upstreams/src/connection/health.rs 1 one exchange or connection
+    api/mcp/upstreams/src/exchange/context.rs 3 one exchange or connection
+    api/mcp/upstreams/src/homes/hosted.rs 2 one process; one grace period after an answer
+    api/mcp/upstreams/src/homes/remote.rs 1 one process
+    api/mcp/upstreams/src/http/link.rs 1 one exchange or connection
+    api/mcp/upstreams/src/http/openapi.rs 1 one exchange or connection
+    api/mcp/upstreams/src/http/sse_link.rs 1 one exchange or connection
+    api/mcp/upstreams/src/http/wire.rs 1 one exchange or connection
+    api/mcp/upstreams/src/install.rs 1 one exchange or connection
+    api/mcp/upstreams/src/link.rs 1 one exchange or connection
+    api/mcp/upstreams/src/modern/link.rs 1 one exchange or connection
+    api/mcp/upstreams/src/modern/listen.rs 2 one exchange or connection
+    api/mcp/upstreams/src/process/child.rs 1 one process
+    api/mcp/upstreams/src/process/stdio.rs 1 one exchange or connection
+    api/mcp/upstreams/src/state/health_check.rs 1 the checks of one replica while it is used
     node/outbound/src/http/keep_alive.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/launch.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/link.rs 3 one exchange or connection
-    api/mcp/gateway/src/upstream/modern/link.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/modern/listen.rs 2 one exchange or connection
-    api/mcp/gateway/src/upstream/openapi.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/sse_link.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/stdio.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/task.rs 1 one exchange or connection
-    api/mcp/gateway/src/upstream/wire.rs 1 one exchange or connection
-    api/mcp/gateway/src/waiting/task_run.rs 1 one call or session
     api/identity/src/issuers.rs 1 one fetch
     api/identity/ldap/src/connection.rs 1 one connection
     api/identity/login/src/console/renewal.rs 1 one renewal

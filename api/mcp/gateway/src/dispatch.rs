@@ -2,126 +2,62 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::future::join_all;
 use http::StatusCode;
-use only1mcp_domain::ids::McpSessionId;
 use only1mcp_domain::model::{SessionMode, Upstream};
-use only1mcp_pipeline::Pipeline;
-use only1mcp_services::Tracer;
-use serde_json::value::RawValue;
-use tokio::sync::SetOnce;
-use tokio::time::timeout;
-
-use crate::call::{Admitter, GatewayCall, Running, Target, run};
-use crate::catalog::{CALL_TOOL, Catalog, FIND_TOOLS, LOG_IN};
-use crate::config::{Config, ms};
-use crate::delivery::Deliveries;
-use crate::json::{
+use only1mcp_mcp_protocol::json::{
     CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, notification, object_response, response,
     string_of, tool_text,
 };
-use crate::lifecycle::Lifecycle;
-use crate::metrics::Metrics;
-use crate::placement::Placement;
-use crate::pool::{UpstreamPool, server_request_number};
-use crate::ports::{CallPolicy, CallerInfo, ClusterView, HomeNodes, SessionControl, UpstreamDirectory};
-use crate::protocol::{ListKind, Method, Version, forwarded};
-use crate::session::{Bounds, EventLog, EventReader, Flight, InUse, Session, SessionStore};
-use crate::sessionless::ParkedCalls;
-use crate::shared::Shared;
-use crate::tasks::TaskRequest;
-use crate::upstream::Connection;
-use crate::waiting::{Client, Questions, Results, TaskCall, Waiters, own_question};
+use only1mcp_mcp_protocol::{LOG_IN, LOG_LEVELS, ListKind, Method, Target, forwarded};
+use only1mcp_mcp_runtime::{Config, Lifecycle, ms};
+use only1mcp_mcp_sessions::{SessionStore, UpstreamPool, server_request_number};
+use serde_json::value::RawValue;
+use tokio::time::timeout;
 
-pub(crate) const LOG_LEVELS: [&str; 8] =
-    ["debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"];
+use crate::call::CallRunner;
+use crate::catalog::{CALL_TOOL, Catalog, FIND_TOOLS};
+use crate::ports::{CallerInfo, UpstreamDirectory};
+use crate::request::{Reply, Sender};
+use crate::shared::Shared;
+use crate::tasks::{TaskCall, TaskHandler, TaskRequest};
+use crate::waiting::{Questions, own_question};
 
 fn is_per_session(upstream: &Upstream) -> bool {
     upstream.session_mode == SessionMode::PerSession
 }
 
-pub(crate) enum Reply {
-    /// There is no answer.
-    Accepted,
-    Now(Bytes),
-    /// The answer of a running call, which writes it to this stream. If the reader is dropped early, the call may stop
-    /// waiting for admission.
-    Later(EventReader, Running),
-    /// The message was refused. A message without an id is refused with an HTTP status.
-    Refused(StatusCode, RpcError),
-}
-
-/// The caller of a message and its session.
-#[derive(Clone)]
-pub(crate) struct Sender {
-    pub(crate) caller: Arc<CallerInfo>,
-    pub(crate) id: McpSessionId,
-    /// Present if this node is the session's home and holds the session.
-    pub(crate) session: Option<Arc<Session>>,
-    /// The node is leaving, and no other takes its calls.
-    pub(crate) is_leaving: bool,
-    /// The client speaks 2026-07-28.
-    pub(crate) is_sessionless: bool,
-    /// The version to which lists and results are adapted.
-    pub(crate) version: Version,
-    pub(crate) client: Client,
-}
-
-/// Runs requests, and keeps the calls that wait for a client or an approval.
+/// Routes the messages of clients.
 pub(crate) struct Dispatcher {
-    pub(crate) parked: ParkedCalls,
-    pub(crate) waiters: Waiters,
-    pub(crate) questions: Questions,
-    pub(crate) results: Results,
-    pub(crate) deliveries: Deliveries,
-    pub(crate) pipeline: Arc<Pipeline>,
-    pub(crate) config: Arc<Config>,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) lifecycle: Arc<Lifecycle>,
-    pub(crate) homes: Arc<dyn HomeNodes>,
-    pub(crate) admission: Arc<dyn Admitter>,
-    pub(crate) policy: Arc<dyn CallPolicy>,
-    pub(crate) session_control: Arc<dyn SessionControl>,
-    pub(crate) directory: Arc<dyn UpstreamDirectory>,
-    pub(crate) cluster: Arc<dyn ClusterView>,
-    pub(crate) placement: Arc<Placement>,
-    pub(crate) tracer: Arc<Tracer>,
-    pub(crate) store: Arc<SessionStore>,
-    pub(crate) pool: Arc<UpstreamPool>,
-    pub(crate) catalog: Arc<Catalog>,
+    config: Arc<Config>,
+    lifecycle: Arc<Lifecycle>,
+    directory: Arc<dyn UpstreamDirectory>,
+    store: Arc<SessionStore>,
+    pool: Arc<UpstreamPool>,
+    catalog: Arc<Catalog>,
+    questions: Arc<Questions>,
+    runner: Arc<CallRunner>,
+    tasks: Arc<TaskHandler>,
 }
 
 impl Dispatcher {
     pub(crate) fn new(
         shared: &Shared,
-        placement: &Arc<Placement>,
-        tracer: &Arc<Tracer>,
-        store: &Arc<SessionStore>,
-        pool: &Arc<UpstreamPool>,
         catalog: &Arc<Catalog>,
+        questions: &Arc<Questions>,
+        runner: &Arc<CallRunner>,
+        tasks: &Arc<TaskHandler>,
     ) -> Arc<Self> {
         Arc::new(Self {
-            parked: ParkedCalls::default(),
-            waiters: Waiters::default(),
-            questions: Questions::default(),
-            results: Results::default(),
-            deliveries: Deliveries::new(shared),
-            pipeline: shared.pipeline.clone(),
             config: shared.config.clone(),
-            metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
-            homes: shared.homes.clone(),
-            admission: shared.admission.clone(),
-            policy: shared.policy.clone(),
-            session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
-            cluster: shared.cluster.clone(),
-            placement: placement.clone(),
-            tracer: tracer.clone(),
-            store: store.clone(),
-            pool: pool.clone(),
+            store: shared.store.clone(),
+            pool: shared.pool.clone(),
             catalog: catalog.clone(),
+            questions: questions.clone(),
+            runner: runner.clone(),
+            tasks: tasks.clone(),
         })
     }
 
@@ -185,8 +121,9 @@ impl Dispatcher {
             Kind::Response { id } => {
                 if let (Some(session), Some(id)) = (&sender.session, id) {
                     let answer =
-                        Box::pin(self.checked_answer(&sender.caller, session, &id, message.object)).await;
-                    self.forward_client_answer(session, &id, answer);
+                        Box::pin(self.runner.checked_answer(&sender.caller, session, &id, message.object))
+                            .await;
+                    self.pool.forward_client_answer(session, &id, answer);
                 }
                 Reply::Accepted
             }
@@ -217,9 +154,9 @@ impl Dispatcher {
             "ping" => done(Ok(RawObject::default().to_raw())),
             "logging/setLevel" => done(Box::pin(self.set_level(sender, &params)).await),
             "tasks/get" | "tasks/result" | "tasks/update" | "tasks/cancel" | "tasks/list" => {
-                let (dispatcher, method) = (self.clone(), method.to_owned());
-                self.start(sender, &id, |sink, flight| {
-                    dispatcher.answer_about_task(
+                let (tasks, method) = (self.tasks.clone(), method.to_owned());
+                self.runner.start(sender, &id, |sink, flight| {
+                    tasks.answer_about_task(
                         TaskRequest { sender: sender.clone(), id: id.clone(), method, params, sink },
                         flight,
                     )
@@ -258,65 +195,11 @@ impl Dispatcher {
             || target.method != Method::CallTool
             || target.params.source("task").is_none()
         {
-            return self.start_call_with(sender, id, target, None);
+            return self.runner.start_call(sender, id, target, None);
         }
-        self.start(sender, &id.clone(), |sink, flight| {
-            self.clone().run_task_call(TaskCall { sender: sender.clone(), id, target, sink }, flight)
+        self.runner.start(sender, &id.clone(), |sink, flight| {
+            self.tasks.clone().run_task_call(TaskCall { sender: sender.clone(), id, target, sink }, flight)
         })
-    }
-
-    pub(crate) fn start_call_with(
-        self: &Arc<Self>,
-        sender: &Sender,
-        id: RequestId,
-        target: Target,
-        task_created: Option<Arc<SetOnce<String>>>,
-    ) -> Reply {
-        let Sender { caller, session, is_leaving, is_sessionless, version, client, .. } = sender.clone();
-        self.start(sender, &id.clone(), |sink, flight| {
-            run(
-                self.clone(),
-                GatewayCall {
-                    caller,
-                    session,
-                    id,
-                    target,
-                    sink,
-                    flight,
-                    is_leaving,
-                    is_sessionless,
-                    version,
-                    client,
-                    task_created,
-                },
-            )
-        })
-    }
-
-    /// Begins work that can be cancelled, and that answers on a stream.
-    fn start<F: Future<Output = ()> + Send + 'static>(
-        &self,
-        sender: &Sender,
-        id: &RequestId,
-        work: impl FnOnce(Arc<EventLog>, Flight) -> F,
-    ) -> Reply {
-        let max = self.config.requests_per_session_max;
-        let flight = match self.store.flights.enter(sender.id, id, &sender.caller, max) {
-            Ok(flight) => flight,
-            Err(in_use) => {
-                let error = match in_use {
-                    InUse::Id => RpcError::new(code::INVALID_REQUEST, "a request with this id is in flight"),
-                    InUse::TooMany => RpcError::overloaded("requests_per_session", max),
-                };
-                return Reply::Now(error.to_response(Some(&id.raw)));
-            }
-        };
-        let sink = match &sender.session {
-            Some(session) => session.open_stream(&self.config),
-            None => EventLog::new(0, Bounds::of_request(&self.config)),
-        };
-        let reader = sink.reader(None);
-        Reply::Later(reader, Running::new(Box::pin(self.lifecycle.calls.track_future(work(sink, flight)))))
     }
 
     async fn handle_notification(self: &Arc<Self>, sender: &Sender, method: &str, message: Message) -> Reply {
@@ -390,38 +273,6 @@ impl Dispatcher {
         // Awaited, so that notifications stay in order and arrive before the client's next request.
         let _ = timeout(ms(self.config.notify_ms_max), join_all(sends)).await;
         Reply::Accepted
-    }
-
-    /// Forwards the client's answer to an upstream's request.
-    pub(crate) fn forward_client_answer(&self, session: &Session, id: &RequestId, mut object: RawObject) {
-        session.tasks.own_related(&mut object);
-        let Some(server_request) =
-            server_request_number(&id.raw).and_then(|number| session.take_server_request(number))
-        else {
-            return;
-        };
-        for slot in session.slots() {
-            let Some(connection) = slot.open_connection() else { continue };
-            let waiting = slot
-                .active()
-                .into_iter()
-                .filter(|call| server_request.concerns(&connection, call.sink.stream));
-            waiting.for_each(|call| call.silence.interrupt());
-        }
-        self.send_to_upstream(
-            server_request.connection.upgrade(),
-            forwarded::answer(server_request.id, &object),
-        );
-    }
-
-    /// Sends a message to an upstream in the background, so that the client does not wait for it.
-    fn send_to_upstream(&self, connection: Option<Arc<Connection>>, object: RawObject) {
-        let Some(connection) = connection else { return };
-        self.lifecycle.tasks.spawn(async move {
-            if let Err(error) = connection.send_for_call(&object).await {
-                tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not accept a message");
-            }
-        });
     }
 
     pub(crate) async fn set_level(

@@ -10,26 +10,29 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
 use only1mcp_domain::model::{Checker, Upstream};
-use only1mcp_services::Tracer;
+use only1mcp_inspection::SchemaGap;
+use only1mcp_mcp_runtime::Config;
+use only1mcp_mcp_sessions::{EndReason, SessionStore, UpstreamPool, share_copies};
+use only1mcp_mcp_upstreams::{HomeGuard, UpstreamHealth};
 use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
-use crate::adoption::{Adopter, share_copies};
+use crate::call::{Admitter, CallRunner};
 use crate::catalog::Catalog;
-use crate::config::Config;
 use crate::dispatch::Dispatcher;
 use crate::http::{
-    DedicatedCluster, DelegatedRequest, Frontend, Operation, answer, handle_forwarded, named_in, router,
+    DedicatedCluster, DelegatedRequest, Frontend, GatewayHandle, Operation, answer, handle_forwarded,
+    named_in, router,
 };
 use crate::metrics::{CallsByName, MetricsSnapshot};
-use crate::placement::Placement;
-use crate::pool::UpstreamPool;
 use crate::ports::{Forwarded, ForwardedAnswer, HomeNodes, NodePorts};
 use crate::probe::{Probe, probe, probe_unsaved};
 use crate::reconciler::{Reconciler, follow, reap};
-use crate::session::{EndReason, SessionStore};
+use crate::sessionless::SessionlessHandler;
 use crate::shared::Shared;
-use crate::upstream::UpstreamHealth;
+use crate::tasks::TaskHandler;
+use crate::trace::export;
+use crate::waiting::WaitingCalls;
 
 /// A node that leaves passes requests on until none has come for `QUIET`, within `LINGER_MAX`. So a load
 /// balancer can notice that it is not ready.
@@ -51,20 +54,21 @@ pub struct Gateway {
 impl Gateway {
     /// Starts the tasks that follow changes of authority and reap sessions; needs a tokio runtime.
     pub fn new(node: Arc<impl NodePorts>, homes: Arc<dyn HomeNodes>, config: Config) -> Self {
-        Self::start(Shared::new(node, homes, config))
+        Self::start(Shared::new(node.clone(), homes, config), node)
     }
 
     /// Each component depends only on those that are built before it.
-    fn start(shared: Shared) -> Self {
-        let placement = Placement::new(&shared);
-        let tracer = Arc::new(Tracer::new(shared.config.collector.is_some(), shared.cluster.clone()));
-        let store = SessionStore::new(&shared, &placement);
-        let pool = UpstreamPool::new(&shared, &placement, &store);
-        let catalog = Catalog::new(&shared, &pool);
-        let dispatcher = Dispatcher::new(&shared, &placement, &tracer, &store, &pool, &catalog);
-        let adopter = Adopter::new(&shared, &store, &pool, &dispatcher);
-        let frontend = Frontend::new(&shared, &placement, &store, &catalog, &dispatcher, &adopter);
-        let reconciler = Reconciler::new(&shared, &store, &pool, &catalog, &dispatcher);
+    fn start(shared: Shared, admission: Arc<dyn Admitter>) -> Self {
+        let catalog = Catalog::new(&shared);
+        let waiting = WaitingCalls::new(&shared);
+        let runner = CallRunner::new(&shared, admission, &catalog, &waiting);
+        let tasks = TaskHandler::new(&shared, &catalog, &waiting, &runner);
+        let dispatcher = Dispatcher::new(&shared, &catalog, &waiting.questions, &runner, &tasks);
+        let sessionless = SessionlessHandler::new(&shared, &catalog, &runner, &dispatcher);
+        let frontend =
+            Frontend::new(&shared, &catalog, &waiting.questions, &tasks.results, &dispatcher, &sessionless);
+        let reconciler = Reconciler::new(&shared, &catalog, &sessionless.parked, &tasks.results);
+        let (store, pool) = (shared.store.clone(), shared.pool.clone());
 
         // Subscribed before the task starts, so that nothing sent after `new` returns is missed.
         let effects = shared.cluster.effects();
@@ -75,9 +79,8 @@ impl Gateway {
         lifecycle.keep(supervisor.until_done("share_sessions", store.clone(), share_copies));
         if let Some(collector) = shared.config.collector.clone() {
             let (client, left) = (shared.client.clone(), lifecycle.left.clone());
-            let export =
-                move |tracer| crate::trace::export(tracer, collector.clone(), client.clone(), left.clone());
-            lifecycle.keep(supervisor.until_done("export_traces", tracer, export));
+            let send = move |tracer| export(tracer, collector.clone(), client.clone(), left.clone());
+            lifecycle.keep(supervisor.until_done("export_traces", shared.tracer.clone(), send));
         }
         Self { shared: Arc::new(shared), store, pool, catalog, frontend }
     }
@@ -90,8 +93,8 @@ impl Gateway {
     }
 
     /// Returns what the model APIs share with MCP.
-    pub fn handle(&self) -> crate::GatewayHandle {
-        crate::GatewayHandle {
+    pub fn handle(&self) -> GatewayHandle {
+        GatewayHandle {
             shared: self.shared.clone(),
             frontend: self.frontend.clone(),
             models: self.pool.models.clone(),
@@ -184,7 +187,7 @@ impl Gateway {
     }
 
     /// Returns the schemas in an upstream's last list that cannot be fully checked; `None` before its first list.
-    pub fn schema_gaps(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Vec<crate::SchemaGap>> {
+    pub fn schema_gaps(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Vec<SchemaGap>> {
         Some(self.pool.find_state(tenant, upstream)?.tool_list()?.schema_gaps().to_vec())
     }
 
@@ -206,7 +209,7 @@ impl Gateway {
 
     /// Claims a home directory that its processes have left, if it holds data. Returns false if that must be repeated.
     pub async fn settle_home(&self, home: Arc<only1mcp_sandbox::Home>) -> bool {
-        crate::upstream::HomeGuard::settle(home, &self.pool.connector).await
+        HomeGuard::settle(home, &self.pool.connector).await
     }
 
     /// Asks a checker whether it can find what its record asks for. Returns a warning if not.

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::{SandboxMode, Transport, Upstream};
+use only1mcp_mcp_protocol::ListKind;
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::Slot;
+use only1mcp_mcp_upstreams::{UpstreamError, fetch};
 use only1mcp_outbound::Cause;
 use only1mcp_services::ProbeFailure;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::catalog::Catalog;
-use crate::config::ms;
-use crate::pool::Slot;
-use crate::protocol::{ListKind, fetch};
-use crate::upstream::UpstreamError;
 
 /// The result of a trial.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -150,14 +150,17 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use only1mcp_domain_test_support::apply_records::upstream;
     use only1mcp_outbound::Pin;
 
     use super::*;
 
     #[test]
     fn advice_names_the_node_settings_where_flags_may_not_help() {
-        let upstream =
-            crate::upstream::state::tests::upstream(Transport::Http { url: "https://a.test/".into() });
+        let upstream = Upstream {
+            transport: Transport::Http { url: "https://a.test/".into() },
+            ..upstream("acme", "up")
+        };
         let names_them = |error| advice(&upstream, &error).contains("outbound.hosts");
         let no_token = |why: &str| UpstreamError::NoToken { why: why.to_owned() };
         assert!(names_them(UpstreamError::Transport(Cause::PinMismatch(Pin::of(&vec![0_u8].into())).into())));

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::outcome::Effect;
+use only1mcp_mcp_runtime::{Config, Lifecycle, ms};
+use only1mcp_mcp_sessions::{EndReason, Session, SessionStore, UpstreamPool, reject_server_request};
+use only1mcp_pipeline::Pipeline;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{Duration, Instant};
 
 use crate::catalog::Catalog;
-use crate::config::{Config, ms};
-use crate::dispatch::Dispatcher;
-use crate::lifecycle::Lifecycle;
-use crate::pool::{UpstreamPool, reject_server_request};
 use crate::ports::{CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
-use crate::session::{EndReason, Session, SessionStore};
+use crate::sessionless::ParkedCalls;
 use crate::shared::Shared;
+use crate::tasks::Results;
 
 /// The delay before changed lists are announced, so that many changes at once make clients list only once.
 const ANNOUNCE_AFTER: Duration = Duration::from_millis(250);
@@ -37,7 +37,7 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
         };
         match received {
             Ok(Effect::PolicyChanged { tenant }) => {
-                reconciler.dispatcher.pipeline.track_masking(tenant.as_ref());
+                reconciler.pipeline.track_masking(tenant.as_ref());
                 reconciler.recheck(tenant.as_ref());
             }
             Ok(Effect::RunsChanged { tenant }) => {
@@ -67,7 +67,7 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
 /// Closes expired sessions, gives up idle ones and starts warm upstreams, until the gateway stops.
 pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
     loop {
-        reconciler.dispatcher.pipeline.track_masking(None);
+        reconciler.pipeline.track_masking(None);
         tokio::select! {
             () = tokio::time::sleep(ms(reconciler.config.reap_ms)) => {}
             () = reconciler.lifecycle.stop.cancelled() => return,
@@ -79,8 +79,8 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         reconciler.pool.warm_upstreams();
         reconciler.pool.move_subscriptions();
         reconciler.pool.close_idle_listings();
-        reconciler.dispatcher.parked.remove_abandoned(&reconciler.config);
-        reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());
+        reconciler.parked.remove_abandoned(&reconciler.config);
+        reconciler.results.remove_old(&reconciler.cluster.state());
         for session in reconciler.store.sessions.all() {
             reconciler.reap_session(&session, now_ms);
         }
@@ -108,16 +108,17 @@ pub(crate) struct Reconciler {
     store: Arc<SessionStore>,
     pool: Arc<UpstreamPool>,
     catalog: Arc<Catalog>,
-    dispatcher: Arc<Dispatcher>,
+    pipeline: Arc<Pipeline>,
+    parked: Arc<ParkedCalls>,
+    results: Arc<Results>,
 }
 
 impl Reconciler {
     pub(crate) fn new(
         shared: &Shared,
-        store: &Arc<SessionStore>,
-        pool: &Arc<UpstreamPool>,
         catalog: &Arc<Catalog>,
-        dispatcher: &Arc<Dispatcher>,
+        parked: &Arc<ParkedCalls>,
+        results: &Arc<Results>,
     ) -> Arc<Self> {
         Arc::new(Self {
             config: shared.config.clone(),
@@ -125,10 +126,12 @@ impl Reconciler {
             session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),
-            store: store.clone(),
-            pool: pool.clone(),
+            store: shared.store.clone(),
+            pool: shared.pool.clone(),
             catalog: catalog.clone(),
-            dispatcher: dispatcher.clone(),
+            pipeline: shared.pipeline.clone(),
+            parked: parked.clone(),
+            results: results.clone(),
         })
     }
 

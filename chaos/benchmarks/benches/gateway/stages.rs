@@ -35,9 +35,9 @@ const SIGNS: [(&str, &[&str]); 9] = [
     ("journal", &["journal-write", "enforcer::batcher::run", "batcher::Batcher"]),
     ("answer", &["call::conclude", "pipeline::conclude"]),
     ("decide", &["only1mcp_enforcer", "only1mcp_ports::gateway"]),
-    ("upstream", &["gateway::upstream", "call::run::exchange", "call::run::dispatch", "::client::"]),
+    ("upstream", &["mcp_upstreams", "call::run::exchange", "call::run::dispatch", "::client::"]),
     ("answer", &["poll_flush", "write_head"]),
-    ("HTTP in", &["only1mcp_gateway", "hyper", "axum"]),
+    ("HTTP in", &["only1mcp_gateway", "only1mcp_mcp_", "hyper", "axum"]),
 ];
 /// `perf` needs a moment until it samples.
 const ATTACHING: Duration = Duration::from_millis(700);

@@ -107,7 +107,7 @@ pub fn error_codes() -> BTreeSet<String> {
 }
 
 pub fn json_rpc_numbers() -> BTreeSet<String> {
-    let source = std::fs::read_to_string(root().join("api/mcp/gateway/src/json/error.rs")).unwrap();
+    let source = std::fs::read_to_string(root().join("api/mcp/protocol/src/json/error.rs")).unwrap();
     let numbers = source.lines().filter_map(|line| line.split_once(": i64 = ")?.1.strip_suffix(';'));
     numbers.map(str::to_owned).collect()
 }

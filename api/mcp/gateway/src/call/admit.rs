@@ -3,18 +3,21 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::decide::{ActiveRule, Hints, Reason};
+use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::model::Upstream;
 use only1mcp_inspection::Schema;
+use only1mcp_mcp_protocol::json::{RpcError, code};
+use only1mcp_mcp_runtime::Lifecycle;
+use only1mcp_mcp_sessions::EndReason;
 use only1mcp_pipeline::{Accepted, ArgumentChanges, NotAdmitted, Protocol};
 
-use crate::call::{Attempt, GatewayCall};
-use crate::dispatch::Dispatcher;
-use crate::inspection::{correctable_refusal, input_schema, inspected_uri};
-use crate::json::{RpcError, code};
-use crate::ports::{Admission, CallerInfo};
-use crate::protocol::split_name;
-use crate::session::EndReason;
+use crate::call::arguments::{correctable_refusal, input_schema, inspected_uri};
+use crate::call::run::Attempt;
+use crate::call::runner::CallRunner;
+use crate::catalog::Catalog;
+use crate::metrics::Metrics;
+use crate::ports::Admission;
+use crate::request::GatewayCall;
 
 /// The object-safe form of [`Admission`]. It spans routing and admission, so the compiled route keeps its type without
 /// making the gateway generic, at the cost of one boxed future per call.
@@ -22,60 +25,53 @@ pub(crate) trait Admitter: Send + Sync {
     /// Errors: how the attempt ended instead.
     fn admit_call<'a>(
         &'a self,
-        dispatcher: &'a Arc<Dispatcher>,
+        runner: &'a Arc<CallRunner>,
         call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>>;
-
-    /// Returns the inspection rules for the caller's calls of `item`.
-    fn rules_for(&self, caller: &CallerInfo, item: &str) -> Vec<Arc<ActiveRule>>;
 }
 
 impl<A: Admission> Admitter for A {
     fn admit_call<'a>(
         &'a self,
-        dispatcher: &'a Arc<Dispatcher>,
+        runner: &'a Arc<CallRunner>,
         call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Accepted<'a>, Attempt>> {
         Box::pin(async move {
             let (caller, target) = (&call.caller, &call.target);
             // A call that is not allowed is refused for that reason.
             if target.params.source("inputResponses").is_some()
-                && dispatcher.policy.may_call(caller, &target.item)
-                && let Err(refused) =
-                    dispatcher.check_input_responses(caller, &target.item, &target.params).await
+                && runner.policy.may_call(caller, &target.item)
+                && let Err(refused) = runner.check_input_responses(caller, &target.item, &target.params).await
             {
                 return Err(Attempt::Over((correctable_refusal(call, &refused), Err(refused.reason))));
             }
-            let (protocol, received) = (Mcp { dispatcher, call }, call.as_received());
-            let admitted = dispatcher.pipeline.admit(self, &protocol, &received).await;
-            admitted.map_err(|why| not_admitted(dispatcher, call, why))
+            let (protocol, received) =
+                (Mcp { catalog: &runner.catalog, lifecycle: &runner.lifecycle, call }, call.as_received());
+            let admitted = runner.pipeline.admit(self, &protocol, &received).await;
+            admitted.map_err(|why| not_admitted(&runner.metrics, call, why))
         })
-    }
-
-    fn rules_for(&self, caller: &CallerInfo, item: &str) -> Vec<Arc<ActiveRule>> {
-        let route = split_name(item).and_then(|(upstream, _)| self.route(caller, &upstream, item));
-        route.map(|route| self.inspection_rules(&route.compiled, caller)).unwrap_or_default()
     }
 }
 
 struct Mcp<'a> {
-    dispatcher: &'a Arc<Dispatcher>,
+    catalog: &'a Arc<Catalog>,
+    lifecycle: &'a Lifecycle,
     call: &'a GatewayCall,
 }
 
 impl Protocol for Mcp<'_> {
     fn is_draining(&self) -> bool {
-        self.call.is_leaving || self.dispatcher.lifecycle.calls.is_closed()
+        self.call.is_leaving || self.lifecycle.calls.is_closed()
     }
 
     async fn awaits_pin_approval(&self, upstream: &Arc<Upstream>) -> bool {
-        let catalog = &self.dispatcher.catalog;
+        let catalog = self.catalog;
         let Some(list) = catalog.pinned_list(self.call.target.method, upstream) else { return false };
         Box::pin(catalog.awaits_pin_approval(self.call, upstream, list)).await
     }
 
     async fn hints(&self, upstream: &Arc<Upstream>) -> Option<Hints> {
-        self.dispatcher.catalog.hints_for_call(self.call, upstream).await
+        self.catalog.hints_for_call(self.call, upstream).await
     }
 
     async fn input_schema(
@@ -83,7 +79,7 @@ impl Protocol for Mcp<'_> {
         upstream: &Arc<Upstream>,
         may_fetch: bool,
     ) -> Result<Option<Arc<Schema>>, &'static str> {
-        input_schema(self.dispatcher, self.call, upstream, may_fetch).await
+        input_schema(self.catalog, self.call, upstream, may_fetch).await
     }
 
     fn protected_values(&self) -> Option<only1mcp_pipeline::FindProtected> {
@@ -117,10 +113,10 @@ impl Protocol for Mcp<'_> {
     }
 }
 
-fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -> Attempt {
+fn not_admitted(metrics: &Metrics, call: &GatewayCall, why: NotAdmitted) -> Attempt {
     match why {
         NotAdmitted::Refused(refused) => {
-            dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
+            metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
             let answer = match refused.reason {
                 Reason::InvalidArguments | Reason::PlaceholderNotAllowed => {
                     correctable_refusal(call, &refused)
@@ -135,7 +131,7 @@ fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -
             Attempt::Over((answer, Err(refused.reason)))
         }
         NotAdmitted::Abandoned(reason, refused) => {
-            dispatcher.metrics.refused();
+            metrics.refused();
             let error = match reason {
                 Reason::Withdrawn => RpcError::new(code::CANCELLED, "cancelled by the client"),
                 _ => RpcError::refused(&refused),
@@ -143,7 +139,7 @@ fn not_admitted(dispatcher: &Dispatcher, call: &GatewayCall, why: NotAdmitted) -
             Attempt::Over((error.to_response(Some(&call.id.raw)).into(), Err(Reason::Withdrawn)))
         }
         NotAdmitted::NeedsApproval(needed) => {
-            dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), needed.refused.reason);
+            metrics.not_admitted(call.caller.tenant.as_str(), needed.refused.reason);
             Attempt::NeedsApproval(needed)
         }
     }

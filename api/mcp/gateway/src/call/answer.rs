@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::model::{Mask, Upstream};
+use only1mcp_mcp_protocol::json::{Message, RawObject, RpcError, SendState};
+use only1mcp_mcp_protocol::tokens::result_tokens;
+use only1mcp_mcp_protocol::{Method, extensions, with_extensions, with_member};
+use only1mcp_mcp_upstreams::UpstreamError;
 use only1mcp_pipeline::{Answer, AnswerFormat, Masked, Work, estimate_tokens};
 
 use crate::call::rejection::{has_unreadable_arguments, is_rejecting_error, is_rejecting_result};
-use crate::call::{GatewayCall, upstream_failure};
-use crate::catalog::challenge_in;
-use crate::dispatch::Dispatcher;
-use crate::inspection::{extensions, with_extensions, with_member};
-use crate::json::{Message, RawObject, RpcError, SendState};
-use crate::mask::{self, mask_answer};
-use crate::protocol::Method;
-use crate::protocol::tokens::result_tokens;
-use crate::upstream::UpstreamError;
+use crate::catalog::{Catalog, challenge_in};
+use crate::failure::upstream_failure;
+use crate::mask;
+use crate::mask::mask_answer;
+use crate::request::GatewayCall;
 
 /// A response with either a result that is an object, or an error.
 pub(super) struct McpAnswer {
@@ -81,7 +81,7 @@ impl Answer for McpAnswer {
 }
 
 pub(super) struct McpFormat<'a> {
-    pub(super) dispatcher: &'a Arc<Dispatcher>,
+    pub(super) catalog: &'a Arc<Catalog>,
     pub(super) call: &'a GatewayCall,
     pub(super) upstream: &'a Arc<Upstream>,
     pub(super) sent: &'a SendState,
@@ -152,7 +152,7 @@ impl AnswerFormat for McpFormat<'_> {
             mask::Masked::of_task()
         } else {
             let (whole, is_success) = (answer.object.clone(), answer.outcome == CallOutcome::Success);
-            Box::pin(mask_answer(self.dispatcher, self.call, self.upstream, masks, whole, is_success)).await
+            Box::pin(mask_answer(self.catalog, self.call, self.upstream, masks, whole, is_success)).await
         };
         let answer = masked.answer.map(|changed| changed.map(|object| answer.replaced_by(object)));
         Masked { answer, taken_out: masked.taken_out, not_checked: masked.not_checked }

@@ -5,55 +5,57 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
-use only1mcp_pipeline::{Admitted, Failure, Released};
+use only1mcp_mcp_protocol::apps::remove_hashed_domain;
+use only1mcp_mcp_protocol::json::{CANCELLED, Line, RawObject, RpcError, code, notification, number, string};
+use only1mcp_mcp_protocol::links::expose_each;
+use only1mcp_mcp_protocol::modern::complete;
+use only1mcp_mcp_protocol::older::adapt_result;
+use only1mcp_mcp_protocol::{Method, fit_result};
+use only1mcp_mcp_sessions::{
+    ChangeNote, EndReason, SessionStore, check_error_text, expose_error, expose_result, hides_data,
+};
+use only1mcp_mcp_upstreams::{Connection, UpstreamError};
+use only1mcp_pipeline::{Admitted, Failure, Pipeline, Released};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
+use tokio_util::task::TaskTracker;
 
 use crate::call::answer::{McpAnswer, McpFormat};
 use crate::call::receipt::add_receipt;
-use crate::call::run::{End, GatewayCall, SentTo, upstream_failure};
+use crate::call::run::{End, SentTo};
+use crate::call::runner::CallRunner;
 use crate::catalog::SkillView;
-use crate::dispatch::Dispatcher;
-use crate::inspection::ChangeNote;
-use crate::inspection::check_error_text;
-use crate::json::{CANCELLED, Line, RawObject, RpcError, code, notification, number, string};
-use crate::mask::{hides_data, keep_acceptable};
-use crate::pool::{expose_error, expose_result};
+use crate::failure::upstream_failure;
+use crate::mask::keep_acceptable;
+use crate::metrics::Metrics;
 use crate::ports::Refused;
-use crate::protocol::apps::remove_hashed_domain;
-use crate::protocol::links::expose_each;
-use crate::protocol::older::adapt_result;
-use crate::protocol::{Method, fit_result};
-use crate::session::EndReason;
-use crate::upstream::{Connection, UpstreamError};
+use crate::request::GatewayCall;
 
 type Concluded = (Line, CallOutcome);
 
 impl GatewayCall {
     pub(super) async fn conclude(
         &self,
-        dispatcher: &Arc<Dispatcher>,
+        runner: &Arc<CallRunner>,
         mut admitted: Admitted<'_>,
         end: End,
         sent: &SentTo,
     ) -> Concluded {
-        let note = ChangeNote::of(self, admitted.handle());
+        let CallRunner { catalog, metrics, pipeline, store, .. } = &**runner;
+        let tasks = &runner.lifecycle.tasks;
+        let note = ChangeNote::of(self.client.earlier_changes(), admitted.handle());
         if !sent.state.may_have_run() {
             admitted.mark_unsent();
         }
         let failure = match end {
             End::Answered { message, connection, took, .. } => {
                 let format =
-                    McpFormat { dispatcher, call: self, upstream: &connection.upstream, sent: &sent.state };
+                    McpFormat { catalog, call: self, upstream: &connection.upstream, sent: &sent.state };
                 match admitted.release(&format, message, took).await {
                     Ok(Released { answer: McpAnswer { challenge: Some(header), outcome, .. }, .. }) => {
                         let sent_at = Instant::now() - took;
-                        let error = dispatcher.catalog.answer_challenge(
-                            &self.caller,
-                            &connection.upstream,
-                            header,
-                            sent_at,
-                        );
+                        let error =
+                            catalog.answer_challenge(&self.caller, &connection.upstream, header, sent_at);
                         let error = Box::pin(error).await;
                         Failure::Error(
                             upstream_failure(&error, self.upstream(), self.session.as_deref()),
@@ -67,9 +69,9 @@ impl GatewayCall {
                             && !hides_data(released.handle.masks())
                             && let Some(result) = &mut released.answer.result
                         {
-                            Box::pin(keep_acceptable(dispatcher, self, &connection.upstream, result)).await;
+                            Box::pin(keep_acceptable(catalog, self, &connection.upstream, result)).await;
                         }
-                        return self.write_answer(dispatcher, released, &connection, sent, note);
+                        return self.write_answer(pipeline, store, released, &connection, sent, note);
                     }
                     Err(failure) => failure,
                 }
@@ -87,7 +89,7 @@ impl GatewayCall {
                     .await
             }
             End::TimedOut { limit, ms } => {
-                self.cancel_at_upstream(dispatcher, sent, Some(string("the call took too long")));
+                self.cancel_at_upstream(tasks, sent, Some(string("the call took too long")));
                 let mut error =
                     upstream_failure(&UpstreamError::TimedOut, self.upstream(), self.session.as_deref());
                 error.message += &format!(" (its {limit} is {:?})", Duration::from_millis(ms));
@@ -96,17 +98,14 @@ impl GatewayCall {
                 }
                 admitted.fail(CallOutcome::TimedOut, error).await
             }
-            End::Stopped(ended) => return self.conclude_stopped(dispatcher, admitted, ended, sent).await,
+            End::Stopped(ended) => return self.conclude_stopped(tasks, admitted, ended, sent).await,
             End::Withheld(refused) => {
-                self.cancel_at_upstream(dispatcher, sent, None);
+                self.cancel_at_upstream(tasks, sent, None);
                 admitted.stop(CallOutcome::Withheld).await;
                 Failure::Refused(refused)
             }
             End::Overloaded => {
-                dispatcher
-                    .metrics
-                    .by_name()
-                    .refused_after_admission(self.caller.tenant.as_str(), Reason::Overloaded);
+                metrics.by_name().refused_after_admission(self.caller.tenant.as_str(), Reason::Overloaded);
                 let error = RpcError::reason(Reason::Overloaded);
                 admitted.fail(CallOutcome::UpstreamFailed, error).await
             }
@@ -125,7 +124,7 @@ impl GatewayCall {
                 error.message.extend(note.map(|note| format!(" {}", note.text())));
                 (error.to_response(Some(&self.id.raw)).into(), outcome)
             }
-            Failure::Refused(refused) => (self.refusal(dispatcher, &refused), CallOutcome::Withheld),
+            Failure::Refused(refused) => (self.refusal(metrics, &refused), CallOutcome::Withheld),
         }
     }
 
@@ -135,7 +134,8 @@ impl GatewayCall {
 
     fn write_answer(
         &self,
-        dispatcher: &Dispatcher,
+        pipeline: &Pipeline,
+        store: &Arc<SessionStore>,
         released: Released<McpAnswer>,
         connection: &Connection,
         sent: &SentTo,
@@ -153,18 +153,14 @@ impl GatewayCall {
             }
             return (object.to_line(), outcome);
         };
-        let skills = SkillView {
-            pipeline: &dispatcher.pipeline,
-            caller: &self.caller,
-            upstream: &connection.upstream.id,
-        };
+        let skills = SkillView { pipeline, caller: &self.caller, upstream: &connection.upstream.id };
         if let Err(error) = skills.show_result(self.target.method, &mut result) {
             return (error.to_response(Some(&self.id.raw)).into(), outcome);
         }
         fit_result(&mut result);
         if self.caller.sees_prefixes() {
-            dispatcher.store.remember_links(&self.caller, &connection.upstream.id, &result);
-            dispatcher.store.remember_subscription(&self.caller, &self.target);
+            store.remember_links(&self.caller, &connection.upstream.id, &result);
+            store.remember_subscription(&self.caller, &self.target);
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }
         adapt_result(self.version, &mut result);
@@ -176,7 +172,7 @@ impl GatewayCall {
         }
         if let Some(task) = task
             && let Err(error) =
-                dispatcher.hand_out_task(self, &handle, connection, &sent.state, task, &mut result)
+                self.hand_out_task(pipeline, store, &handle, (connection, &sent.state), task, &mut result)
         {
             return (
                 upstream_failure(&error, self.upstream(), None).to_response(Some(&self.id.raw)).into(),
@@ -184,7 +180,7 @@ impl GatewayCall {
             );
         }
         if self.is_sessionless {
-            crate::sessionless::complete(self.target.method.name(), &mut result);
+            complete(self.target.method.name(), &mut result);
         }
         add_receipt(&mut result, &receipt);
         let mut line = object.to_line_with("result", &result);
@@ -195,7 +191,7 @@ impl GatewayCall {
 
     async fn conclude_stopped(
         &self,
-        dispatcher: &Dispatcher,
+        tasks: &TaskTracker,
         admitted: Admitted<'_>,
         ended: EndReason,
         sent: &SentTo,
@@ -206,19 +202,19 @@ impl GatewayCall {
             EndReason::SessionClosed | EndReason::Shutdown => (CallOutcome::Cancelled, None),
             EndReason::AuthorityLost => (CallOutcome::Withheld, None),
         };
-        self.cancel_at_upstream(dispatcher, sent, reason);
+        self.cancel_at_upstream(tasks, sent, reason);
         admitted.stop(outcome).await;
         (error.to_response(Some(&self.id.raw)).into(), outcome)
     }
 
-    fn refusal(&self, dispatcher: &Dispatcher, refused: &Refused) -> Line {
-        dispatcher.metrics.refused();
-        dispatcher.metrics.by_name().refused_after_admission(self.caller.tenant.as_str(), refused.reason);
+    fn refusal(&self, metrics: &Metrics, refused: &Refused) -> Line {
+        metrics.refused();
+        metrics.by_name().refused_after_admission(self.caller.tenant.as_str(), refused.reason);
         RpcError::refused(refused).to_response(Some(&self.id.raw)).into()
     }
 
     /// Notifies the upstream in the background that the request was cancelled.
-    fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &SentTo, reason: Option<Box<RawValue>>) {
+    fn cancel_at_upstream(&self, tasks: &TaskTracker, sent: &SentTo, reason: Option<Box<RawValue>>) {
         let sent = sent.request.lock().take();
         let Some((connection, id)) = sent else { return };
         let params = RawObject::default().with("requestId", number(id));
@@ -226,7 +222,7 @@ impl GatewayCall {
             Some(reason) => params.with("reason", reason),
             None => params,
         };
-        dispatcher.lifecycle.tasks.spawn(async move {
+        tasks.spawn(async move {
             let _ = connection.send_for_call(&notification(CANCELLED, Some(params.to_raw()))).await;
         });
     }

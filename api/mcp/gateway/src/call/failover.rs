@@ -3,18 +3,18 @@
 
 use std::sync::Arc;
 
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{Session, Slot};
+use only1mcp_mcp_upstreams::{Connection, Replica, UpstreamError, UpstreamState};
 use only1mcp_pipeline::Dispatchable;
 
-use crate::call::run::{End, GatewayCall, SentTo, exchange};
-use crate::config::ms;
-use crate::dispatch::Dispatcher;
-use crate::pool::Slot;
-use crate::session::Session;
-use crate::upstream::{Connection, Replica, Retry, UpstreamError, UpstreamState};
+use crate::call::run::{End, SentTo, exchange};
+use crate::call::runner::CallRunner;
+use crate::request::GatewayCall;
 
 /// An admitted call on its way to the upstream.
 pub(super) struct PendingCall<'a> {
-    pub(super) dispatcher: &'a Arc<Dispatcher>,
+    pub(super) runner: &'a Arc<CallRunner>,
     pub(super) call: &'a GatewayCall,
     /// `None` for a shared upstream.
     pub(super) session: Option<&'a Arc<Session>>,
@@ -24,7 +24,7 @@ pub(super) struct PendingCall<'a> {
 
 impl PendingCall<'_> {
     pub(super) async fn send(&self, slot: &Arc<Slot>) -> End {
-        let mut retry = Retry::for_request(&slot.state, &self.dispatcher.config);
+        let mut retry = slot.state.request_retry(&self.runner.config);
         loop {
             let error = match self.send_once(slot).await {
                 End::Failed(error) => error,
@@ -38,7 +38,9 @@ impl PendingCall<'_> {
             };
             let request = self.sent.request.lock().take();
             let next = match request {
-                Some((connection, _)) if self.is_safe_after(&error) => retry.after(&connection, error).await,
+                Some((connection, _)) if self.is_safe_after(&error) => {
+                    connection.wait_to_retry(&mut retry, error).await
+                }
                 // A handshake has had its own retries.
                 _ => Err(error),
             };
@@ -67,7 +69,7 @@ impl PendingCall<'_> {
         let end = if state.replicas.are_several() {
             Box::pin(self.send_to_any(slot)).await
         } else {
-            self.send_to(slot, state.replicas.first(), self.dispatcher.config.permit_wait_ms_max).await
+            self.send_to(slot, state.replicas.first(), self.runner.config.permit_wait_ms_max).await
         };
         if matches!(end, End::Failed(UpstreamError::BackingOff { .. })) && state.replicas.are_all_out() {
             state.suspect();
@@ -87,7 +89,7 @@ impl PendingCall<'_> {
                 tried.push(replica.id);
                 slot.pinned_to(&replica)
             };
-            last = match self.dispatcher.pool.connect(&slot, self.session).await {
+            last = match self.runner.pool.connect(&slot, self.session).await {
                 Ok(connection) => match self.send_on(&slot, &connection).await {
                     End::Failed(error)
                         if error.is_outage()
@@ -108,7 +110,7 @@ impl PendingCall<'_> {
     /// Gives up if the replica is taken out before it has the request.
     async fn send_on(&self, slot: &Arc<Slot>, connection: &Connection) -> End {
         // The calls at a hung replica keep its permits, so those behind them wait for the health check.
-        let config = &self.dispatcher.config;
+        let config = &self.runner.config;
         let wait_ms = config.permit_wait_ms_max + config.failover_ms_max();
         let may_leave = async {
             slot.state.replicas.taken_out(&connection.replica).await;

@@ -3,42 +3,42 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::Mask;
+use only1mcp_mcp_protocol::contents;
+use only1mcp_mcp_protocol::json::{Kind, Message};
+use only1mcp_mcp_sessions::{
+    Deliveries, Outgoing, SUBJECTS_NOT_RECORDED, Session, UpstreamPool, hides_data, inspect_interim,
+    notification_out, reject_server_request, request_out, without_data,
+};
+use only1mcp_mcp_upstreams::Connection;
 use only1mcp_pipeline::held::{Held, Interim};
 use only1mcp_pipeline::{CallHandle, CallInspection, InterimFormat, Origins};
 
-use crate::call::GatewayCall;
-use crate::dispatch::Dispatcher;
-use crate::inspection::{SUBJECTS_NOT_RECORDED, contents, decline, inspect_interim};
-use crate::json::{Kind, Message};
-use crate::mask::{hides_data, without_data};
-use crate::pool::{Outgoing, notification_out, reject_server_request, request_out};
-use crate::ports::Refused;
-use crate::session::Session;
-use crate::upstream::Connection;
+use crate::ports::{CallPolicy, Refused};
+use crate::request::GatewayCall;
 
 /// Forwards a message that the upstream sends before its answer.
 /// INVARIANT: P2 (nothing of it leaves before the admission is sealed).
 pub(super) async fn forward_interim(
-    dispatcher: &Arc<Dispatcher>,
+    pool: &Arc<UpstreamPool>,
+    policy: &dyn CallPolicy,
     call: &GatewayCall,
     session: Option<&Arc<Session>>,
     connection: &Arc<Connection>,
     admitted: &CallHandle,
     held: Held<Message, Interim>,
 ) -> Result<(), Refused> {
-    let mut format = McpInterim { dispatcher, session, connection, origins: Origins::default() };
+    let mut format =
+        McpInterim { deliveries: &pool.deliveries, session, connection, origins: Origins::default() };
     let Some(message) = admitted.release_interim(&mut format, held).await? else { return Ok(()) };
     let progress = call.target.progress.as_deref();
     let outgoing = match &message.kind {
         Kind::Request { .. } => request_out(session, connection, message, Some(call.sink.stream)).await,
-        Kind::Notification { .. } => {
-            notification_out(&dispatcher.pool, session, connection, message, progress)
-                .map(|message| Outgoing { message, server_request: None })
-        }
+        Kind::Notification { .. } => notification_out(pool, session, connection, message, progress)
+            .map(|message| Outgoing { message, server_request: None }),
         Kind::Response { .. } => None,
     };
     let Some(outgoing) = outgoing else { return Ok(()) };
-    dispatcher.policy.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
+    policy.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
     if !call.sink.push_from(outgoing.message, &format.origins) {
         // The client's stream has ended. The call continues.
         if let (Some(number), Some(session)) = (outgoing.server_request, session) {
@@ -49,7 +49,7 @@ pub(super) async fn forward_interim(
 }
 
 struct McpInterim<'a> {
-    dispatcher: &'a Dispatcher,
+    deliveries: &'a Deliveries,
     session: Option<&'a Arc<Session>>,
     connection: &'a Connection,
     /// Set if the message belongs to a task.
@@ -60,8 +60,7 @@ impl InterimFormat for McpInterim<'_> {
     type Message = Message;
 
     async fn filter(&mut self, masks: &[Arc<Mask>], message: Message) -> Option<Message> {
-        self.origins =
-            self.dispatcher.deliveries.release_of_task(self.session, self.connection, &message).await.ok()?;
+        self.origins = self.deliveries.release_of_task(self.session, self.connection, &message).await.ok()?;
         without_data(hides_data(masks), self.connection, message).await
     }
 
@@ -70,7 +69,7 @@ impl InterimFormat for McpInterim<'_> {
     }
 
     async fn withhold(&mut self, message: Message) {
-        decline(self.connection, &message, SUBJECTS_NOT_RECORDED).await;
+        self.connection.decline(&message, SUBJECTS_NOT_RECORDED).await;
     }
 
     async fn inspect(&mut self, inspection: &CallInspection, message: Message) -> Option<Message> {

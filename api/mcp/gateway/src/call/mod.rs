@@ -1,21 +1,20 @@
-//! Calls: requests that use a tool, a prompt or a resource, and so need an admission.
+//! Calls: requests that use a tool, a prompt or a resource, and so need an admission. Start at `run.rs`.
 
 mod admit;
 mod answer;
+mod approval;
+mod arguments;
 mod conclude;
+mod created_task;
 mod failover;
-mod host;
-mod idle_timeout;
+mod input;
 mod interim;
 mod receipt;
 mod rejection;
 mod run;
-mod running;
-mod target;
+mod runner;
 
 pub(crate) use admit::Admitter;
-pub(crate) use host::PipelineHost;
-pub(crate) use idle_timeout::IdleTimeout;
-pub(crate) use run::{Answered, Attempt, GatewayCall, answer, attempt, run, upstream_failure};
-pub(crate) use running::Running;
-pub(crate) use target::{PURPOSE, TAGS, Target, WRAPPED};
+pub(crate) use arguments::tool_refusal;
+pub(crate) use run::{Answered, answer};
+pub(crate) use runner::CallRunner;

@@ -1,6 +1,7 @@
 //! Writes a call's receipt into its result.
 
-use crate::json::RawObject;
+use only1mcp_mcp_protocol::json::RawObject;
+
 use crate::ports::Receipt;
 
 const RECEIPT: &str = "only1mcp/receipt";

@@ -1,7 +1,7 @@
 //! Recognizes answers with which a server rejects a request before it runs it. The manual lists them in `guides/prices.md`.
 
-use crate::json::{RawObject, code};
-use crate::protocol::Method;
+use only1mcp_mcp_protocol::Method;
+use only1mcp_mcp_protocol::json::{RawObject, code};
 
 /// The TypeScript SDK also reports these failures as invalid params, although the tool has run.
 const AFTER_RUNNING: [&str; 4] = [

@@ -7,71 +7,28 @@ use std::time::Duration;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::{Handling, SessionMode, Upstream};
+use only1mcp_mcp_protocol::json::{Line, Message, RawObject, RpcError, SendState, request_line};
+use only1mcp_mcp_protocol::{Method, trace};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{ActiveCall, EndReason, IdleTimeout, Slot};
+use only1mcp_mcp_upstreams::{Connection, Received, Reconnect, UpstreamError};
 use only1mcp_pipeline::held::{Final, Held};
-use only1mcp_pipeline::{Accepted, Admitted, Call, NeedsApproval, Origin};
+use only1mcp_pipeline::{Accepted, Admitted, NeedsApproval, Origin};
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
-use tokio::sync::SetOnce;
 use tokio::time::{Instant, timeout_at};
 
-use crate::call::IdleTimeout;
+use crate::call::approval::with_approval;
 use crate::call::failover::PendingCall;
 use crate::call::interim::forward_interim;
-use crate::call::target::Target;
-use crate::config::ms;
-use crate::dispatch::Dispatcher;
-use crate::json::{Line, Message, RawObject, RequestId, RpcError, SendState, code, request_line};
+use crate::call::runner::CallRunner;
 use crate::metrics::Names;
-use crate::pool::{ActiveCall, Slot};
-use crate::ports::{CallInspection, CallerInfo, Refused};
-use crate::protocol::{Method, Version};
-use crate::session::{EndReason, EventLog, Flight, Session};
-use crate::upstream::{Connection, NODE_LOST, Received, Reconnect, UpstreamError};
-use crate::waiting::{Client, with_approval};
+use crate::ports::{CallInspection, Refused};
+use crate::request::GatewayCall;
+use crate::trace::{begin_span, end_span};
 
 /// The largest arguments that are kept with a stream or result, to decide on a later read.
 const KEPT_ARGUMENTS_BYTES_MAX: usize = 16 << 10;
-
-pub(crate) struct GatewayCall {
-    pub(crate) caller: Arc<CallerInfo>,
-    pub(crate) session: Option<Arc<Session>>,
-    pub(crate) id: RequestId,
-    pub(crate) target: Target,
-    pub(crate) sink: Arc<EventLog>,
-    pub(crate) flight: Flight,
-    pub(crate) is_leaving: bool,
-    /// Its client speaks 2026-07-28.
-    pub(crate) is_sessionless: bool,
-    /// The version to which the result is adapted.
-    pub(crate) version: Version,
-    pub(crate) client: Client,
-    /// Gets the id of a task that the upstream has created, if the call goes on until it has the result.
-    pub(crate) task_created: Option<Arc<SetOnce<String>>>,
-}
-
-impl GatewayCall {
-    /// Describes the call to the pipeline.
-    pub(crate) fn as_received(&self) -> Call<'_, '_> {
-        let target = &self.target;
-        Call {
-            caller: &self.caller,
-            kind: target.kind,
-            item: &target.item,
-            own_name: &target.own_name,
-            upstream: target.upstream.as_ref(),
-            arguments: &target.arguments,
-            argument_digest: target.argument_digest,
-            tags: &target.tags,
-            purpose: self.purpose(),
-            model: None,
-        }
-    }
-
-    /// Returns the purpose that the call states, or else its request; empty if neither does.
-    pub(crate) fn purpose(&self) -> &str {
-        self.target.purpose.as_deref().unwrap_or(&self.caller.purpose)
-    }
-}
 
 /// The answer, and the outcome or the reason of a refusal.
 pub(crate) type Answered = (Line, Result<CallOutcome, Reason>);
@@ -116,13 +73,13 @@ pub(super) struct SentTo {
     pub(super) state: SendState,
 }
 
-pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
-    let (answer, _) = answer(&dispatcher, &mut call).await;
+pub(crate) async fn run(runner: Arc<CallRunner>, mut call: GatewayCall) {
+    let (answer, _) = answer(&runner, &mut call).await;
     // The call is recorded and its upstream permit is released.
     // INVARIANT: P4 (no answer leaves after its authority was revoked)
     let answer = tokio::select! {
         biased;
-        () = dispatcher.policy.pace(&call.caller.tenant, answer.len() as u64) => answer,
+        () = runner.policy.pace(&call.caller.tenant, answer.len() as u64) => answer,
         ended = call.flight.ended() => match ended {
             EndReason::AuthorityLost => RpcError::reason(Reason::RevokedInFlight).to_response(Some(&call.id.raw)).into(),
             EndReason::SessionClosed => RpcError::reason(Reason::SessionClosed).to_response(Some(&call.id.raw)).into(),
@@ -137,29 +94,29 @@ pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
     }
 }
 
-pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall) -> Answered {
-    let span = crate::trace::begin_span(&dispatcher.tracer, &mut call.target.params);
-    let first = if call.client.round().is_some() { None } else { Some(attempt(dispatcher, call).await) };
+pub(crate) async fn answer(runner: &Arc<CallRunner>, call: &mut GatewayCall) -> Answered {
+    let span = begin_span(&runner.tracer, &mut call.target.params);
+    let first = if call.client.round().is_some() { None } else { Some(attempt(runner, call).await) };
     let answered = match first {
         Some(Attempt::Over(answered)) => answered,
-        first => Box::pin(with_approval(dispatcher, call, first)).await,
+        first => Box::pin(with_approval(runner, call, first)).await,
     };
     if let Some(span) = span {
-        crate::trace::end_span(&dispatcher.tracer, &span, call, answered.1);
+        end_span(&runner.tracer, &span, call, answered.1);
     }
     answered
 }
 
-pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) -> Attempt {
+pub(crate) async fn attempt(runner: &Arc<CallRunner>, call: &GatewayCall) -> Attempt {
     let started = Instant::now();
     let Accepted { admitted, upstream, policy_version, until, hints, .. } =
-        match dispatcher.admission.admit_call(dispatcher, call).await {
+        match runner.admission.admit_call(runner, call).await {
             Ok(admitted) => admitted,
             Err(attempt) => return attempt,
         };
     let target = &call.target;
     let input =
-        dispatcher.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
+        runner.pipeline.input_of(&call.as_received(), admitted.handle(), hints, KEPT_ARGUMENTS_BYTES_MAX);
     call.sink.add_origin(Origin::of_call(&admitted, input));
     let sent = SentTo { request: Mutex::default(), state: SendState::tracked() };
     call.sink.track(&sent.state);
@@ -167,36 +124,35 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) ->
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
         ended = call.flight.ended() => End::Stopped(ended),
-        end = timeout_at(until, dispatch(dispatcher, call, &upstream, &admitted, policy_version, &sent)) => {
+        end = timeout_at(until, dispatch(runner, call, &upstream, &admitted, policy_version, &sent)) => {
             end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
-    if matches!(end, End::Failed(UpstreamError::Closed)) && dispatcher.pool.connector.is_superseded(&upstream)
-    {
+    if matches!(end, End::Failed(UpstreamError::Closed)) && runner.pool.connector.is_superseded(&upstream) {
         end = End::Failed(UpstreamError::Superseded);
     }
     // Under a long call timeout, it is the clients that give up on a hung upstream.
     let seems_hung = matches!(end, End::Stopped(EndReason::ByClient { .. }))
         && !sent.state.has_started()
-        && started.elapsed() >= ms(dispatcher.config.hung_after_ms);
+        && started.elapsed() >= ms(runner.config.hung_after_ms);
     if (seems_hung || matches!(end, End::TimedOut { .. }))
-        && let Some(state) = dispatcher.pool.find_state(&upstream.tenant, &upstream.id)
+        && let Some(state) = runner.pool.find_state(&upstream.tenant, &upstream.id)
     {
         sent.record_timeout(&state);
     }
     let is_overtaken = matches!(&end, End::Withheld(refused) if admitted.is_overtaken(refused));
-    let (answer, outcome) = call.conclude(dispatcher, admitted, end, &sent).await;
+    let (answer, outcome) = call.conclude(runner, admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());
     let names = Names { tenant: call.caller.tenant.as_str(), upstream: upstream.id.as_str(), tool };
-    dispatcher.metrics.ended(names, outcome, started.elapsed());
+    runner.metrics.ended(names, outcome, started.elapsed());
     if (target.method, outcome) == (Method::CallTool, CallOutcome::Success) {
-        dispatcher.catalog.uses.count(&call.caller.tenant, &target.item);
+        runner.catalog.uses.count(&call.caller.tenant, &target.item);
     }
     if is_overtaken { Attempt::Overtaken } else { Attempt::Over((answer, Ok(outcome))) }
 }
 
 async fn dispatch(
-    dispatcher: &Arc<Dispatcher>,
+    runner: &Arc<CallRunner>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
     admitted: &Admitted<'_>,
@@ -212,18 +168,18 @@ async fn dispatch(
         return End::NotOffered { why: "a shared upstream does not support subscriptions" };
     }
     let session = call.session.as_ref().filter(|_| !shared);
-    let Some(slot) = dispatcher.pool.slot(upstream, session) else {
+    let Some(slot) = runner.pool.slot(upstream, session) else {
         return End::Failed(UpstreamError::NoSession);
     };
     slot.record_admission(policy_version);
-    let pending = PendingCall { dispatcher, call, session, dispatchable: &dispatchable, sent };
+    let pending = PendingCall { runner, call, session, dispatchable: &dispatchable, sent };
     pending.send(&slot).await
 }
 
 pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End {
-    let PendingCall { dispatcher, call, session, dispatchable, sent } = *pending;
+    let PendingCall { runner, call, session, dispatchable, sent } = *pending;
     let admitted = dispatchable.handle();
-    let connection = match dispatcher.pool.connect(slot, session).await {
+    let connection = match runner.pool.connect(slot, session).await {
         Ok(connection) => connection,
         Err(error) => return End::Failed(error),
     };
@@ -241,7 +197,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     let Handling { stateful, silence_timeout_ms, .. } = connection.upstream.handling;
     if let Some(session) = session.filter(|_| stateful) {
         match session.stateful.bind(&connection) {
-            Ok(true) => dispatcher.store.session_changed(session).await,
+            Ok(true) => runner.store.session_changed(session).await,
             Ok(false) => {}
             Err(error) => {
                 // A client without a session cannot reconnect, so it is notified once.
@@ -280,11 +236,11 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     if needs_result && call.target.method == Method::CallTool && connection.is_modern() {
         params.set("task", RawObject::default().to_raw());
     }
-    let mut headers = crate::trace::headers(&call.target.params);
-    if let Err(error) = dispatcher.pool.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
+    let mut headers = trace::headers(&call.target.params);
+    if let Err(error) = runner.pool.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
         return End::Failed(error);
     }
-    dispatcher.pool.renew_identity(&call.caller, &connection.upstream, &sent.state);
+    runner.pool.renew_identity(&call.caller, &connection.upstream, &sent.state);
     let message = request_line(id, call.target.method.name(), &params).tracked_by(sent.state.clone());
     let permit = dispatchable.permit(message.len() as u64).await;
     *sent.request.lock() = Some((connection.clone(), id));
@@ -292,7 +248,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
     let mut exchange = connection.call(permit, id, message, headers).await;
     if awaits_task {
         let (pipeline, admitted, created) =
-            (dispatcher.pipeline.clone(), admitted.clone(), call.task_created.clone());
+            (runner.pipeline.clone(), admitted.clone(), call.task_created.clone());
         let on_task = |id| async move {
             // INVARIANT: P2
             if let Some(created) = created
@@ -301,16 +257,13 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
                 let _ = created.set(id);
             }
         };
-        let (pool, slot, session) = (dispatcher.pool.clone(), slot.clone(), session.cloned());
+        let (pool, slot, session) = (runner.pool.clone(), slot.clone(), session.cloned());
         let reconnect: Reconnect = Box::new(move || {
             let (pool, slot, session) = (pool.clone(), slot.clone(), session.clone());
             Box::pin(async move { pool.connect(&slot, session.as_ref()).await })
         });
-        exchange = exchange.through_task(
-            (connection.clone(), reconnect),
-            dispatcher.lifecycle.tasks.clone(),
-            on_task,
-        );
+        exchange =
+            exchange.through_task((connection.clone(), reconnect), runner.lifecycle.tasks.clone(), on_task);
     }
     loop {
         let inbound = tokio::select! {
@@ -322,8 +275,10 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
         };
         match inbound {
             Received::Interim(message) => {
+                let (pool, policy) = (&runner.pool, &*runner.policy);
                 if let Err(refused) =
-                    Box::pin(forward_interim(dispatcher, call, session, &connection, admitted, message)).await
+                    Box::pin(forward_interim(pool, policy, call, session, &connection, admitted, message))
+                        .await
                 {
                     return End::Withheld(refused);
                 }
@@ -336,7 +291,7 @@ pub(super) async fn exchange(pending: &PendingCall<'_>, slot: &Arc<Slot>) -> End
                 }
                 record_subscription(call, slot, has_result);
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
-                    dispatcher.store.session_changed(session).await;
+                    runner.store.session_changed(session).await;
                 }
                 return End::Answered { message, connection, took: sent_at.elapsed(), error_code };
             }
@@ -363,24 +318,4 @@ fn record_subscription(call: &GatewayCall, slot: &Slot, accepted: bool) {
         | Method::GetSkill
         | Method::ReadDirectory => {}
     }
-}
-
-pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: Option<&Session>) -> RpcError {
-    let (number, code) = match error {
-        UpstreamError::LoginRequired { url } => {
-            return crate::catalog::ask_to_log_in(upstream, url, session);
-        }
-        UpstreamError::Ended { how } if how == NODE_LOST => return RpcError::node_lost(),
-        UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
-        UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
-        UpstreamError::HomeUnavailable { .. } => (code::UPSTREAM, "upstream_home_unavailable"),
-        UpstreamError::HomeLost { .. } => (code::UPSTREAM, "upstream_home_lost"),
-        _ => (code::UPSTREAM, "upstream_failed"),
-    };
-    let data = if matches!(error, UpstreamError::Unavailable { .. }) {
-        serde_json::json!({"code": code, "upstream": upstream, "circuit_open": true})
-    } else {
-        serde_json::json!({"code": code, "upstream": upstream})
-    };
-    RpcError::new(number, format!("upstream {upstream} {error}")).with_data(data)
 }

@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::Target;
 
 use super::Catalog;
-use crate::call::Target;
-use crate::crypto::digest_of;
-use crate::dispatch::Sender;
+use crate::request::Sender;
 
 impl Catalog {
     pub(super) async fn resolve_arguments(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
@@ -36,7 +36,7 @@ impl Catalog {
         if is_changed {
             target.params.set("arguments", arguments.to_raw());
             target.arguments = target.params.shared("arguments").unwrap_or_default();
-            target.argument_digest = digest_of(target.arguments.as_bytes());
+            target.argument_digest = Sha3::digest(target.arguments.as_bytes());
         }
     }
 }

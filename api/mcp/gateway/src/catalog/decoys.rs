@@ -3,10 +3,9 @@
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Decoy;
+use only1mcp_mcp_protocol::json::raw;
+use only1mcp_mcp_protocol::{Item, ListKind, Listed, split_name};
 use serde_json::{Map, Value, json};
-
-use crate::json::raw;
-use crate::protocol::{Item, ListKind, Listed, split_name};
 
 /// Returns the tenant's decoys that follow the tools in `list`. A name that the upstream has itself is not listed twice.
 pub(super) fn decoy_tools(

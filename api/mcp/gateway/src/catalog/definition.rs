@@ -3,17 +3,17 @@
 
 use std::borrow::Cow;
 
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::model::{ObservedTool, PinKind, Upstream};
 use only1mcp_domain::{State, limits};
+use only1mcp_mcp_protocol::Item;
+use only1mcp_mcp_protocol::json::{RawObject, raw};
+use only1mcp_mcp_protocol::older::as_object_schema;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use super::marks::{MARKS, marks};
-use crate::crypto::digest_of;
-use crate::json::{RawObject, raw};
-use crate::protocol::Item;
-use crate::protocol::older::as_object_schema;
 
 /// Clients can be given the approved ones.
 const TEXTS: [&str; 2] = ["title", "description"];
@@ -32,7 +32,7 @@ fn fits(text: &str) -> bool {
 
 /// Returns a definition that holds `kept`, and only a digest of `rest`.
 fn shortened(mut kept: Map<String, Value>, rest: &Value) -> String {
-    kept.insert("digest".to_owned(), digest_of(rest.to_string().as_bytes()).to_string().into());
+    kept.insert("digest".to_owned(), Sha3::digest(rest.to_string().as_bytes()).to_string().into());
     Value::Object(kept).to_string()
 }
 

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::{ListKind, expose_name};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::Session;
 use tokio::time::{Duration, Instant, timeout_at};
 
 use crate::catalog::{Catalog, fair_share};
-use crate::config::ms;
 use crate::ports::CallerInfo;
-use crate::protocol::{ListKind, expose_name};
-use crate::session::Session;
 
 impl Catalog {
     pub(crate) async fn instructions(

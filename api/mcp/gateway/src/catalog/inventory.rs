@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_mcp_protocol::ListKind;
+use only1mcp_mcp_protocol::json::{RawObject, raw};
+use only1mcp_mcp_sessions::Session;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::catalog::Catalog;
-use crate::json::{RawObject, raw};
-use crate::protocol::ListKind;
-use crate::session::Session;
 
 #[derive(Serialize)]
 struct Entry<'a> {

@@ -8,29 +8,28 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use only1mcp_domain::State;
-use only1mcp_domain::decide::Hints;
+use only1mcp_domain::decide::{Evidence, Hints};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::{PinKind, Upstream};
 use only1mcp_domain::tokens::DeliveredKind;
+use only1mcp_mcp_protocol::apps::AppRole;
+use only1mcp_mcp_protocol::json::{RawObject, RpcError, code, raw, string};
+use only1mcp_mcp_protocol::older::adapt_tool;
+use only1mcp_mcp_protocol::{Cursor, Item, ListKind, Listed, Version, expose_uri};
+use only1mcp_mcp_sessions::{Session, hides_data};
 use only1mcp_pipeline::estimate_tokens;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::call::GatewayCall;
 use crate::catalog::decoys::decoy_tools;
 use crate::catalog::definition::as_pinned;
 use crate::catalog::tool_names::{alias_for, may_host_apps};
 use crate::catalog::unpinned::as_unpinned;
 use crate::catalog::upstream_login::login_tool;
-use crate::catalog::{Catalog, SkillView, as_offered};
-use crate::dispatch::Sender;
-use crate::json::{RawObject, RpcError, code, raw, string};
-use crate::mask::as_masked;
+use crate::catalog::virtual_server::as_offered;
+use crate::catalog::{Catalog, SkillView};
 use crate::ports::CallerInfo;
-use crate::protocol::apps::AppRole;
-use crate::protocol::older::adapt_tool;
-use crate::protocol::{Cursor, Item, ListKind, Listed, Version, expose_uri};
-use crate::session::Session;
+use crate::request::{GatewayCall, Sender};
 
 const UNAVAILABLE: &str = "only1mcp/unavailable";
 
@@ -296,4 +295,14 @@ impl Catalog {
             cached => cached,
         }
     }
+}
+
+/// Returns a tool as it is listed for a caller with this evidence. Clients refuse answers that do not meet the output
+/// schema, and those from which a mask takes fields rarely do.
+pub(crate) fn as_masked<'t>(evidence: &Evidence, listed: Cow<'t, RawValue>) -> Cow<'t, RawValue> {
+    let Some(mut tool) = hides_data(&evidence.masks).then(|| RawObject::of(&listed)).flatten() else {
+        return listed;
+    };
+    tool.remove("outputSchema");
+    Cow::Owned(tool.to_raw())
 }

@@ -23,5 +23,4 @@ pub(crate) use definition::as_approved;
 pub(crate) use search::{CALL_TOOL, FIND_TOOLS};
 pub(crate) use skills::SkillView;
 pub(crate) use state::Catalog;
-pub(crate) use upstream_login::{LOG_IN, ask_to_log_in, challenge_in};
-pub(crate) use virtual_server::as_offered;
+pub(crate) use upstream_login::challenge_in;

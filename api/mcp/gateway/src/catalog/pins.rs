@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use only1mcp_domain::model::{PinKind, Upstream};
+use only1mcp_mcp_protocol::{ListKind, Method};
 
 use super::definition::{approved_instructions, as_pinned, seen_instructions};
 use super::fair_share::{LENGTH_MAX, start_of};
 use super::unpinned::unpinned_instructions;
-use crate::call::GatewayCall;
 use crate::catalog::Catalog;
-use crate::protocol::{ListKind, Method};
+use crate::request::GatewayCall;
 
 impl Catalog {
     /// Returns the list in which the item of a call has a pin; `None` if no pin concerns the call.

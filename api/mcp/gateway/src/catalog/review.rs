@@ -7,16 +7,16 @@ use std::sync::atomic::Ordering;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Look, ObservedTool, PinKind, SessionMode, ToolObservation, Upstream};
+use only1mcp_mcp_protocol::json::Message;
+use only1mcp_mcp_protocol::{ClientCapabilities, ListKind, Listed};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_upstreams::{Connection, InitializeParams, fetch};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Duration, sleep, timeout};
 
 use super::definition::{seen, seen_instructions};
 use super::pins::usable;
 use crate::catalog::Catalog;
-use crate::config::ms;
-use crate::json::Message;
-use crate::protocol::{ClientCapabilities, ListKind, Listed, fetch};
-use crate::upstream::{Connection, InitializeParams};
 
 const TOOLS_PER_ENTRY: usize = limits::BATCH_BYTES_MAX / limits::TOOL_DEFINITION_BYTES_MAX;
 /// The pause after a report that the cluster did not take.

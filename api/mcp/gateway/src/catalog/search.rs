@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_mcp_protocol::json::{Message, RawObject, raw, string, tool_text};
+use only1mcp_mcp_protocol::{ListKind, WRAPPED};
 use parking_lot::Mutex;
 use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::catalog::Catalog;
 use crate::catalog::lists::{Gathered, Shown};
-use crate::dispatch::Sender;
-use crate::json::{Message, RawObject, raw, string, tool_text};
 use crate::ports::CallerInfo;
-use crate::protocol::ListKind;
+use crate::request::Sender;
 
 pub(crate) const FIND_TOOLS: &str = "find_tools";
 pub(crate) const CALL_TOOL: &str = "call_tool";
@@ -82,7 +82,7 @@ impl Catalog {
                 named.get("arguments").map_or_else(|| RawObject::default().to_raw(), ToOwned::to_owned);
             let params =
                 params.clone().with("name", string(&named.text("name")?)).with("arguments", arguments);
-            Some(params.with(crate::call::WRAPPED, raw(&true)))
+            Some(params.with(WRAPPED, raw(&true)))
         };
         unwrapped().map(|params| message.object.read_as("params", params)).is_some()
     }

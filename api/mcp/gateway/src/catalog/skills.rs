@@ -5,15 +5,15 @@ use std::borrow::Cow;
 
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::ids::UpstreamId;
+use only1mcp_mcp_protocol::json::{RawObject, RpcError, raw, string};
+use only1mcp_mcp_protocol::{Method, expose_name, expose_uri};
+use only1mcp_mcp_sessions::hides_data;
 use only1mcp_pipeline::Pipeline;
 use serde_json::value::RawValue;
 
 use super::Catalog;
 use super::lists::Shown;
-use crate::json::{RawObject, RpcError, raw, string};
-use crate::mask::hides_data;
 use crate::ports::CallerInfo;
-use crate::protocol::{Method, expose_name, expose_uri};
 
 /// What a caller sees of one upstream's skills.
 pub(crate) struct SkillView<'a> {

@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
+use only1mcp_mcp_runtime::{Config, Lifecycle};
+use only1mcp_mcp_sessions::UpstreamPool;
 use only1mcp_pipeline::Pipeline;
 
 use crate::catalog::search::ToolUsage;
 use crate::catalog::upstream_login::Renewals;
-use crate::config::Config;
-use crate::lifecycle::Lifecycle;
-use crate::pool::UpstreamPool;
 use crate::ports::{CallPolicy, ClusterView, UpstreamDirectory};
 use crate::shared::Shared;
 
@@ -26,7 +25,7 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    pub(crate) fn new(shared: &Shared, pool: &Arc<UpstreamPool>) -> Arc<Self> {
+    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
         Arc::new(Self {
             uses: ToolUsage::default(),
             renewals: Renewals::default(),
@@ -36,7 +35,7 @@ impl Catalog {
             policy: shared.policy.clone(),
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),
-            pool: pool.clone(),
+            pool: shared.pool.clone(),
         })
     }
 }

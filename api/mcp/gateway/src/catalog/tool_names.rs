@@ -4,18 +4,22 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use futures_util::stream::StreamExt as _;
+use http::HeaderMap;
 use only1mcp_domain::decide::normalize_uri;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::alias::{alias, may_be_alias};
+use only1mcp_mcp_protocol::json::RpcError;
+use only1mcp_mcp_protocol::{
+    Item, ListKind, Listed, Method, Target, apps, check_headers, expose_name, split_name,
+};
+use only1mcp_mcp_sessions::Session;
 
 use super::argument_names::is_api;
-use crate::call::Target;
 use crate::catalog::Catalog;
-use crate::dispatch::Sender;
 use crate::ports::CallerInfo;
-use crate::protocol::alias::{alias, may_be_alias};
-use crate::protocol::{Item, ListKind, Listed, Method, apps, expose_name, split_name};
-use crate::session::Session;
+use crate::request::Sender;
 
 /// Returns the alias under which the caller sees a tool, if it needs one.
 pub(crate) fn alias_for(caller: &CallerInfo, tool: &Item) -> Option<String> {
@@ -144,6 +148,29 @@ impl Catalog {
     ) -> Option<Arc<Listed>> {
         let fetched = self.pool.items(upstream, session, kind).await;
         fetched.ok().or_else(|| self.pool.last_list(upstream, session, kind))
+    }
+
+    /// Checks the headers that the tool wants. Returns whether it runs only as a task of 2025-11-25.
+    pub(crate) async fn check_tool(
+        self: &Arc<Self>,
+        sender: &Sender,
+        upstream: &Arc<Upstream>,
+        target: &Target,
+        headers: Option<HeaderMap>,
+    ) -> Result<bool, RpcError> {
+        let list = self.tools_for_call(&sender.caller, sender.session.as_ref(), upstream, &target.item).await;
+        let Some(tool) =
+            list.iter().flat_map(|list| &list.items).find(|tool| tool.own_name == target.own_name)
+        else {
+            return Ok(false);
+        };
+        if let Some(headers) = headers
+            && !tool.mirrored().is_empty()
+            && self.policy.may_call(&sender.caller, &target.item)
+        {
+            check_headers(&headers, target.method.name(), &target.params, tool.mirrored())?;
+        }
+        Ok(tool.needs_task())
     }
 }
 

@@ -3,12 +3,12 @@
 
 use only1mcp_domain::model::Place;
 use only1mcp_inspection::rewrite;
+use only1mcp_mcp_protocol::Item;
+use only1mcp_mcp_protocol::json::{RawObject, raw};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::marks::{CONCEALS, HIDDEN_CHARACTERS, MARKS, NAMES_SECRETS, is_hidden, marks};
-use crate::json::{RawObject, raw};
-use crate::protocol::Item;
 
 const WITHHELD: &str = "[The gateway withholds this text, because it looks like hidden instructions. An administrator \
                         can pin the upstream and approve it.]";

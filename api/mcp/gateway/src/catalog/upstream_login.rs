@@ -7,22 +7,20 @@ use std::sync::Arc;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{Flow, Upstream};
+use only1mcp_mcp_protocol::json::{RawObject, RpcError, raw, tool_text};
+use only1mcp_mcp_protocol::{LOG_IN, ListKind, Target, expose_name};
+use only1mcp_mcp_sessions::Session;
+use only1mcp_mcp_upstreams::UpstreamError;
 use parking_lot::Mutex;
 use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, timeout};
 
-use crate::call::{Target, upstream_failure};
 use crate::catalog::Catalog;
-use crate::crypto::digest_of;
-use crate::dispatch::Sender;
-use crate::json::{RawObject, RpcError, code, raw, tool_text};
+use crate::failure::upstream_failure;
 use crate::ports::{CallerInfo, Challenge, NoToken, TokenRequest};
-use crate::protocol::{ListKind, expose_name};
-use crate::session::Session;
-use crate::upstream::UpstreamError;
+use crate::request::Sender;
 
-pub(crate) const LOG_IN: &str = "only1mcp_log_in";
 const CHALLENGE: &str = "mcp/www_authenticate";
 /// How long a list waits for the refresh of a token that it did not need.
 const CHECK_WITHIN: Duration = Duration::from_secs(1);
@@ -47,21 +45,6 @@ pub(crate) fn login_tool(caller: &CallerInfo, upstream: &UpstreamId) -> Box<RawV
     let name = if caller.sees_prefixes() { expose_name(upstream, LOG_IN) } else { LOG_IN.to_owned() };
     let description = format!("Gives the user a link to log in at {upstream}. Its tools need that login.");
     raw(&json!({"name": name, "description": description, "inputSchema": {"type": "object"}}))
-}
-
-/// A client that cannot open addresses for servers shows the message.
-pub(crate) fn ask_to_log_in(upstream: &str, url: &str, session: Option<&Session>) -> RpcError {
-    let opens = session
-        .and_then(|session| RawObject::of(&session.capabilities)?.object("elicitation")?.object("url"));
-    let number = if opens.is_some() { code::URL_REQUIRED } else { code::REFUSED };
-    let (id, message) =
-        (digest_of(url.as_bytes()).to_string(), format!("Log in at {upstream} to use its tools."));
-    RpcError::new(number, format!("upstream {upstream} needs your login: open {url} and then try again"))
-        .with_data(json!({
-            "code": "upstream_login_required",
-            "upstream": upstream,
-            "elicitations": [{"mode": "url", "elicitationId": id, "url": url, "message": message}],
-        }))
 }
 
 impl Catalog {

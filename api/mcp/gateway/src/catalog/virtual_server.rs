@@ -1,10 +1,9 @@
 //! An item as a virtual server lists it. `call/target.rs` goes the other way.
 
 use only1mcp_domain::model::VirtualServer;
+use only1mcp_mcp_protocol::json::{RawObject, string};
+use only1mcp_mcp_protocol::{Item, ListKind, split_name};
 use serde_json::value::RawValue;
-
-use crate::json::{RawObject, string};
-use crate::protocol::{Item, ListKind, split_name};
 
 /// `listed` is the item as clients of `/mcp` see it. `None` if it is not offered, or another one has been given its name.
 pub(crate) fn as_offered(

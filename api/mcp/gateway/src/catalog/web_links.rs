@@ -8,13 +8,12 @@ use futures_util::future::join_all;
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::{Item, ListKind, Listed, Method, Target, expose_name, web_address};
 
 use super::Catalog;
 use super::lists::Gathered;
-use crate::call::Target;
-use crate::dispatch::Sender;
 use crate::ports::CallerInfo;
-use crate::protocol::{Item, ListKind, Listed, Method, expose_name, web_address};
+use crate::request::Sender;
 
 impl Catalog {
     /// Sets the target's upstream, unless its address belongs to none or to several.

@@ -9,6 +9,10 @@ use only1mcp_domain::agent_session::ID_FORM;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{McpSessionId, ProjectId, TenantId};
 use only1mcp_domain::limits;
+use only1mcp_mcp_protocol::Version;
+use only1mcp_mcp_protocol::json::{RpcError, code};
+use only1mcp_mcp_runtime::random;
+use only1mcp_mcp_sessions::{EndReason, TokenKey, TokenText, forwardable};
 
 use crate::http::Frontend;
 use crate::http::answer::{Answer, error, unauthenticated};
@@ -18,11 +22,8 @@ use crate::http::headers::{
 };
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
-use crate::json::{RpcError, code};
 use crate::metrics::Metrics;
 use crate::ports::{Authentication, CallerInfo, ClusterView, Identity, Refused, TokenRefused};
-use crate::protocol::Version;
-use crate::session::{EndReason, TokenKey, TokenText};
 use crate::shared::Shared;
 
 const TENANT: HeaderName = HeaderName::from_static("x-only1mcp-tenant");
@@ -219,7 +220,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             ip: incoming.source.map(|ip| ip.to_canonical()),
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
-            headers: crate::pool::forwardable(headers, &credentials(headers)),
+            headers: forwardable(headers, &credentials(headers)),
             quotes_credential: false,
             agent_session: agent_session.to_owned(),
         })
@@ -321,5 +322,5 @@ pub(super) fn request_id(given: &str) -> String {
 
 /// Returns a random session id. `None` if the system provides no randomness.
 pub(crate) fn random_id() -> Option<McpSessionId> {
-    crate::crypto::random().map(McpSessionId)
+    random().map(McpSessionId)
 }

@@ -3,9 +3,8 @@
 use axum::body::Body;
 use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{Response, StatusCode};
+use only1mcp_mcp_protocol::json::{Line, RpcError};
 use serde_json::value::RawValue;
-
-use crate::json::{Line, RpcError};
 
 pub(crate) type Answer = Response<Body>;
 

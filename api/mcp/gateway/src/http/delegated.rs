@@ -12,20 +12,21 @@ use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{ApiKeyId, McpSessionId, PrincipalId, ProjectId, TenantId};
 use only1mcp_domain::placement::TenantPlacement;
+use only1mcp_mcp_protocol::json::{
+    Line, Message, RawObject, RpcError, code, number, request, response, string, too_deep,
+};
+use only1mcp_mcp_protocol::{ClientCapabilities, Version};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{EndReason, Session, SessionLimitReached, SessionStore, TokenText};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::config::ms;
-use crate::dispatch::{Reply, Sender};
 use crate::http::Frontend;
 use crate::http::access::{random_id, request_id};
 use crate::http::reply::last_message;
-use crate::json::{Line, Message, RawObject, RpcError, code, number, request, response, string, too_deep};
 use crate::ports::{CallerInfo, ForwardError, Forwarded, Identity, SessionPermit};
-use crate::protocol::{ClientCapabilities, Version};
-use crate::session::{EndReason, Session, SessionLimitReached, SessionStore, TokenText};
-use crate::waiting::Client;
+use crate::request::{Client, Reply, Sender};
 
 /// The method of such a request between nodes. No client's request is forwarded with it.
 pub(super) const DELEGATED: &str = "delegated-request";
@@ -265,7 +266,6 @@ impl Frontend {
                     return body.map(BytesMut::freeze).map_err(|_| RpcError::node_lost());
                 }
                 Err(ForwardError::Lost(_)) => return Err(RpcError::node_lost()),
-                // An older version refuses the method.
                 Ok(_) | Err(ForwardError::Gone(_)) => {}
             }
         }

@@ -10,10 +10,13 @@ use futures_util::stream::{self, FuturesUnordered};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE};
 use http::{HeaderMap, Method, Response, StatusCode, Uri};
 use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_mcp_protocol::json::{Message, RequestId, RpcError};
+use only1mcp_mcp_runtime::{Config, Lifecycle, ms};
+use only1mcp_mcp_sessions::{HEALTH, NAMED_LINKS};
+use only1mcp_mcp_upstreams::HostedProcesses;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::{Config, ms};
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error};
 use crate::http::delegated::DELEGATED;
@@ -22,15 +25,10 @@ use crate::http::offered_body::{FETCH_BODY, OfferedBodies};
 use crate::http::routes::handle;
 use crate::http::slow_json::KEEP_ALIVE;
 use crate::http::stream::{Events, event_of};
-use crate::json::{Message, RequestId, RpcError};
-use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
-use crate::pool::HEALTH;
 use crate::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
-use crate::session::NAMED_LINKS;
 use crate::shared::Shared;
-use crate::upstream::HostedProcesses;
-use crate::waiting::RESULTS;
+use crate::tasks::RESULTS;
 
 /// Headers that apply to a single connection and are not forwarded.
 pub(super) const HOP_BY_HOP: [HeaderName; 4] = [CONNECTION, TRANSFER_ENCODING, CONTENT_LENGTH, UPGRADE];
@@ -180,17 +178,17 @@ fn ending_with_answer(body: Events, is_stream: bool, id: RequestId, left: Cancel
 
 pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {
     if HostedProcesses::answers(&request.method) {
-        let pool = &frontend.dispatcher.pool;
+        let pool = &frontend.pool;
         return Box::pin(
             pool.hosted.answer(request, &pool.connector, |upstream| pool.upstream_state(upstream)),
         )
         .await;
     }
     let peer_answer = match request.method.as_str() {
-        FETCH_BODY => return frontend.forwarder.bodies.answer(&request.body).into(),
-        RESULTS => frontend.dispatcher.results.answer(&request.body),
+        FETCH_BODY => return for_peer(frontend.forwarder.bodies.answer(&request.body)),
+        RESULTS => frontend.results.answer(&request.body),
         NAMED_LINKS => frontend.store.named_links.answer(&request.body),
-        HEALTH => frontend.dispatcher.pool.answer_health(&request.body),
+        HEALTH => frontend.pool.answer_health(&request.body),
         DELEGATED => match serde_json::from_slice(&request.body) {
             Ok(delegated) => Some(Box::pin(frontend.answer_delegated(delegated, true)).await.into()),
             Err(_) => None,
@@ -220,7 +218,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         }
         Err(_) => empty(StatusCode::METHOD_NOT_ALLOWED),
     };
-    answer.into()
+    for_peer(answer)
 }
 
 pub(super) fn header_map(pairs: Vec<(String, Bytes)>) -> HeaderMap {
@@ -234,20 +232,18 @@ pub(super) fn header_map(pairs: Vec<(String, Bytes)>) -> HeaderMap {
     headers
 }
 
-impl From<Answer> for ForwardedAnswer {
-    fn from(answer: Answer) -> Self {
-        let (parts, body) = answer.into_parts();
-        let headers = parts.headers.iter();
-        let headers =
-            headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
-        Self {
-            status: parts.status.as_u16(),
-            headers: headers.collect(),
-            body: body
-                .into_data_stream()
-                .flat_map(|chunk| stream::iter(ForwardedAnswer::split(chunk.map_err(std::io::Error::other))))
-                .boxed(),
-        }
+fn for_peer(answer: Answer) -> ForwardedAnswer {
+    let (parts, body) = answer.into_parts();
+    let headers = parts.headers.iter();
+    let headers =
+        headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
+    ForwardedAnswer {
+        status: parts.status.as_u16(),
+        headers: headers.collect(),
+        body: body
+            .into_data_stream()
+            .flat_map(|chunk| stream::iter(ForwardedAnswer::split(chunk.map_err(std::io::Error::other))))
+            .boxed(),
     }
 }
 

@@ -3,20 +3,22 @@
 use std::sync::Arc;
 
 use axum::body::Body;
+use only1mcp_mcp_runtime::{Config, Lifecycle, Placement};
+use only1mcp_mcp_sessions::{SessionStore, UpstreamPool};
 use only1mcp_outbound::{Outbound, SettingsError};
 
 use crate::adoption::Adopter;
 use crate::catalog::Catalog;
-use crate::config::Config;
 use crate::dispatch::Dispatcher;
 use crate::http::access::Authenticator;
 use crate::http::forward::Forwarder;
-use crate::lifecycle::Lifecycle;
+use crate::http::proxy_permits::ProxyPermits;
 use crate::metrics::Metrics;
-use crate::placement::{Placement, ProxyPermits};
 use crate::ports::{ClusterView, SessionControl, UpstreamDirectory};
-use crate::session::SessionStore;
+use crate::sessionless::SessionlessHandler;
 use crate::shared::Shared;
+use crate::tasks::Results;
+use crate::waiting::Questions;
 
 /// Serves the MCP endpoints: authenticates a request, finds its node, and dispatches it.
 pub(crate) struct Frontend {
@@ -34,18 +36,22 @@ pub(crate) struct Frontend {
     pub(super) placement: Arc<Placement>,
     pub(super) store: Arc<SessionStore>,
     pub(super) catalog: Arc<Catalog>,
+    pub(super) pool: Arc<UpstreamPool>,
+    pub(super) questions: Arc<Questions>,
+    pub(super) results: Arc<Results>,
     pub(super) dispatcher: Arc<Dispatcher>,
+    pub(super) sessionless: Arc<SessionlessHandler>,
     pub(super) adopter: Arc<Adopter>,
 }
 
 impl Frontend {
     pub(crate) fn new(
         shared: &Shared,
-        placement: &Arc<Placement>,
-        store: &Arc<SessionStore>,
         catalog: &Arc<Catalog>,
+        questions: &Arc<Questions>,
+        results: &Arc<Results>,
         dispatcher: &Arc<Dispatcher>,
-        adopter: &Arc<Adopter>,
+        sessionless: &Arc<SessionlessHandler>,
     ) -> Arc<Self> {
         Arc::new(Self {
             proxy_permits: ProxyPermits::default(),
@@ -58,11 +64,15 @@ impl Frontend {
             session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),
-            placement: placement.clone(),
-            store: store.clone(),
+            placement: shared.placement.clone(),
+            store: shared.store.clone(),
             catalog: catalog.clone(),
+            pool: shared.pool.clone(),
+            questions: questions.clone(),
+            results: results.clone(),
             dispatcher: dispatcher.clone(),
-            adopter: adopter.clone(),
+            sessionless: sessionless.clone(),
+            adopter: Adopter::new(shared),
         })
     }
 }

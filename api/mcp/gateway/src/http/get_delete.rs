@@ -5,6 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::StatusCode;
 use only1mcp_domain::decide::Reason;
+use only1mcp_mcp_protocol::json::{RpcError, code};
+use only1mcp_mcp_sessions::EndReason;
 use tokio::time::{Duration, timeout};
 
 use crate::http::Frontend;
@@ -14,8 +16,6 @@ use crate::http::headers::{LAST_EVENT_ID, accepts, single};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::stream::{StreamOptions, events, parse_event_id, streamed};
-use crate::json::{RpcError, code};
-use crate::session::EndReason;
 
 const HOME_PATIENCE: Duration = Duration::from_secs(2);
 

@@ -16,6 +16,8 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::json::RpcError;
+use only1mcp_mcp_upstreams::ModelCircuits;
 use only1mcp_outbound::{Outbound, SettingsError};
 use only1mcp_pipeline::{Call, NeedsApproval, Pipeline};
 use only1mcp_services::{GatewayServices, ModelCircuit, ModelUsage, Rejection, Tracer, model_path};
@@ -27,13 +29,12 @@ use crate::http::forward::{ForwardFailed, header_map};
 use crate::http::headers::without_credential;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::offered_body::BodyReference;
-use crate::json::RpcError;
 use crate::metrics::Names;
 use crate::ports::{
     CallPolicy, CallerInfo, Challenge, ClusterView, Forwarded, NoToken, Refused, TokenRequest,
 };
 use crate::shared::Shared;
-use crate::upstream::ModelCircuits;
+use crate::waiting::park_without_waiting;
 
 /// The method of a model request between nodes. MCP forwards no request of a client with it.
 const FORWARDED_METHOD: &str = "MODEL";
@@ -103,7 +104,7 @@ impl GatewayServices for GatewayHandle {
     }
 
     fn tracer(&self) -> &Tracer {
-        &self.frontend.dispatcher.tracer
+        &self.shared.tracer
     }
 
     fn authenticate<'a>(
@@ -179,7 +180,7 @@ impl GatewayServices for GatewayHandle {
         call: &'a Call<'_, '_>,
     ) -> BoxFuture<'a, Rejection> {
         Box::pin(async move {
-            let error = crate::waiting::park_without_waiting(self.policy(), needed, call).await;
+            let error = park_without_waiting(self.policy(), needed, call).await;
             let may_retry = error.data.as_ref().and_then(|data| data.get("retry")?.as_bool()) == Some(true);
             rejection(if may_retry { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::FORBIDDEN }, error)
         })

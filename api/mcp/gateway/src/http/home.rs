@@ -7,17 +7,17 @@ use http::StatusCode;
 use http::header::HeaderName;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::NodeId;
+use only1mcp_mcp_protocol::json::{RequestId, RpcError};
+use only1mcp_mcp_sessions::{EndReason, Session, TokenText};
 
 use crate::http::Frontend;
 use crate::http::access::session_not_found;
 use crate::http::answer::{Answer, error};
 use crate::http::incoming::Incoming;
-use crate::json::{RequestId, RpcError};
 use crate::ports::CallerInfo;
-use crate::session::{EndReason, Session, TokenText};
 
-/// Names the home in the 404 for a node that forwarded to another one. A node that understands this sends the header
-/// with the request; for one of an older version the request is forwarded once more.
+/// Names the home in the 404 for a node that forwarded to another one. Only a node that is looking for the home sends the
+/// header with the request; for any other the request is forwarded once more.
 pub(super) const HOME: HeaderName = HeaderName::from_static("x-only1mcp-home");
 const ATTEMPTS_MAX: usize = 5;
 

@@ -6,6 +6,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use http::{HeaderMap, Method, Uri};
 use http_body_util::{BodyExt as _, Limited};
+use only1mcp_mcp_protocol::Envelope;
 use tokio::time::{Duration, timeout};
 
 const REST_BYTES_MAX: usize = 64 << 10;
@@ -45,7 +46,7 @@ pub(crate) struct Incoming {
     /// The virtual server in the path, likewise.
     pub(crate) path_server: Option<String>,
     /// What a request without a session says of its client.
-    pub(crate) envelope: Option<std::sync::Arc<crate::sessionless::Envelope>>,
+    pub(crate) envelope: Option<std::sync::Arc<Envelope>>,
     /// Whether another node forwarded the request. It is not forwarded again.
     pub(crate) forwarded: bool,
     /// Whether this is a copy that every member gets. Only the node that runs the named request acts on it.

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use http::StatusCode;
 use http::header::HeaderValue;
 use only1mcp_domain::decide::Reason;
+use only1mcp_mcp_protocol::InitializeRequest;
+use only1mcp_mcp_protocol::json::{Message, RawObject, RequestId, RpcError, code, raw, response};
+use only1mcp_mcp_sessions::{PREFERS_SESSIONLESS, Session, SessionLimitReached, TokenText};
 
 use crate::http::Frontend;
 use crate::http::access::{random_id, session_refused};
 use crate::http::answer::{Answer, error, json};
 use crate::http::headers::SESSION;
 use crate::http::incoming::Incoming;
-use crate::json::{Message, RawObject, RequestId, RpcError, code, raw, response};
 use crate::ports::CallerInfo;
-use crate::protocol::InitializeRequest;
-use crate::session::{PREFERS_SESSIONLESS, Session, SessionLimitReached, TokenText};
 
 impl Frontend {
     pub(super) async fn initialize(

@@ -10,6 +10,7 @@ use http::header::{
 };
 use http::{Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_mcp_protocol::json::{RpcError, code};
 
 use crate::http::Frontend;
 use crate::http::access::Authenticator;
@@ -17,7 +18,7 @@ use crate::http::answer::{Answer, json, no_such_method};
 use crate::http::headers::{authority, presented_key};
 use crate::http::incoming::Incoming;
 use crate::http::origin::host_of;
-use crate::json::{RpcError, code};
+use crate::http::routes::named_in;
 use crate::ports::LoginMetadata;
 
 /// Where the metadata of an address is found: between its host and its path.
@@ -37,7 +38,7 @@ pub(crate) async fn metadata(
     }
     let authenticator = &frontend.authenticator;
     let authority = authority(request.headers(), request.uri()).unwrap_or_default();
-    let tenant = match super::named_in(&format!("/{path}")).and_then(|[tenant, _]| tenant) {
+    let tenant = match named_in(&format!("/{path}")).and_then(|[tenant, _]| tenant) {
         Some(named) => TenantId::new(named).ok(),
         None => authenticator.authentication.tenant_by_domain(host_of(&authority)),
     };

@@ -18,6 +18,7 @@ mod offered_body;
 mod origin;
 mod post;
 mod proxy;
+mod proxy_permits;
 mod registry;
 mod reply;
 mod routes;

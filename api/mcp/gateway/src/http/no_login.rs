@@ -6,12 +6,11 @@
 
 use http::{HeaderName, Method, StatusCode};
 use only1mcp_domain::decide::Reason;
-use serde_json::json;
+use only1mcp_mcp_protocol::json::{Kind, Message, RpcError, raw, response};
 
 use crate::http::answer::{Answer, empty, error, json, no_such_method};
 use crate::http::headers::presented_key;
 use crate::http::incoming::Incoming;
-use crate::json::{Kind, Message, RpcError, raw, response};
 use crate::ports::ClusterView;
 
 const ERROR: HeaderName = HeaderName::from_static("x-only1mcp-login-error");

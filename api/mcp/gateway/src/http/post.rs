@@ -8,11 +8,14 @@ use futures_util::future::join_all;
 use http::StatusCode;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use only1mcp_domain::decide::Reason;
+use only1mcp_mcp_protocol::ClientCapabilities;
+use only1mcp_mcp_protocol::json::{BadMessage, Kind, Message, RequestId, RpcError, code, too_deep};
+use only1mcp_mcp_protocol::trace::take_headers;
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::answered_number;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::config::ms;
-use crate::dispatch::Sender;
 use crate::http::Frontend;
 use crate::http::access::check_version;
 use crate::http::answer::{Answer, empty, error};
@@ -20,11 +23,9 @@ use crate::http::headers::{accepts, is_json, without_credential};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::slow_json::Accepted;
-use crate::json::{BadMessage, Kind, Message, RequestId, RpcError, code, too_deep};
-use crate::pool::answered_number;
 use crate::ports::CallerInfo;
-use crate::protocol::ClientCapabilities;
-use crate::waiting::{Client, own_question};
+use crate::request::{Client, Sender};
+use crate::waiting::own_question;
 
 fn bad(status: StatusCode, code: i64, why: &str) -> Answer {
     error(status, &RpcError::new(code, why), None)
@@ -113,7 +114,7 @@ impl Frontend {
         };
         for message in &mut messages {
             self.catalog.unwrap_call(&caller, message);
-            crate::trace::take_headers(&incoming.headers, message);
+            take_headers(&incoming.headers, message);
         }
         let asker =
             |number| self.store.sessions.retired(token.session).filter(|retired| retired.has_given(number));
@@ -139,8 +140,7 @@ impl Frontend {
         let is_elsewhere = |m: &&Message| {
             m.cancels().is_some_and(|named| !held(&named))
                 || answered_number(m).is_some_and(|number| !asked(number))
-                || own_question(m)
-                    .is_some_and(|number| !self.dispatcher.questions.holds(token.session, number))
+                || own_question(m).is_some_and(|number| !self.questions.holds(token.session, number))
         };
         let elsewhere: Vec<&Message> = messages.iter().filter(is_elsewhere).collect();
         if incoming.copy && !elsewhere.is_empty() {

@@ -16,6 +16,8 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::CALL_TIMEOUT_MS_MAX;
 use only1mcp_domain::model::TenantStatus;
 use only1mcp_domain::placement::TenantPlacement;
+use only1mcp_mcp_protocol::json::{RequestId, RpcError};
+use only1mcp_mcp_upstreams::UpstreamError;
 use tokio::time::{Duration, timeout};
 
 use crate::http::Frontend;
@@ -25,11 +27,9 @@ use crate::http::forward::HOP_BY_HOP;
 use crate::http::headers::authority;
 use crate::http::home::{HOME, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
+use crate::http::proxy_permits::PROXIED_MAX;
 use crate::http::routes::read;
-use crate::json::{RequestId, RpcError};
-use crate::placement::PROXIED_MAX;
 use crate::ports::CallerInfo;
-use crate::upstream::UpstreamError;
 
 /// Marks a proxied request, so that two clusters cannot form a loop.
 const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");

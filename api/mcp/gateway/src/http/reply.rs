@@ -6,19 +6,17 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
-use serde_json::json;
+use only1mcp_mcp_protocol::json::{CANCELLED, Line, Message, RequestId, RpcError, notification, raw};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{EndReason, EventReader, TokenText};
 use tokio::time::timeout;
 
-use crate::call::Running;
-use crate::config::ms;
-use crate::dispatch::{Reply, Sender};
 use crate::http::Frontend;
 use crate::http::access::{session_not_found, session_refused};
 use crate::http::answer::{Answer, empty, error, json};
 use crate::http::slow_json::{Accepted, before_keep_alive, slow_json};
 use crate::http::stream::{Events, StreamOptions, event_of, events, streamed};
-use crate::json::{CANCELLED, Line, Message, RequestId, RpcError, notification, raw};
-use crate::session::{EndReason, EventReader, TokenText};
+use crate::request::{Reply, Running, Sender};
 
 impl Frontend {
     pub(super) async fn reply_to_one(

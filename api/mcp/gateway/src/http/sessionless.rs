@@ -7,10 +7,13 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
 use only1mcp_domain::decide::Reason;
+use only1mcp_mcp_protocol::json::Message;
+use only1mcp_mcp_protocol::modern::{CLIENT_INFO, PROTOCOL_VERSION};
+use only1mcp_mcp_protocol::trace::take_headers;
+use only1mcp_mcp_protocol::{Envelope, Method, Target, Version, client_of};
+use only1mcp_mcp_sessions::Event;
+use only1mcp_pipeline::Origins;
 
-use crate::call::{Running, Target};
-use crate::delivery::Origins;
-use crate::dispatch::Sender;
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error, json};
 use crate::http::headers::{SESSION, VERSION};
@@ -18,13 +21,9 @@ use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::slow_json::{Accepted, before_keep_alive, slow_json};
 use crate::http::stream::{streamed, written};
-use crate::json::Message;
 use crate::ports::CallerInfo;
-use crate::protocol::modern::{CLIENT_INFO, PROTOCOL_VERSION};
-use crate::protocol::{Method, Version, client_of};
-use crate::session::Event;
-use crate::sessionless::{Envelope, Steps, spent_state, status_of};
-use crate::waiting::{Client, Round};
+use crate::request::{Client, Round, Running, Sender};
+use crate::sessionless::{Steps, spent_state, status_of};
 
 pub(super) fn is_named_in(incoming: &Incoming) -> bool {
     incoming.headers.get(VERSION).is_some_and(|version| version == Version::SESSIONLESS.text())
@@ -72,11 +71,11 @@ impl Frontend {
         })?);
         incoming.envelope = Some(envelope.clone());
         let token =
-            self.dispatcher.implied_session(&caller, &envelope).ok_or_else(|| unavailable(Reason::Stale))?;
+            self.store.implied_session(&caller, &envelope).ok_or_else(|| unavailable(Reason::Stale))?;
         self.enter_session(&token, &mut caller)?;
         let client = Client::Sessionless(envelope.clone(), Round::take(&mut message));
         let is_wrapped = self.catalog.unwrap_call(&caller, &mut message);
-        crate::trace::take_headers(&incoming.headers, &mut message);
+        take_headers(&incoming.headers, &mut message);
         let (accepted, wants_notifications) =
             (Accepted::by(&incoming.headers), envelope.wants_notifications());
         let target = Method::of(&envelope.method)
@@ -85,12 +84,12 @@ impl Frontend {
         if let Some(target) = target.as_ref().filter(|target| !target.params.sorted("requestState").is_null())
         {
             let spent = || error(StatusCode::OK, &spent_state(), Some(&id.raw));
-            let (node, ticket) = self.dispatcher.open_state(&caller, target).ok_or_else(spent)?;
+            let (node, ticket) = self.sessionless.open_state(&caller, target).ok_or_else(spent)?;
             if node != self.cluster.node() {
                 return self.forwarder.forward(node, &mut incoming, body, Some(&id)).await.ok_or_else(spent);
             }
             let steps =
-                self.dispatcher.resume_parked(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
+                self.sessionless.resume_parked(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
             return self.answer_with(steps, Running::default(), accepted, wants_notifications).await;
         }
 
@@ -116,7 +115,7 @@ impl Frontend {
             client,
         };
         let headers = (!is_wrapped).then_some(incoming.headers);
-        let begun = Box::pin(self.dispatcher.begin(sender, envelope, message, target, headers)).await;
+        let begun = Box::pin(self.sessionless.begin(sender, envelope, message, target, headers)).await;
         let (steps, call) =
             begun.map_err(|problem| error(status_of(problem.code), &problem, Some(&id.raw)))?;
         self.answer_with(steps, call, accepted, wants_notifications).await

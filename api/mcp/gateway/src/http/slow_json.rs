@@ -7,13 +7,13 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::stream::{self, StreamExt as _};
 use http::HeaderMap;
+use only1mcp_mcp_protocol::json::Line;
+use only1mcp_mcp_runtime::{Config, ms};
 use tokio::time::timeout;
 
-use crate::config::{Config, ms};
 use crate::http::answer::Answer;
 use crate::http::headers::accepts;
 use crate::http::stream::unbuffered;
-use crate::json::Line;
 
 pub(super) const KEEP_ALIVE: Bytes = Bytes::from_static(b" ");
 

@@ -7,13 +7,13 @@ use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{Response, StatusCode};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{Event, EventReader};
 use tokio::time::timeout;
 
-use crate::config::ms;
 use crate::http::Frontend;
 use crate::http::answer::Answer;
 use crate::ports::CallerInfo;
-use crate::session::{Event, EventReader};
 
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 const KEEP_ALIVE: Bytes = Bytes::from_static(b": keep-alive\n\n");
@@ -59,7 +59,7 @@ pub(crate) fn events(
     let state = (reader, frontend.clone(), options.later_reader.clone());
     let rest = stream::unfold(state, |(mut reader, frontend, caller)| async move {
         let event = match &caller {
-            Some(caller) => frontend.dispatcher.deliveries.next_event(caller, &mut reader).await?,
+            Some(caller) => frontend.pool.deliveries.next_event(caller, &mut reader).await?,
             None => reader.next().await?,
         };
         Some((event, (reader, frontend, caller)))

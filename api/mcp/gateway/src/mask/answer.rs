@@ -5,18 +5,16 @@ use std::sync::Arc;
 use only1mcp_content::pointer::Json;
 use only1mcp_domain::model::{Mask, Upstream};
 use only1mcp_inspection::{Cause, Schema, Verdict};
+use only1mcp_mcp_protocol::json::{RawObject, RpcError, code};
+use only1mcp_mcp_protocol::older::may_be_wrapped;
+use only1mcp_mcp_protocol::{ListKind, Method, extensions};
 use serde_json::json;
 use tokio::sync::Semaphore;
 
 use super::parts::AnswerParts;
 use super::plan::Plan;
-use crate::call::GatewayCall;
-use crate::catalog::as_approved;
-use crate::dispatch::Dispatcher;
-use crate::inspection::extensions;
-use crate::json::{RawObject, RpcError, code};
-use crate::protocol::older::may_be_wrapped;
-use crate::protocol::{ListKind, Method};
+use crate::catalog::{Catalog, as_approved};
+use crate::request::GatewayCall;
 
 const TAKEN_OUT: &str = "only1mcp/taken_out";
 /// Up to this size, masking takes less time than handing it to another thread.
@@ -62,7 +60,7 @@ impl Masked {
 
 /// `message` has a result that is an object, or an error.
 pub(crate) async fn mask_answer(
-    dispatcher: &Arc<Dispatcher>,
+    catalog: &Arc<Catalog>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
     masks: &[Arc<Mask>],
@@ -72,7 +70,7 @@ pub(crate) async fn mask_answer(
     let (plan, method) = (Plan::of(masks), call.target.method);
     let mut unlisted = None;
     let schema = if plan.checks_schema && is_success && method == Method::CallTool {
-        let Some(tool) = definition(dispatcher, call, upstream).await else {
+        let Some(tool) = definition(catalog, call, upstream).await else {
             return Masked::not_checked(
                 Cause::ToolNotListed,
                 "the tool's output schema is not known, because its upstream did not list its tools",
@@ -102,11 +100,11 @@ pub(crate) async fn mask_answer(
 
 /// Returns what was approved of the called tool, or else what is listed. `Some(None)` for a tool that is in no list.
 pub(super) async fn definition(
-    dispatcher: &Arc<Dispatcher>,
+    catalog: &Arc<Catalog>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
 ) -> Option<Option<RawObject>> {
-    let (state, name) = (dispatcher.cluster.state(), &call.target.own_name);
+    let (state, name) = (catalog.cluster.state(), &call.target.own_name);
     let is_pinned = state.is_pinned(upstream);
     let pin = state.tool_pin(&upstream.tenant, &upstream.id, name).filter(|_| is_pinned);
     let approved = pin.and_then(|pin| RawObject::parse(pin.approved.as_str()).ok());
@@ -116,7 +114,7 @@ pub(super) async fn definition(
     if whole.is_some_and(|whole| !may_be_wrapped(whole)) {
         return Some(approved);
     }
-    let Ok(list) = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await else {
+    let Ok(list) = catalog.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await else {
         return whole.cloned().map(Some);
     };
     match list.items.iter().find(|tool| tool.own_name == *name) {

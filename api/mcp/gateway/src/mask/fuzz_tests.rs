@@ -5,13 +5,13 @@ use std::sync::Arc;
 use only1mcp_content::pointer::Json;
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Glob, Mask};
+use only1mcp_mcp_protocol::Method;
 use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::parts::AnswerParts;
 use super::plan::Plan;
-use crate::protocol::Method;
 
 const SECRET: &str = "HIDDEN";
 const RESULTS: [(Method, &str); 6] = [

@@ -7,10 +7,9 @@ mod output_schema;
 mod parts;
 mod plan;
 mod roots;
-mod side_channels;
+mod tasks;
 mod walk;
 
 pub(crate) use answer::{Masked, mask_answer};
 pub(crate) use output_schema::keep_acceptable;
-pub(crate) use plan::hides_data;
-pub(crate) use side_channels::{as_masked, check_task, has_masks, without_data};
+pub(crate) use tasks::{check_task, has_masks};

@@ -5,26 +5,26 @@ use std::sync::Arc;
 
 use only1mcp_domain::model::Upstream;
 use only1mcp_inspection::{Schema, Verdict};
+use only1mcp_mcp_protocol::json::{RawObject, raw};
+use only1mcp_mcp_protocol::older::repeat_as_text;
 use serde_json::{Value, json};
 
 use super::answer::definition;
-use crate::call::GatewayCall;
-use crate::dispatch::Dispatcher;
-use crate::json::{RawObject, raw};
-use crate::protocol::older::repeat_as_text;
+use crate::catalog::Catalog;
+use crate::request::GatewayCall;
 
 const NOTE: &str = "[the call has run. An inspection rule masked a value in its result, which therefore does not meet the \
                     tool's output schema and is given as text. Do not repeat the call because of that.]";
 
 /// Turns the structured content into text, unless it is known to meet the schema.
 pub(crate) async fn keep_acceptable(
-    dispatcher: &Arc<Dispatcher>,
+    catalog: &Arc<Catalog>,
     call: &GatewayCall,
     upstream: &Arc<Upstream>,
     result: &mut RawObject,
 ) {
     let Some(structured) = result.shared("structuredContent") else { return };
-    if let Some(tool) = definition(dispatcher, call, upstream).await {
+    if let Some(tool) = definition(catalog, call, upstream).await {
         let Some(schema) = tool.map(|tool| tool.sorted("outputSchema")).filter(Value::is_object) else {
             return;
         };

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use only1mcp_content::pointer::Json;
+use only1mcp_mcp_protocol::Method;
+use only1mcp_mcp_protocol::json::code;
 
 use super::plan::Plan;
 use super::roots::{BlockFingerprints, wrappers_of};
 use super::walk::{MaskedCopies, ROWS, Tally, count, mask};
-use crate::json::code;
-use crate::protocol::Method;
 
 const NOTE: &str =
     "[withheld: a mask applies to this answer, and this part is not JSON that it can be applied to]";

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use only1mcp_content::pointer::Pointer;
 use only1mcp_domain::model::Mask;
+use only1mcp_mcp_sessions::hides_data;
 
 /// Where several rules end at one value, the first of these is done.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -33,11 +34,6 @@ pub(super) struct Plan {
     pub(super) bytes_max: Option<usize>,
     pub(super) checks_schema: bool,
     pub(super) hides_data: bool,
-}
-
-/// Whether parts of answers are kept from the caller. Then nothing that cannot be masked may reach it.
-pub(crate) fn hides_data(masks: &[Arc<Mask>]) -> bool {
-    masks.iter().any(|mask| !mask.remove.is_empty() || !mask.mask.is_empty() || cap(mask.rows_max).is_some())
 }
 
 fn cap(set: impl Into<u64>) -> Option<usize> {

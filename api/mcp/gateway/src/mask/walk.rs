@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use only1mcp_content::pointer::{Cursor, Json, STRINGS_DEEP_MAX, selects_in_text};
+use only1mcp_mcp_protocol::older::WRAPPER;
 
 use super::plan::{MaskAction, Plan, Rule};
 use super::roots::{Roots, wrappers_of};
-use crate::protocol::older::WRAPPER;
 
 const MASKED: &str = "[masked]";
 const WITHHELD: &str = "[withheld]";

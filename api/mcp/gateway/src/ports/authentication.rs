@@ -5,8 +5,7 @@ use std::net::IpAddr;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
-
-use super::Identity;
+use only1mcp_pipeline::ports::Identity;
 
 /// Where people get tokens for an address of the gateway.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,22 +7,20 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{McpSessionId, NodeId};
+use only1mcp_mcp_protocol::json::{Message, RpcError, string};
+use only1mcp_mcp_protocol::modern::ALL_QUESTIONS;
+use only1mcp_mcp_protocol::{Envelope, Method, Target};
+use only1mcp_mcp_runtime::{Config, ms, random};
+use only1mcp_mcp_sessions::SERVER_REQUESTS_MAX;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Duration, Instant};
 
-use super::result::{Step, input_required};
+use super::Steps;
+use super::result::{Step, input_required, result_step};
 use super::round::OpenCall;
-use super::{Envelope, Steps};
-use crate::call::Target;
-use crate::config::{Config, ms};
-use crate::crypto::random;
-use crate::dispatch::Dispatcher;
-use crate::inspection::tool_refusal;
-use crate::json::{Message, RawObject, RpcError, string};
+use super::state::SessionlessHandler;
+use crate::call::tool_refusal;
 use crate::ports::CallerInfo;
-use crate::protocol::Method;
-use crate::protocol::modern::ALL_QUESTIONS;
-use crate::session::SERVER_REQUESTS_MAX;
 
 /// How long the answer of a call that has ended meanwhile is kept for its client.
 const ENDED_KEPT: Duration = Duration::from_secs(60);
@@ -87,19 +85,7 @@ fn bound_to(caller: &CallerInfo, target: &Target) -> String {
     )
 }
 
-impl Message {
-    /// Returns a request to the client as `inputRequests`. `key` names it unless it holds several.
-    pub(crate) fn as_input_requests(&self, key: &str) -> RawObject {
-        let params = self.params().unwrap_or_default();
-        params.object("inputRequests").filter(|_| self.method() == ALL_QUESTIONS).unwrap_or_else(|| {
-            let one =
-                RawObject::default().with("method", string(self.method())).with("params", params.to_raw());
-            RawObject::default().with(key, one.to_raw())
-        })
-    }
-}
-
-impl Dispatcher {
+impl SessionlessHandler {
     pub(super) fn park(&self, envelope: &Envelope, call: OpenCall, question: Message) -> Step {
         let (questions, max) = (question.as_input_requests(KEY), self.config.requests_per_session_max);
         let park = || {
@@ -116,7 +102,9 @@ impl Dispatcher {
             Some(state)
         };
         match park() {
-            Some(state) => envelope.result(input_required(&questions).with("requestState", string(&state))),
+            Some(state) => {
+                result_step(envelope, input_required(&questions).with("requestState", string(&state)))
+            }
             None => {
                 self.last_step(envelope, RpcError::overloaded("requests_per_session", max).to_response(None))
             }
@@ -151,12 +139,12 @@ impl Dispatcher {
                 self.policy.refuse(caller, target.kind, &target.item, Reason::RevokedInFlight).await;
             return only(self.last_step(&envelope, RpcError::refused(&refused).to_response(None)));
         }
-        if let Err(error) = self.deliveries.release_all(caller, &call.reader.origins()).await {
+        if let Err(error) = self.pool.deliveries.release_all(caller, &call.reader.origins()).await {
             return only(self.last_step(&envelope, error.to_response(None)));
         }
-        if let Err(refused) = self.check_input_responses(caller, &target.item, &target.params).await {
+        if let Err(refused) = self.runner.check_input_responses(caller, &target.item, &target.params).await {
             return only(if target.method == Method::CallTool {
-                envelope.result(tool_refusal(&refused))
+                result_step(&envelope, tool_refusal(&refused))
             } else {
                 self.last_step(&envelope, RpcError::refused(&refused).to_response(None))
             });
@@ -167,7 +155,7 @@ impl Dispatcher {
         else {
             return only(self.park(&envelope, call, question));
         };
-        self.forward_client_answer(
+        self.pool.forward_client_answer(
             call.sender.session.as_ref()?,
             question.request_id()?,
             Message::with_result(input.to_raw()).object,

@@ -6,16 +6,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures_util::stream::{self, StreamExt as _};
 use http::HeaderMap;
 use only1mcp_domain::model::Upstream;
+use only1mcp_mcp_protocol::json::{Kind, Message, RawObject, RequestId, RpcError, code, response, string};
+use only1mcp_mcp_protocol::{Envelope, Method, Target, discover_result};
 use tokio::time::{Duration, sleep, timeout};
 
-use super::envelope::check_headers;
+use super::Steps;
 use super::result::OPEN_URL;
 use super::round::OpenCall;
-use super::{Envelope, Steps};
-use crate::call::{Running, Target};
-use crate::dispatch::{Dispatcher, Reply, Sender};
-use crate::json::{Kind, Message, RawObject, RequestId, RpcError, code, response, string};
-use crate::protocol::{Method, discover_result};
+use super::state::SessionlessHandler;
+use crate::request::{Reply, Running, Sender};
 
 /// How long a request waits for a login that its person has agreed to. Clients give up after a minute.
 const LOGIN_WAIT: Duration = Duration::from_secs(45);
@@ -27,7 +26,7 @@ pub(super) fn distinct_id(envelope: &Envelope) -> RequestId {
     RequestId { raw: envelope.id.clone(), key: NEXT.fetch_add(1, Ordering::Relaxed).to_string() }
 }
 
-impl Dispatcher {
+impl SessionlessHandler {
     /// `headers`: those that repeat the arguments of `target`, if the client could know that they do.
     pub(crate) async fn begin(
         self: &Arc<Self>,
@@ -49,7 +48,7 @@ impl Dispatcher {
         {
             self.wait_for_login(&sender, &upstream, &mut params).await?;
             if target.method == Method::CallTool
-                && self.check_tool(&sender, &upstream, target, headers).await?
+                && self.catalog.check_tool(&sender, &upstream, target, headers).await?
             {
                 params.set("task", RawObject::default().to_raw());
             }
@@ -58,7 +57,7 @@ impl Dispatcher {
         if envelope.log_level.is_some()
             && sender.session.as_ref().is_some_and(|session| session.log_level().is_none())
         {
-            self.set_level(&sender, &RawObject::default().with("level", string("debug"))).await?;
+            self.dispatcher.set_level(&sender, &RawObject::default().with("level", string("debug"))).await?;
         }
         let reply = match envelope.method.as_str() {
             "subscriptions/listen" => {
@@ -71,7 +70,7 @@ impl Dispatcher {
             method => {
                 message.kind = Kind::Request { id: id.clone(), method: method.to_owned() };
                 message.object.read_as("params", params);
-                self.dispatch(&sender, message).await
+                self.dispatcher.dispatch(&sender, message).await
             }
         };
         match reply {
@@ -86,32 +85,6 @@ impl Dispatcher {
             Reply::Refused(_, problem) => Err(problem),
             Reply::Accepted => Err(RpcError::no_such_method(&envelope.method)),
         }
-    }
-
-    /// Checks the headers that the tool wants. Returns whether it runs only as a task of 2025-11-25.
-    pub(crate) async fn check_tool(
-        self: &Arc<Self>,
-        sender: &Sender,
-        upstream: &Arc<Upstream>,
-        target: &Target,
-        headers: Option<HeaderMap>,
-    ) -> Result<bool, RpcError> {
-        let list = self
-            .catalog
-            .tools_for_call(&sender.caller, sender.session.as_ref(), upstream, &target.item)
-            .await;
-        let Some(tool) =
-            list.iter().flat_map(|list| &list.items).find(|tool| tool.own_name == target.own_name)
-        else {
-            return Ok(false);
-        };
-        if let Some(headers) = headers
-            && !tool.mirrored().is_empty()
-            && self.policy.may_call(&sender.caller, &target.item)
-        {
-            check_headers(&headers, target.method.name(), &target.params, tool.mirrored())?;
-        }
-        Ok(tool.needs_task())
     }
 
     /// A client comes back as soon as it has opened an address, and its person may need longer.

@@ -2,13 +2,11 @@
 
 use futures_util::stream::BoxStream;
 use http::StatusCode;
+use only1mcp_mcp_protocol::Envelope;
+use only1mcp_mcp_protocol::json::{Line, Message, RawObject, code, raw, string};
+use only1mcp_mcp_protocol::modern::complete;
 
-use super::Envelope;
-use crate::dispatch::Dispatcher;
-use crate::json::{Line, Message, RawObject, code, number, raw, string};
-use crate::protocol::ListKind;
-use crate::protocol::modern::SERVER_INFO;
-use crate::upstream::implementation;
+use super::state::SessionlessHandler;
 
 /// A message for the client. The last one has a status.
 pub(super) type Step = (Line, Option<StatusCode>);
@@ -27,43 +25,24 @@ pub(crate) fn status_of(error: i64) -> StatusCode {
     }
 }
 
-/// Adds what every result has. Each depends on its caller's rights, so none is public, whatever the upstream says.
-pub(crate) fn complete(method: &str, result: &mut RawObject) {
-    if result.source("resultType").is_none() {
-        result.set("resultType", string("complete"));
-    }
-    let is_list = ListKind::of_method(method).is_some();
-    if (is_list
-        || matches!(method, "resources/read" | "resources/directory/read" | "skills/get" | "server/discover"))
-        && result.sorted("resultType") == "complete"
-    {
-        // A merged list has none. Any call may change it, and so may policy.
-        result.set("ttlMs", number(result.sorted("ttlMs").as_u64().unwrap_or(0)));
-        result.set("cacheScope", string("private"));
-    }
-    result.set_meta(SERVER_INFO, implementation());
-}
-
 pub(super) fn input_required(questions: &RawObject) -> RawObject {
     RawObject::default()
         .with("resultType", string("input_required"))
         .with("inputRequests", questions.to_raw())
 }
 
-impl Envelope {
-    pub(super) fn result(&self, mut result: RawObject) -> Step {
-        complete(&self.method, &mut result);
-        let answer = Message::with_result(raw(&())).object.with("id", self.id.clone());
-        (answer.to_line_with("result", &result), Some(StatusCode::OK))
-    }
+pub(super) fn result_step(envelope: &Envelope, mut result: RawObject) -> Step {
+    complete(&envelope.method, &mut result);
+    let answer = Message::with_result(raw(&())).object.with("id", envelope.id.clone());
+    (answer.to_line_with("result", &result), Some(StatusCode::OK))
 }
 
-impl Dispatcher {
+impl SessionlessHandler {
     /// Turns an answer of the earlier versions into the one for this request.
     pub(super) fn last_step(&self, envelope: &Envelope, answer: impl Into<Line>) -> Step {
         let answer = Message::of_line(answer.into()).map(|message| message.object).unwrap_or_default();
         let Some(mut error) = answer.object("error") else {
-            return envelope.result(answer.object("result").unwrap_or_default());
+            return result_step(envelope, answer.object("result").unwrap_or_default());
         };
         let number = error.sorted("code").as_i64().unwrap_or(0);
         if number == code::URL_REQUIRED
@@ -79,7 +58,7 @@ impl Dispatcher {
                         .to_raw(),
                 );
             }
-            return envelope.result(input_required(&questions));
+            return result_step(envelope, input_required(&questions));
         }
         if number == code::RESOURCE_NOT_FOUND {
             error.set("code", raw(&code::INVALID_PARAMS));

@@ -4,17 +4,16 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
+use only1mcp_mcp_protocol::json::{CANCELLED, Line, Message, RequestId, RpcError};
+use only1mcp_mcp_protocol::modern::{ALL_QUESTIONS, QUESTIONS};
+use only1mcp_mcp_protocol::{Envelope, Target, missing_capability, severity};
+use only1mcp_mcp_sessions::{EventReader, Flights, reject_server_request, server_request_number};
 use serde_json::json;
 
-use super::envelope::{missing_capability, severity};
+use super::Steps;
 use super::result::Step;
-use super::{Envelope, Steps};
-use crate::call::Target;
-use crate::dispatch::{Dispatcher, Sender};
-use crate::json::{CANCELLED, Line, Message, RequestId, RpcError};
-use crate::pool::{reject_server_request, server_request_number};
-use crate::protocol::modern::{ALL_QUESTIONS, QUESTIONS};
-use crate::session::{EventReader, Flights};
+use super::state::SessionlessHandler;
+use crate::request::Sender;
 
 /// A longer answer is a result, which its call has completed already. It is not read again.
 const SHORT_BYTES_MAX: usize = 64 << 10;
@@ -36,12 +35,12 @@ impl Drop for OpenCall {
     }
 }
 
-impl Dispatcher {
+impl SessionlessHandler {
     pub(super) fn round(self: &Arc<Self>, envelope: Arc<Envelope>, call: OpenCall) -> Steps {
         let steps =
-            stream::unfold((self.clone(), envelope, Some(call)), |(dispatcher, envelope, call)| async move {
-                let (step, call) = dispatcher.next_step(&envelope, call?).await;
-                Some((step, (dispatcher, envelope, call)))
+            stream::unfold((self.clone(), envelope, Some(call)), |(handler, envelope, call)| async move {
+                let (step, call) = handler.next_step(&envelope, call?).await;
+                Some((step, (handler, envelope, call)))
             });
         steps.fuse().boxed()
     }
@@ -89,13 +88,6 @@ impl Dispatcher {
             Err(reason) => RpcError::reason(reason),
             Ok(()) => RpcError::overloaded("unread_events", self.config.stream_unread_events_max),
         })
-    }
-}
-
-impl Envelope {
-    /// Whether the request asks for messages before its result.
-    pub(crate) fn wants_notifications(&self) -> bool {
-        self.progress.is_some() || self.log_level.is_some() || self.method == "subscriptions/listen"
     }
 }
 

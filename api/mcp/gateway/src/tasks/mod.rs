@@ -1,8 +1,14 @@
-//! Tasks of both eras. The upstream keeps a task. Its id for the client is sealed and says whose it is and where, so any node
-//! can ask for it. The call that creates it is admitted and charged; each later request needs the same right, and costs nothing.
+//! Tasks of both eras. The call that creates one is admitted and charged; each later request needs the same right, and costs
+//! nothing. Start at `requests.rs` for an upstream's tasks, at `parked.rs` and `awaited.rs` for the gateway's own.
 
-mod ids;
+mod awaited;
+mod parked;
 mod requests;
+mod results;
+mod run;
+mod state;
 
-pub(crate) use ids::{SessionTasks, Task};
-pub(crate) use requests::{TaskRequest, unknown_task};
+pub(crate) use awaited::TaskCall;
+pub(crate) use requests::TaskRequest;
+pub(crate) use results::{RESULTS, Results};
+pub(crate) use state::TaskHandler;

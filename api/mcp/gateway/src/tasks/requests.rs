@@ -8,25 +8,24 @@ use only1mcp_domain::ids::UpstreamId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{SessionMode, Upstream};
 use only1mcp_domain::tokens::DeliveredKind;
+use only1mcp_mcp_protocol::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
+use only1mcp_mcp_protocol::links::{expose_content, expose_meta};
+use only1mcp_mcp_protocol::older::adapt_result;
+use only1mcp_mcp_protocol::tokens::task_tokens;
+use only1mcp_mcp_protocol::{fit_result, forwarded};
+use only1mcp_mcp_runtime::ms;
+use only1mcp_mcp_sessions::{EventLog, Flight, Task, expose_questions, notification_out, request_out};
+use only1mcp_mcp_upstreams::{
+    Connection, InitializeParams, Received, UpstreamError, UpstreamSession, outlives_session,
+};
 use only1mcp_pipeline::held::{Held, Later};
-use only1mcp_pipeline::{Clearance, FollowUpPermit};
+use only1mcp_pipeline::{Clearance, FollowUpPermit, Origin};
 use tokio::time::timeout;
 
-use super::ids::Task;
-use crate::call::upstream_failure;
-use crate::config::ms;
-use crate::delivery::Origin;
-use crate::dispatch::{Dispatcher, Sender};
-use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
-use crate::pool::{expose_questions, notification_out, request_out};
-use crate::protocol::links::{expose_content, expose_meta};
-use crate::protocol::older::adapt_result;
-use crate::protocol::tokens::task_tokens;
-use crate::protocol::{fit_result, forwarded};
-use crate::session::{EventLog, Flight};
-use crate::upstream::{
-    Connection, InitializeParams, Received, Retry, UpstreamError, UpstreamSession, outlives_session,
-};
+use super::state::TaskHandler;
+use crate::failure::upstream_failure;
+use crate::mask::check_task;
+use crate::request::Sender;
 
 pub(crate) struct TaskRequest {
     pub(crate) sender: Sender,
@@ -40,7 +39,7 @@ pub(crate) fn unknown_task() -> RpcError {
     RpcError::unknown("task_unknown", "you have no such task, or its upstream no longer has it")
 }
 
-impl Dispatcher {
+impl TaskHandler {
     pub(crate) async fn answer_about_task(self: Arc<Self>, request: TaskRequest, flight: Flight) {
         let TaskRequest { sender, id, method, params, sink } = &request;
         let work = async {
@@ -90,16 +89,17 @@ impl Dispatcher {
     ) -> Result<RawObject, RpcError> {
         let Sender { caller, session, is_sessionless, .. } = &request.sender;
         let shown = params.text("taskId").ok_or_else(unknown_task)?;
-        let task = self.open_task(caller, &shown).ok_or_else(unknown_task)?;
+        let task = self.store.open_task(caller, &shown).ok_or_else(unknown_task)?;
         let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
         let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown_task)?;
         let check_right = || async {
             let permit = self.pipeline.check_right(caller, &task.origin()).await?;
-            crate::mask::check_task(self, caller, &task.item, task.parked.as_ref()).map(|()| permit)
+            check_task(&*self.policy, caller, &task.item, task.parked.as_ref()).map(|()| permit)
         };
         let mut permit = check_right().await?;
         session.iter().filter(|_| !is_sessionless).for_each(|session| session.tasks.add(&shown, &task));
-        self.check_input_responses(caller, &task.item, &params)
+        self.runner
+            .check_input_responses(caller, &task.item, &params)
             .await
             .map_err(|refused| RpcError::refused(&refused))?;
         if let Some(parked) = &task.parked {
@@ -111,7 +111,7 @@ impl Dispatcher {
             ms(if method == "tasks/result" { limits::CALL_TIMEOUT_MS_MAX } else { upstream.call_timeout_ms });
         let params = forwarded::params(params)?.with("taskId", string(&task.id));
         // Requests about a task are safe to repeat.
-        let mut retry = Retry::for_request(&self.pool.upstream_state(&upstream), &self.config);
+        let mut retry = self.pool.upstream_state(&upstream).request_retry(&self.config);
         let mut resumed = task.session.as_ref();
         let answer = loop {
             let asking = self.exchange_about(permit, request, (&upstream, &task, resumed), method, &params);

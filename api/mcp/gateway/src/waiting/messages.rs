@@ -2,15 +2,15 @@
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, RuleId};
+use only1mcp_mcp_protocol::json::{RpcError, code};
+use only1mcp_pipeline::ports::{ApprovalError, PendingApproval};
 use only1mcp_text::time::rfc3339_seconds;
 use serde_json::{Value, json};
 
-use super::client::WaitMode;
-use super::{ApprovalError, PendingApproval};
-use crate::json::{RpcError, code};
 use crate::ports::Refused;
+use crate::request::WaitMode;
 
-pub(super) trait ApprovalMessages {
+pub(crate) trait ApprovalMessages {
     fn describe(&self, item: &str) -> String;
 
     fn data(&self) -> Value;
@@ -80,7 +80,7 @@ impl ApprovalMessages for PendingApproval {
 }
 
 /// Returns the error for a caller whose approval has gone while it waited.
-pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
+pub(crate) fn ended(item: &str, id: &RecordId) -> RpcError {
     let ask = "a new call requests approval again";
     let message = format!(
         "approval {id} of {item} has ended (approval_ended): it was withdrawn, it has expired, its rule \

@@ -4,18 +4,17 @@
 use std::collections::HashMap;
 
 use only1mcp_domain::ids::McpSessionId;
+use only1mcp_mcp_protocol::json::{CANCELLED, Kind, Message, notification, raw, request, string, string_of};
+use only1mcp_mcp_runtime::random;
+use only1mcp_pipeline::ports::PendingApproval;
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 use tokio::sync::oneshot;
 
-use super::PendingApproval;
-use super::client::WaitMode;
 use super::messages::ApprovalMessages as _;
+use super::state::WaitingCalls;
 use super::wait::WaitOutcome;
-use crate::call::GatewayCall;
-use crate::crypto::random;
-use crate::dispatch::Dispatcher;
-use crate::json::{CANCELLED, Kind, Message, notification, raw, request, string, string_of};
+use crate::request::{GatewayCall, WaitMode};
 
 /// Begins the id of such a question. A random number follows.
 const ID: &str = "only1mcp-approval-";
@@ -48,9 +47,9 @@ impl Questions {
     }
 }
 
-impl Dispatcher {
+impl WaitingCalls {
     /// The answer decides only whether this request stays open. An approved call continues without one.
-    pub(super) async fn ask_and_wait(
+    pub(crate) async fn ask_and_wait(
         &self,
         call: &GatewayCall,
         pending: &PendingApproval,

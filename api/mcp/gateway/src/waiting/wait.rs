@@ -5,21 +5,21 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_mcp_protocol::json::{RawObject, notification, raw, string};
+use only1mcp_mcp_sessions::EndReason;
+use only1mcp_pipeline::ports::{PendingApproval, Verdict};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::messages::ApprovalMessages as _;
-use super::{PendingApproval, Verdict};
-use crate::call::GatewayCall;
-use crate::dispatch::Dispatcher;
-use crate::json::{RawObject, notification, raw, string};
+use super::state::WaitingCalls;
 use crate::ports::CallerInfo;
-use crate::session::EndReason;
+use crate::request::GatewayCall;
 
 /// The requests of one tenant that wait on one node.
-pub(super) const WAITING_MAX: usize = 256;
-pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
+pub(crate) const WAITING_MAX: usize = 256;
+pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Often enough for clients that give a call a minute after each sign of life.
 const PROGRESS_EVERY: Duration = Duration::from_secs(15);
 /// How long a client may take to resume its stream.
@@ -29,14 +29,14 @@ const AWAY_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Waiters(Mutex<HashMap<TenantId, Arc<Semaphore>>>);
 
 impl Waiters {
-    pub(super) fn enter(&self, tenant: &TenantId) -> Option<OwnedSemaphorePermit> {
+    pub(crate) fn enter(&self, tenant: &TenantId) -> Option<OwnedSemaphorePermit> {
         let mut all = self.0.lock();
         let places = all.entry(tenant.clone()).or_insert_with(|| Arc::new(Semaphore::new(WAITING_MAX)));
         places.clone().try_acquire_owned().ok()
     }
 }
 
-pub(super) enum WaitOutcome {
+pub(crate) enum WaitOutcome {
     Decided,
     /// The approval is used or over.
     Gone,
@@ -45,14 +45,14 @@ pub(super) enum WaitOutcome {
     Stopped(EndReason),
 }
 
-impl Dispatcher {
+impl WaitingCalls {
     /// Returns the approval that has the last word on the call that `id` is for.
     pub(super) fn pending(&self, caller: &CallerInfo, id: &RecordId) -> Option<PendingApproval> {
         self.policy.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
     }
 
     /// The same for a task, which has one call also where its approval stands for more.
-    pub(super) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<PendingApproval> {
+    pub(crate) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<PendingApproval> {
         let all = self.policy.approvals()?.of_call(caller, id);
         all.iter().find(|one| one.id == *id && !one.is_used)?;
         all.into_iter().max_by_key(|one| one.verdict)

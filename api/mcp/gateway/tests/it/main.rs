@@ -38,7 +38,6 @@ mod inspection;
 mod installation;
 mod invalid_items;
 mod kept_connections;
-mod layers;
 mod lifecycle;
 mod long_calls;
 mod lost_sessions;
