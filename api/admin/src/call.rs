@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+pub use only1mcp_cluster::Identity;
 use only1mcp_domain::activity::Caller;
-use only1mcp_domain::agent::AgentId;
 use only1mcp_domain::command::{Actor, Via};
-use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use tokio::time::Instant;
 use tonic::metadata::MetadataMap;
@@ -19,17 +19,6 @@ const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 const DEADLINE_MAX: Duration = Duration::from_secs(120);
 /// Part of the caller's deadline that is reserved for sending the answer.
 const ANSWER_MARGIN: Duration = Duration::from_millis(50);
-
-/// The caller that the credentials prove.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Identity {
-    pub tenant: TenantId,
-    pub principal: PrincipalId,
-    pub key: Option<ApiKeyId>,
-    /// Whether the caller presented a second factor.
-    pub mfa: bool,
-    pub agent: Option<AgentId>,
-}
 
 /// An authenticated request.
 #[derive(Clone, Debug)]
@@ -107,17 +96,12 @@ impl AdminCall {
     /// The caller as an activity record names it.
     pub fn caller(&self) -> Caller {
         Caller {
-            tenant: self.identity.tenant.clone(),
-            principal: self.identity.principal.clone(),
             key: self.identity.key.clone(),
-            session: None,
-            project: None,
             ip: self.ip,
             user_agent: self.user_agent.clone(),
-            personal: None,
             request_id: self.request_id.clone(),
             agent: self.identity.agent.clone(),
-            agent_session: String::new(),
+            ..Caller::new(self.identity.tenant.clone(), self.identity.principal.clone())
         }
     }
 }

@@ -9,7 +9,7 @@ use tokio::time::{Duration, Instant};
 
 use crate::inspection::inspect_arguments;
 use crate::newest_turns::newest_turns;
-use crate::ports::{Admission, CallRequest, HeldLimits, Refused, Route};
+use crate::ports::{Admission, CallFacts, CallRequest, HeldLimits, Refused, Route};
 use crate::{Admitted, Call, CallHandle, NeedsApproval, Pipeline, Protocol, estimate_tokens};
 
 /// An admitted call, and what it was decided on.
@@ -93,20 +93,21 @@ impl Pipeline {
             demand.input_tokens_max = demand.input_tokens_max.saturating_add(added as u64);
             demand
         });
-        let request = CallRequest {
-            caller: call.caller.clone(),
-            kind: call.kind,
-            item: call.item.to_owned(),
-            own_name: call.own_name.to_owned(),
-            upstream: upstream.id.clone(),
-            argument_digest,
+        let facts = CallFacts {
             tags: call.tags.clone(),
             purpose: call.purpose.to_owned(),
+            arguments: Some(arguments.clone()),
             input_bytes: arguments.len() as u64,
             argument_tokens: (!is_model && self.host.state().counts_tokens(&call.caller.tenant))
                 .then(|| estimate_tokens(arguments)),
-            arguments: arguments.clone(),
             hints,
+            inspected: inspection.as_ref().map(|inspection| inspection.report().clone()),
+            ..CallFacts::of(call.caller)
+        };
+        let request = CallRequest {
+            facts,
+            kind: call.kind,
+            argument_digest,
             inspection: inspection.clone(),
             model,
             deadline: until,

@@ -18,8 +18,6 @@ pub struct Call<'a, 'body> {
     pub kind: ItemKind,
     /// The name that policy uses.
     pub item: &'a str,
-    /// The item's name at its upstream.
-    pub own_name: &'a str,
     /// `None` if the call names no upstream.
     pub upstream: Option<&'a UpstreamId>,
     /// Shape: JSON, or empty.

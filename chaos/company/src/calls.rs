@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use futures_util::future::join_all;
-use only1mcp_cluster::ReportedUsage;
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity, ReportedUsage};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::ids::{CommandId, Digest, McpSessionId, UpstreamId};
 use only1mcp_domain::price::{Counted, Meter};
-use only1mcp_enforcer::{CallFacts, Enforcer};
+use only1mcp_enforcer::Enforcer;
 use only1mcp_node::accelerated::Call;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -33,7 +33,7 @@ pub struct Calls {
 }
 
 struct Session {
-    facts: CallFacts,
+    caller: CallerInfo,
     upstreams: Vec<UpstreamId>,
 }
 
@@ -77,36 +77,22 @@ impl Calls {
     fn open(&mut self, enforcer: &Enforcer, Person { account, number, .. }: &Person) -> Result<Session> {
         let [.., high, low] = number.to_be_bytes();
         let (client, version) = CLIENTS.choose(&mut self.random).context("there is no client")?;
-        let facts = CallFacts {
-            tenant: account.tenant.clone(),
-            caller_tenant: account.tenant.clone(),
-            principal: account.principal.clone(),
-            key: Some(account.key.clone()),
+        let identity =
+            Identity::of_key(account.tenant.clone(), account.principal.clone(), account.key.clone());
+        let caller = CallerInfo {
             session: Some(McpSessionId(self.random.random())),
-            project: None,
-            server: None,
             ip: Some([10, 20, high, low].into()),
-            mfa: false,
             user_agent: format!("{client}/{version} (Linux; x86_64)"),
-            request_id: String::new(),
-            tags: Default::default(),
-            input_bytes: 0,
-            argument_tokens: None,
-            arguments: None,
-            hints: None,
-            inspected: None,
-            purpose: String::new(),
-            agent: None,
-            agent_session: String::new(),
+            ..CallerInfo::new(identity)
         };
-        enforcer.session_opened(&facts, client, version, "2025-11-25");
+        enforcer.session_opened(&CallFacts::of(&caller), client, version, "2025-11-25");
         let upstreams = (0..UPSTREAMS_PER_SESSION).filter_map(|_| {
             // The lower of two draws, so that some upstreams are more popular than others.
             let mut draw = || self.random.random_range(0..self.upstreams.len());
             let index = draw().min(draw());
             self.upstreams.get(index).cloned()
         });
-        Ok(Session { facts, upstreams: upstreams.collect() })
+        Ok(Session { caller, upstreams: upstreams.collect() })
     }
 
     /// Returns a call, and the time since the call before it in any session.
@@ -119,12 +105,10 @@ impl Calls {
         let amounts = (Counted { duration, result_bytes }.amounts())
             .with(Meter::UncachedInput, random.random_range(50..=TOKENS_MAX))
             .with(Meter::Output, random.random_range(10..=TOKENS_MAX / 4));
+        let caller =
+            CallerInfo { request_id: CommandId(random.random()).to_string(), ..session.caller.clone() };
         let call = Call {
-            facts: CallFacts {
-                request_id: CommandId(random.random()).to_string(),
-                input_bytes: random.random_range(20..2_000),
-                ..session.facts.clone()
-            },
+            facts: CallFacts { input_bytes: random.random_range(20..2_000), ..CallFacts::owning(caller) },
             item: format!("{upstream}__{verb}_{noun}"),
             upstream,
             argument_digest: Digest(random.random()),

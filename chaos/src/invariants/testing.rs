@@ -196,19 +196,7 @@ pub fn charge(amount: i128) -> Entry {
 }
 
 fn caller() -> Caller {
-    Caller {
-        tenant: tenant(),
-        principal: PrincipalId::new("c0").unwrap(),
-        key: None,
-        session: None,
-        project: None,
-        ip: None,
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        agent: None,
-        agent_session: String::new(),
-    }
+    Caller::new(tenant(), PrincipalId::new("c0").unwrap())
 }
 
 /// A refusal, which may name the account.

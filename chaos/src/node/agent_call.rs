@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::CallFacts;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::ids::Digest;
-use only1mcp_enforcer::{CallFacts, Enforcer};
+use only1mcp_enforcer::Enforcer;
 use tokio::time::Instant;
 
 use super::Answer;
@@ -19,7 +20,7 @@ pub(super) async fn serve(
     shared: &Shared,
     life: Life,
     enforcer: &Arc<Enforcer>,
-    facts: &CallFacts,
+    facts: &CallFacts<'_>,
     item: &str,
 ) -> Option<Answer> {
     let upstream = fixtures::upstream_id().ok()?;
@@ -33,8 +34,8 @@ pub(super) async fn serve(
                 locked(&shared.oracle).refused.push(RefusedCall {
                     life,
                     decision: refused.decision,
-                    tenant: facts.tenant.to_string(),
-                    principal: facts.principal.to_string(),
+                    tenant: facts.caller.tenant.to_string(),
+                    principal: facts.caller.identity.principal.to_string(),
                     reason: refused.reason.code(),
                 });
                 return Some(Answer::Refused);

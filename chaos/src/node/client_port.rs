@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity};
 use only1mcp_consensus::MembershipError;
 use only1mcp_consensus::{Handle, ProposeError};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
@@ -11,7 +12,7 @@ use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{ApiKeyId, Digest, GrantId, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::NodeRole;
-use only1mcp_enforcer::{CallFacts, Clock as _, Enforcer};
+use only1mcp_enforcer::{Clock as _, Enforcer};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{Instant, sleep, timeout_at};
 use turmoil::net::{TcpListener, TcpStream};
@@ -68,7 +69,7 @@ impl ClientPort {
         let answer = match request {
             Request::Call(request) => self.call(&request, None).await,
             Request::RunCall(run, request) => self.call(&request, ApiKeyId::new(run).ok()).await,
-            Request::AgentCall(item) => match Self::facts(agent::TENANT, agent::PRINCIPAL) {
+            Request::AgentCall(item) => match Self::facts(agent::TENANT, agent::PRINCIPAL, None) {
                 Some(facts) => {
                     agent_call::serve(&self.host.shared, self.life, &self.enforcer, &facts, &item).await
                 }
@@ -93,40 +94,20 @@ impl ClientPort {
         }
     }
 
-    fn facts(tenant: &str, principal: &str) -> Option<CallFacts> {
-        let id = TenantId::new(tenant).ok()?;
-        Some(CallFacts {
-            tenant: id.clone(),
-            principal: PrincipalId::new(principal).ok()?,
-            key: Some(fixtures::key_of(&id, principal).ok()?),
-            caller_tenant: id,
-            session: None,
-            project: None,
-            ip: None,
-            server: None,
-            mfa: false,
-            user_agent: "sim".to_owned(),
-            request_id: String::new(),
-            tags: std::collections::BTreeMap::new(),
-            input_bytes: 0,
-            argument_tokens: None,
-            arguments: None,
-            hints: None,
-            inspected: None,
-            purpose: String::new(),
-            agent: None,
-            agent_session: String::new(),
-        })
+    fn facts(tenant: &str, principal: &str, run: Option<ApiKeyId>) -> Option<CallFacts<'static>> {
+        let tenant = TenantId::new(tenant).ok()?;
+        let key = run.or_else(|| fixtures::key_of(&tenant, principal).ok())?;
+        let identity = Identity::of_key(tenant, PrincipalId::new(principal).ok()?, key);
+        Some(CallFacts::owning(CallerInfo { user_agent: "sim".to_owned(), ..CallerInfo::new(identity) }))
     }
 
     /// Makes a call as the gateway does.
     async fn call(&self, request: &CallRequest, run: Option<ApiKeyId>) -> Option<Answer> {
         let CallRequest { tenant, principal, .. } = request;
-        let mut facts = Self::facts(tenant, principal)?;
-        facts.key = run.or(facts.key);
+        let facts = Self::facts(tenant, principal, run)?;
         let upstream = fixtures::upstream_id().ok()?;
         let shared = &self.host.shared;
-        let barred = locked(&shared.oracle).barred(&facts.tenant, principal);
+        let barred = locked(&shared.oracle).barred(&facts.caller.tenant, principal);
         let asked_ms = shared.time.ms();
         let deadline = Instant::now() + ADMIT_WITHIN;
         let admitted = self
@@ -191,7 +172,7 @@ impl ClientPort {
         shared.check("P2", promised);
         // INVARIANT: P4: a right that was revoked before the call is noticed when the admission is applied, at the
         // latest.
-        if barred.is_some() && barred == locked(&shared.oracle).barred(&facts.tenant, principal) {
+        if barred.is_some() && barred == locked(&shared.oracle).barred(&facts.caller.tenant, principal) {
             shared.violated(
                 "P4",
                 format_args!(

@@ -12,9 +12,10 @@ mod upstreams;
 
 use std::sync::Arc;
 
-use only1mcp_cluster::{PersonalPort, SecretsPort};
-use only1mcp_enforcer::{CallFacts, ClusterPort, Enforcer};
-use only1mcp_gateway::ports::CallerInfo;
+use only1mcp_cluster::{CallerInfo, PersonalPort, SecretsPort};
+use only1mcp_domain::activity::Caller;
+use only1mcp_domain::command::{Actor, Via};
+use only1mcp_enforcer::{ClusterPort, Enforcer};
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_login::Logins;
 use only1mcp_recordings::Recorder;
@@ -50,29 +51,8 @@ impl GatewayPort {
     }
 }
 
-fn facts(caller: &CallerInfo) -> CallFacts {
-    CallFacts {
-        tenant: caller.tenant.clone(),
-        caller_tenant: caller.identity.tenant.clone(),
-        principal: caller.identity.principal.clone(),
-        key: Some(caller.identity.key.clone()),
-        session: caller.session,
-        project: caller.project.clone(),
-        server: caller.server.as_ref().map(|server| server.id.clone()),
-        ip: caller.ip,
-        // An API key is one factor. A caller that needs two comes through an identity provider, or has a grant that
-        // waives the second one.
-        mfa: false,
-        user_agent: caller.user_agent.clone(),
-        request_id: caller.request_id.clone(),
-        tags: std::collections::BTreeMap::new(),
-        input_bytes: 0,
-        argument_tokens: None,
-        arguments: None,
-        hints: None,
-        inspected: None,
-        purpose: String::new(),
-        agent: caller.identity.agent.clone(),
-        agent_session: caller.agent_session.clone(),
-    }
+/// Returns the caller as the author of a command.
+fn actor(caller: &CallerInfo, via: Via) -> Actor {
+    let Caller { tenant, principal, key, ip, user_agent, request_id, .. } = caller.to_record();
+    Actor { tenant, principal, key, via, ip, user_agent, personal: None, request_id, conditions_met: None }
 }

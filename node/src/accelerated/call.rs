@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use only1mcp_cluster::{Refused, ReportedUsage};
+use only1mcp_cluster::{CallFacts, Refused, ReportedUsage};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::limits::CONTEXT_BYTES_PER_TOKEN;
-use only1mcp_enforcer::{CallFacts, Enforcer};
+use only1mcp_enforcer::Enforcer;
 
 use crate::accelerated::node::deadline;
 
@@ -16,7 +16,7 @@ use crate::accelerated::node::deadline;
 const ATTEMPTS_MAX: usize = 5;
 
 pub struct Call {
-    pub facts: CallFacts,
+    pub facts: CallFacts<'static>,
     pub upstream: UpstreamId,
     pub item: String,
     pub argument_digest: Digest,

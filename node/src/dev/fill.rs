@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::future::join_all;
-use only1mcp_cluster::ReportedUsage;
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity, ReportedUsage};
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::cost::CostPosition;
@@ -16,7 +16,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApprovalStep, PeriodKind};
 use only1mcp_domain::time::{DAY_MS, TimestampMs, Zones as _};
 use only1mcp_domain::tokens::DeliveredKind;
-use only1mcp_enforcer::{CallFacts, Service, SystemZones};
+use only1mcp_enforcer::{Service, SystemZones};
 use only1mcp_sample::{DAYS, EarlyRefusal, History, SampleApproval, SampleCall, Step};
 
 use super::fill_controls;
@@ -144,28 +144,21 @@ async fn make_calls(node: &Node, service: &Service, tenant: &TenantId, step: &St
 }
 
 fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
+    let caller = CallerInfo {
+        project: sample.project.clone(),
+        ip: Some(sample.ip),
+        user_agent: sample.user_agent.to_owned(),
+        request_id: sample.request_id.clone(),
+        ..CallerInfo::new(Identity::of_key(tenant.clone(), sample.principal.clone(), sample.key.clone()))
+    };
     Call {
         facts: CallFacts {
-            tenant: tenant.clone(),
-            caller_tenant: tenant.clone(),
-            principal: sample.principal.clone(),
-            key: Some(sample.key.clone()),
-            session: None,
-            project: sample.project.clone(),
-            server: None,
-            ip: Some(sample.ip),
-            mfa: false,
-            user_agent: sample.user_agent.to_owned(),
-            request_id: sample.request_id.clone(),
-            tags: Default::default(),
             input_bytes: sample.input_bytes,
             argument_tokens: Some(sample.input_bytes / limits::CONTEXT_BYTES_PER_TOKEN),
             arguments: sample.arguments().map(Into::into),
-            hints: None,
             inspected: sample.inspected().map(Arc::new),
             purpose: sample.purpose().to_owned(),
-            agent: None,
-            agent_session: String::new(),
+            ..CallFacts::owning(caller)
         },
         upstream: sample.upstream.clone(),
         item: sample.tool.to_owned(),

@@ -52,6 +52,7 @@ const DIRECT_SPAWNS: &str = "
     api/mcp/upstreams/src/process/child.rs 1 one process
     api/mcp/upstreams/src/process/stdio.rs 1 one exchange or connection
     api/mcp/upstreams/src/state/health_check.rs 1 the checks of one replica while it is used
+    api/models/proxy/src/exchange.rs 1 one call
     node/outbound/src/http/keep_alive.rs 1 one exchange or connection
     api/identity/src/issuers.rs 1 one fetch
     api/identity/ldap/src/connection.rs 1 one connection

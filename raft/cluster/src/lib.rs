@@ -1,10 +1,11 @@
 //! The interface between the cluster and the crates above it: results and errors of proposals, reads and membership
-//! changes, notifications of applied entries, and the results of enforcement.
+//! changes, notifications of applied entries, and the inputs and results of enforcement.
 //!
 //! It contains data types, the ports for personal data, sinks and statements, the executor for slow work, the supervisor
 //! of tasks, and the scheduler of derived data. It depends on neither consensus, enforcement nor the gateway, which implement them.
 
 mod background;
+mod caller;
 mod calls;
 pub mod derived;
 mod files;
@@ -26,6 +27,7 @@ mod upstream_tokens;
 mod watchdog;
 
 pub use background::Background;
+pub use caller::{CallFacts, CallerInfo, Identity};
 pub use calls::{NodeRecall, Recalled, Receipt, Refused, ReportedUsage};
 pub use files::{ChunkedFile, SegmentPayloads, TotalsPort};
 pub use model_demand::{HeldLimits, ModelDemand, Remainder, ToolLoop};

@@ -81,19 +81,7 @@ impl<'w> Journal<'w> {
 
 pub fn admitted(call: u8, principal: &str, item: &str) -> Record {
     let tenant = TenantId::new("acme").unwrap();
-    let caller = Caller {
-        tenant: tenant.clone(),
-        principal: PrincipalId::new(principal).unwrap(),
-        key: None,
-        session: None,
-        project: None,
-        ip: None,
-        user_agent: String::new(),
-        personal: None,
-        request_id: String::new(),
-        agent: None,
-        agent_session: String::new(),
-    };
+    let caller = Caller::new(tenant.clone(), PrincipalId::new(principal).unwrap());
     Record::Admission(Box::new(Admission {
         call: CallId([call; 16]),
         caller,

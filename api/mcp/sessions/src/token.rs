@@ -123,7 +123,7 @@ impl TokenText {
             self.tenant.as_str(),
             self.identity.tenant.as_str(),
             self.identity.principal.as_str(),
-            self.identity.key.as_str(),
+            self.identity.key_text(),
         ];
         for text in texts {
             // Identifiers are at most 128 bytes long.
@@ -146,7 +146,8 @@ impl TokenText {
         let identity = Identity {
             tenant: TenantId::new(take_text(input)?).ok()?,
             principal: PrincipalId::new(take_text(input)?).ok()?,
-            key: ApiKeyId::new(take_text(input)?).ok()?,
+            key: Some(ApiKeyId::new(take_text(input)?).ok()?),
+            mfa: false,
             agent: if input.is_empty() {
                 None
             } else {
@@ -182,7 +183,8 @@ pub(crate) mod tests {
             identity: Identity {
                 tenant: TenantId::new("acme").unwrap(),
                 principal: PrincipalId::new("ann@acme.example").unwrap(),
-                key: ApiKeyId::new("k1").unwrap(),
+                key: ApiKeyId::new("k1").ok(),
+                mfa: false,
                 agent: None,
             },
             tenant: TenantId::new("acme").unwrap(),

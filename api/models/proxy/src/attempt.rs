@@ -113,7 +113,6 @@ impl Exchange {
             caller: &self.caller,
             kind: ItemKind::Model,
             item: &target.item,
-            own_name: &target.model.name,
             upstream: Some(&target.upstream.id),
             arguments: &arguments,
             argument_digest: digest,

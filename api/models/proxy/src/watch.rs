@@ -77,7 +77,7 @@ impl Attempt<'_> {
     fn revocation(&self) -> Interruption {
         let (cluster, reason) = (self.exchange.service.gateway.cluster(), Reason::RevokedInFlight);
         let state = cluster.state();
-        let key = state.api_keys.get(&self.exchange.caller.identity.key).map(|record| &record.value);
+        let key = self.exchange.caller.identity.key_record(&state);
         let remedy = key.filter(|key| key.check(TimestampMs(cluster.now_ms())).is_err()).and_then(|key| {
             let login = key.login.as_ref()?;
             let provider = state.browser_providers(&key.tenant).find(|one| one.id == login.provider)?;

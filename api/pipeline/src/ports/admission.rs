@@ -2,41 +2,22 @@
 
 use std::sync::Arc;
 
-use bytestring::ByteString;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::decide::{ActiveRule, Hints};
+use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{Digest, UpstreamId};
-use only1mcp_domain::model::{Tags, Upstream};
+use only1mcp_domain::model::Upstream;
 
-use super::{AdmittedCall, CallerInfo, ModelDemand, Refused};
+use super::{AdmittedCall, CallFacts, CallerInfo, ModelDemand, Refused};
 use crate::CallInspection;
 
 /// An inspected call. Only the pipeline can construct one, so no protocol can ask for an admission itself.
-#[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct CallRequest {
-    pub caller: Arc<CallerInfo>,
+pub struct CallRequest<'a> {
+    pub facts: CallFacts<'a>,
     pub kind: ItemKind,
-    /// Exposed name, `upstream__name`.
-    pub item: String,
-    /// The tool's own name at its upstream.
-    pub own_name: String,
-    pub upstream: UpstreamId,
-    /// SHA3-256 of the arguments' bytes as received.
+    /// SHA3-256 of the arguments in `facts`.
     pub argument_digest: Digest,
-    /// The tags that the call states. Its tenant decides which of them count.
-    pub tags: Tags,
-    /// The call's purpose, or else its caller's. Declarations decide whether it counts.
-    pub purpose: String,
-    /// Size of the arguments as received.
-    pub input_bytes: u64,
-    /// `None` if the tenant counts no tokens.
-    pub argument_tokens: Option<u64>,
-    /// The arguments as received; empty if there are none.
-    pub arguments: ByteString,
-    /// The tool's annotations, if a condition asks for them and the upstream has listed its tools.
-    pub hints: Option<Hints>,
-    /// `None` for a call without inspection rules. If they changed the arguments, this request has the changed ones.
+    /// `None` for a call without inspection rules.
     pub inspection: Option<Arc<CallInspection>>,
     /// Set for a request to a model.
     pub model: Option<Box<ModelDemand>>,
@@ -67,6 +48,6 @@ pub trait Admission: Send + Sync + 'static {
     fn admit(
         &self,
         compiled: Self::Compiled,
-        request: CallRequest,
+        request: CallRequest<'_>,
     ) -> impl Future<Output = Result<Arc<dyn AdmittedCall>, Refused>> + Send;
 }

@@ -87,20 +87,7 @@ pub fn tenant() -> TenantId {
 
 pub fn caller() -> Arc<CallerInfo> {
     let (principal, key) = (PrincipalId::new("ann").unwrap(), ApiKeyId::new("key").unwrap());
-    Arc::new(CallerInfo {
-        identity: Identity { tenant: tenant(), principal, key, agent: None },
-        tenant: tenant(),
-        session: None,
-        project: None,
-        purpose: String::new(),
-        server: None,
-        ip: None,
-        user_agent: String::new(),
-        request_id: String::new(),
-        headers: Vec::new(),
-        quotes_credential: false,
-        agent_session: String::new(),
-    })
+    Arc::new(CallerInfo::new(Identity::of_key(tenant(), principal, key)))
 }
 
 pub fn upstream() -> Arc<Upstream> {
@@ -146,9 +133,10 @@ impl Admission for Node {
         self.rules.clone()
     }
 
-    async fn admit(&self, (): (), request: CallRequest) -> Result<Arc<dyn AdmittedCall>, Refused> {
-        assert_eq!(request.argument_digest, only1mcp_domain::hash::Sha3::digest(&*request.arguments));
-        self.log(format!("decide on {}", request.arguments));
+    async fn admit(&self, (): (), request: CallRequest<'_>) -> Result<Arc<dyn AdmittedCall>, Refused> {
+        let arguments = request.facts.arguments.unwrap();
+        assert_eq!(request.argument_digest, only1mcp_domain::hash::Sha3::digest(&*arguments));
+        self.log(format!("decide on {arguments}"));
         self.step("hold").await?;
         let call: Arc<dyn AdmittedCall> = Arc::new(OpenCall {
             node: self.clone(),

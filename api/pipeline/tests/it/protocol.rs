@@ -43,7 +43,6 @@ impl Lines {
             caller: &caller,
             kind: if node.is_model_provider { ItemKind::Model } else { ItemKind::Tool },
             item: ITEM,
-            own_name: "ask",
             upstream: Some(&upstream.id),
             arguments: &arguments,
             argument_digest: Sha3::digest(self.request),

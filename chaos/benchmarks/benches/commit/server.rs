@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::Refused;
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity, Refused};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::ids::{Digest, TenantId};
-use only1mcp_enforcer::{CallFacts, Enforcer};
+use only1mcp_enforcer::Enforcer;
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tonic::server::UnaryService;
@@ -66,28 +66,9 @@ struct Append(Arc<Enforcer>);
 
 impl Append {
     async fn one(&self, value: Vec<u8>) -> Result<(), Status> {
-        let facts = CallFacts {
-            tenant: TenantId::system(),
-            caller_tenant: TenantId::system(),
-            principal: root(),
-            key: Some(root_key()),
-            session: None,
-            project: None,
-            ip: None,
-            server: None,
-            mfa: true,
-            user_agent: String::from_utf8(value).map_err(|_| Status::invalid_argument("not text"))?,
-            request_id: String::new(),
-            tags: Default::default(),
-            input_bytes: 0,
-            argument_tokens: None,
-            arguments: None,
-            hints: None,
-            inspected: None,
-            purpose: String::new(),
-            agent: None,
-            agent_session: String::new(),
-        };
+        let identity = Identity { mfa: true, ..Identity::of_key(TenantId::system(), root(), root_key()) };
+        let user_agent = String::from_utf8(value).map_err(|_| Status::invalid_argument("not text"))?;
+        let facts = CallFacts::owning(CallerInfo { user_agent, ..CallerInfo::new(identity) });
         let refused = |refused: Refused| Status::failed_precondition(refused.message);
         let until = Instant::now() + ADMIT_WITHIN;
         let (kind, upstream) = (ItemKind::Tool, upstream_id());

@@ -3,20 +3,19 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{HeldLimits, Remainder};
+use only1mcp_cluster::{CallFacts, HeldLimits, Remainder};
 use only1mcp_domain::data_access::{DataAccess, SubjectFinder};
 use only1mcp_domain::decide::ActiveRule;
 use only1mcp_domain::ids::{CallId, UpstreamId};
 use only1mcp_domain::model::{CallPart, Mask};
 use only1mcp_domain::price::Metering;
-use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
+use only1mcp_enforcer::{Admitted, RouteKey};
 use only1mcp_gateway::ports::{
-    Admission, AdmittedCall, CallCompletion, CallInspection, CallRequest, CallerInfo, Identity, Receipt,
-    Refused, Route,
+    Admission, AdmittedCall, CallCompletion, CallInspection, CallRequest, CallerInfo, Receipt, Refused, Route,
 };
 use only1mcp_recordings::Recorder;
 
-use super::{GatewayPort, facts};
+use super::GatewayPort;
 
 /// It has the recorder only if its content is recorded.
 struct EnforcedCall(Admitted, Option<Arc<CallInspection>>, Option<Arc<Recorder>>);
@@ -119,48 +118,32 @@ impl Admission for GatewayPort {
     type Compiled = Arc<only1mcp_enforcer::CompiledRoute>;
 
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<Self::Compiled>> {
-        let Identity { tenant: caller_tenant, principal, key, .. } = &caller.identity;
-        let (key, project, tenant) = (Some(key), caller.project.as_ref(), &caller.tenant);
-        let route = self.enforcer.view().route(RouteKey {
-            key,
-            caller_tenant,
-            principal,
-            project,
-            tenant,
-            upstream,
-            item,
-        });
+        let route = self.enforcer.view().route(RouteKey::new(caller, upstream, item));
         if route.upstream.get().is_none() {
-            let _ = route.upstream.set(self.with_references(tenant, upstream)?);
+            let _ = route.upstream.set(self.with_references(&caller.tenant, upstream)?);
         }
         // A route outlives the values of referenced secrets, so it must not hold them.
         Some(Route { upstream: self.secrets.upstream(route.upstream.get()?.clone()), compiled: route })
     }
 
     fn inspection_rules(&self, route: &Self::Compiled, caller: &CallerInfo) -> Vec<Arc<ActiveRule>> {
-        if route.is_inspected() { self.enforcer.inspection_rules(route, &facts(caller)) } else { Vec::new() }
+        if route.is_inspected() {
+            self.enforcer.inspection_rules(route, &CallFacts::of(caller))
+        } else {
+            Vec::new()
+        }
     }
 
     async fn admit(
         &self,
         route: Self::Compiled,
-        request: CallRequest,
+        request: CallRequest<'_>,
     ) -> Result<Arc<dyn AdmittedCall>, Refused> {
-        let facts = CallFacts {
-            tags: request.tags,
-            purpose: request.purpose,
-            input_bytes: request.input_bytes,
-            argument_tokens: request.argument_tokens,
-            arguments: Some(request.arguments),
-            hints: request.hints,
-            inspected: request.inspection.as_ref().map(|inspection| inspection.report().clone()),
-            ..facts(&request.caller)
-        };
         let admitted = self
             .enforcer
             .admit_with(
                 &route,
-                &facts,
+                &request.facts,
                 request.kind,
                 request.model.as_deref(),
                 request.argument_digest,

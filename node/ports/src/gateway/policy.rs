@@ -1,15 +1,15 @@
 //! Implements the gateway's port for policy decisions outside an admission.
 
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::CallFacts;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::decide::{Action, Arguments, Decision, Evidence, Hints, Reason};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::inspection::{ArgumentReport, Finding};
 use only1mcp_domain::tokens::DeliveredKind;
-use only1mcp_enforcer::CallFacts;
 use only1mcp_gateway::ports::{Approvals, CallPolicy, CallerInfo, Refused};
 
-use super::{GatewayPort, facts};
+use super::GatewayPort;
 
 impl GatewayPort {
     /// Whether `item`, in the form `upstream__name`, belongs to a disabled upstream that the tenant may use.
@@ -23,11 +23,11 @@ impl GatewayPort {
 
 impl CallPolicy for GatewayPort {
     fn may_view(&self, caller: &CallerInfo, item: &str, hints: Option<Hints>) -> Decision {
-        self.enforcer.decide(&CallFacts { hints, ..facts(caller) }, Action::View(item))
+        self.enforcer.decide(&CallFacts { hints, ..CallFacts::of(caller) }, Action::View(item))
     }
 
     fn may_call(&self, caller: &CallerInfo, item: &str) -> bool {
-        match self.enforcer.decide(&facts(caller), Action::Execute(item)) {
+        match self.enforcer.decide(&CallFacts::of(caller), Action::Execute(item)) {
             Decision::Allow(_) => true,
             // It is the last check.
             Decision::Deny(denial) => denial.reason == Reason::ApprovalRequired,
@@ -45,7 +45,7 @@ impl CallPolicy for GatewayPort {
             self.asks_for_hints(caller)
                 .then(|| self.enforcer.view().state.pinned_hints(&caller.tenant, item))?
         });
-        self.enforcer.decide_delivery(&CallFacts { hints, ..facts(caller) }, item, arguments).ok()
+        self.enforcer.decide_delivery(&CallFacts { hints, ..CallFacts::of(caller) }, item, arguments).ok()
     }
 
     fn expose<'a>(
@@ -54,7 +54,7 @@ impl CallPolicy for GatewayPort {
         kind: ItemKind,
         item: &'a str,
     ) -> BoxFuture<'a, Result<(), Refused>> {
-        Box::pin(async move { self.enforcer.expose(&facts(caller), kind, item).await })
+        Box::pin(async move { self.enforcer.expose(&CallFacts::of(caller), kind, item).await })
     }
 
     fn count_delivered(
@@ -63,7 +63,7 @@ impl CallPolicy for GatewayPort {
         kind: DeliveredKind,
         items: &mut dyn Iterator<Item = (&str, u64)>,
     ) {
-        self.enforcer.count_delivered(facts(caller), kind, items);
+        self.enforcer.count_delivered(caller, kind, items);
     }
 
     fn asks_for_hints(&self, caller: &CallerInfo) -> bool {
@@ -82,7 +82,7 @@ impl CallPolicy for GatewayPort {
             // The gateway sees enabled upstreams only. A caller of a disabled one learns that it is disabled.
             let disabled = reason == Reason::UpstreamUnknown && self.is_disabled(&caller.tenant, item);
             let reason = if disabled { Reason::UpstreamDisabled } else { reason };
-            let facts = facts(caller);
+            let facts = CallFacts::of(caller);
             match reason {
                 // The audit was unavailable already, so this refusal does not wait for it again.
                 Reason::AuditUnavailable => self.enforcer.refuse(&facts, kind, item, reason, None),
@@ -99,7 +99,7 @@ impl CallPolicy for GatewayPort {
         findings: Vec<Finding>,
     ) -> BoxFuture<'a, Refused> {
         let inspected = Some(ArgumentReport { findings, ..ArgumentReport::default() }.into());
-        let facts = CallFacts { inspected, ..facts(caller) };
+        let facts = CallFacts { inspected, ..CallFacts::of(caller) };
         Box::pin(
             async move { self.enforcer.refuse_durably(&facts, ItemKind::Tool, item, reason, None).await },
         )

@@ -1,8 +1,9 @@
 //! Implements the gateway's port for the cluster-wide part of MCP sessions.
 
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::CallFacts;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::command::{Command, Entry, Via};
 use only1mcp_domain::decide::{Action, Context, Reason, Request};
 use only1mcp_domain::ids::{CommandId, Digest, McpSessionId};
 use only1mcp_domain::limits;
@@ -13,11 +14,12 @@ use only1mcp_enforcer::SystemZones;
 use only1mcp_gateway::ports::{CallerInfo, Identity, Refused, SessionControl, SessionPermit};
 use tokio::time::Instant;
 
-use super::{GatewayPort, PROPOSAL_DEADLINE, facts};
+use super::{GatewayPort, PROPOSAL_DEADLINE, actor};
 
 impl SessionControl for GatewayPort {
     fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
-        let refuse = |reason| self.enforcer.refuse(&facts(caller), ItemKind::Tool, "session", reason, None);
+        let refuse =
+            |reason| self.enforcer.refuse(&CallFacts::of(caller), ItemKind::Tool, "session", reason, None);
         self.evaluate_session(caller).map_err(refuse)
     }
 
@@ -26,7 +28,7 @@ impl SessionControl for GatewayPort {
         let view = self.enforcer.view();
         let identity = &caller.identity;
         let Identity { tenant, principal, key, .. } = identity;
-        view.policy.check_caller(CallerId { tenant, principal, key: Some(key) }, view.now())?;
+        view.policy.check_caller(CallerId { tenant, principal, key: key.as_ref() }, view.now())?;
         if *tenant != caller.tenant && !tenant.is_system() {
             return Err(Reason::CrossTenant);
         }
@@ -49,7 +51,7 @@ impl SessionControl for GatewayPort {
         let question = Request { tenant, caller_tenant: tenant, principal, key: None, action, context };
         match view.policy.may_ask(&question, &[]) {
             Err(reason @ Reason::IpNotAllowed) => {
-                Err(self.enforcer.refuse(&facts(caller), ItemKind::Tool, "session", reason, None))
+                Err(self.enforcer.refuse(&CallFacts::of(caller), ItemKind::Tool, "session", reason, None))
             }
             _ => Ok(()),
         }
@@ -61,25 +63,14 @@ impl SessionControl for GatewayPort {
 
     fn close_session(&self, caller: CallerInfo, session: McpSessionId) -> BoxFuture<'_, Result<(), Refused>> {
         Box::pin(async move {
-            let facts = facts(&caller);
             let now = self.enforcer.now();
             let mut entry = Entry {
-                actor: Actor {
-                    tenant: facts.caller_tenant.clone(),
-                    principal: facts.principal.clone(),
-                    key: facts.key.clone(),
-                    via: Via::ApiKey,
-                    ip: facts.ip,
-                    user_agent: facts.user_agent.clone(),
-                    personal: None,
-                    request_id: facts.request_id.clone(),
-                    conditions_met: None,
-                },
+                actor: actor(&caller, Via::ApiKey),
                 command_id: Some(CommandId(session.0)),
                 request_digest: Digest([2; 32]),
                 observed_at: now,
                 command: Command::CloseMcpSession {
-                    tenant: facts.caller_tenant.clone(),
+                    tenant: caller.identity.tenant.clone(),
                     session,
                     expires_at: TimestampMs(now.0.saturating_add(limits::TOMBSTONE_AGE_MS)),
                 },
@@ -94,7 +85,13 @@ impl SessionControl for GatewayPort {
                 Ok(Ok(_)) => Ok(()),
                 Ok(Err(_)) | Err(_) => {
                     let reason = Reason::AuditUnavailable;
-                    Err(self.enforcer.refuse(&facts, ItemKind::Tool, "session", reason, None))
+                    Err(self.enforcer.refuse(
+                        &CallFacts::of(&caller),
+                        ItemKind::Tool,
+                        "session",
+                        reason,
+                        None,
+                    ))
                 }
             }
         })
@@ -105,7 +102,7 @@ impl SessionControl for GatewayPort {
         caller: &'a CallerInfo,
     ) -> BoxFuture<'a, Result<SessionPermit, Refused>> {
         Box::pin(async move {
-            let permit = self.enforcer.acquire_session_permit(&facts(caller)).await?;
+            let permit = self.enforcer.acquire_session_permit(&CallFacts::of(caller)).await?;
             let permit: SessionPermit = Box::new(permit);
             Ok(permit)
         })
@@ -118,7 +115,7 @@ impl SessionControl for GatewayPort {
         client_version: &str,
         protocol_version: &str,
     ) {
-        self.enforcer.session_opened(&facts(caller), client_name, client_version, protocol_version);
+        self.enforcer.session_opened(&CallFacts::of(caller), client_name, client_version, protocol_version);
     }
 
     fn session_key(&self) -> Option<[u8; 32]> {

@@ -29,12 +29,13 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use only1mcp_cluster::{CallFacts, CallerInfo, Identity};
 use only1mcp_consensus::{Handle, Role};
 use only1mcp_domain::decide::Action;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{NodeRole, Permission};
 use only1mcp_domain::secret;
-use only1mcp_enforcer::{BucketsSnapshot, CallFacts, Enforcer};
+use only1mcp_enforcer::{BucketsSnapshot, Enforcer};
 use only1mcp_gateway::{Gateway, LATENCY_BUCKETS_MS};
 use only1mcp_node_protocols::encryption::rotate::Rotation;
 use only1mcp_node_protocols::erasure::PersonalKeys;
@@ -157,29 +158,11 @@ fn authorize(
     let unauthenticated = (StatusCode::UNAUTHORIZED, "an API key is needed: Authorization: Bearer …\n");
     let (tenant, principal, key) =
         bearer.and_then(|key| enforcer.authenticate(key, source).ok()).ok_or(unauthenticated)?;
-    let facts = CallFacts {
+    let caller = CallerInfo {
         tenant: TenantId::system(),
-        caller_tenant: tenant,
-        principal,
-        key: Some(key),
-        session: None,
-        project: None,
-        ip: None,
-        server: None,
-        mfa: false,
-        user_agent: String::new(),
-        request_id: String::new(),
-        tags: std::collections::BTreeMap::new(),
-        input_bytes: 0,
-        argument_tokens: None,
-        arguments: None,
-        hints: None,
-        inspected: None,
-        purpose: String::new(),
-        agent: None,
-        agent_session: String::new(),
+        ..CallerInfo::new(Identity::of_key(tenant, principal, key))
     };
-    if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
+    if enforcer.decide(&CallFacts::of(&caller), Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())
     } else {
         Err((StatusCode::FORBIDDEN, "GlobalRead in the tenant `system` is needed\n"))

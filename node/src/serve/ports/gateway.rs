@@ -80,16 +80,13 @@ impl GatewayPort for AdminGateway {
         source: Option<IpAddr>,
     ) -> BoxFuture<'a, Result<Identity, AdminError>> {
         Box::pin(async move {
-            let found =
-                self.1.authenticate_token(tenant, token, source).await.map_err(|refused| match refused {
-                    TokenRefused::Invalid(why) => AdminError::TokenRefused { why },
-                    TokenRefused::LacksScope(scopes) => {
-                        AdminError::TokenRefused { why: format!("it has none of the scopes {scopes}") }
-                    }
-                    TokenRefused::Unavailable => AdminError::Unavailable,
-                })?;
-            let only1mcp_gateway::ports::Identity { tenant, principal, key, agent } = found;
-            Ok(Identity { tenant, principal, key: Some(key), mfa: false, agent })
+            self.1.authenticate_token(tenant, token, source).await.map_err(|refused| match refused {
+                TokenRefused::Invalid(why) => AdminError::TokenRefused { why },
+                TokenRefused::LacksScope(scopes) => {
+                    AdminError::TokenRefused { why: format!("it has none of the scopes {scopes}") }
+                }
+                TokenRefused::Unavailable => AdminError::Unavailable,
+            })
         })
     }
 

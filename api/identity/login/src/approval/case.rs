@@ -72,17 +72,10 @@ impl<'c> ApprovalCase<'c> {
         self.store.port.refused(Refusal {
             decision: DecisionId(random().unwrap_or_default()),
             caller: Caller {
-                tenant: key.tenant.clone(),
-                principal: key.principal.clone(),
                 key: Some(key.id.clone()),
-                session: None,
-                project: None,
                 ip: http_request.source,
                 user_agent: http_request.user_agent.clone(),
-                personal: None,
-                request_id: String::new(),
-                agent: None,
-                agent_session: String::new(),
+                ..Caller::new(key.tenant.clone(), key.principal.clone())
             },
             tenant: self.approval.tenant.clone(),
             kind: ItemKind::Administration,

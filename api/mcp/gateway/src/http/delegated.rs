@@ -82,27 +82,22 @@ impl DelegatedRequest {
 
     /// Returns `None` for a caller without a key.
     fn caller(&self) -> Option<CallerInfo> {
+        let identity = Identity::of_key(
+            TenantId::new(&self.caller_tenant).ok()?,
+            PrincipalId::new(&self.principal).ok()?,
+            ApiKeyId::new(&self.key).ok()?,
+        );
         Some(CallerInfo {
-            identity: Identity {
-                tenant: TenantId::new(&self.caller_tenant).ok()?,
-                principal: PrincipalId::new(&self.principal).ok()?,
-                key: ApiKeyId::new(&self.key).ok()?,
-                agent: self.agent.as_deref().map(AgentId::named),
-            },
             tenant: TenantId::new(&self.tenant).ok()?,
-            session: None,
             project: self.project.as_deref().map(ProjectId::new).transpose().ok()?,
             purpose: match &self.operation {
                 Operation::Call { purpose, .. } => purpose.clone(),
                 Operation::List { .. } => String::new(),
             },
-            server: None,
-            quotes_credential: false,
             ip: self.ip.map(|ip| ip.to_canonical()),
             user_agent: self.user_agent.clone(),
             request_id: request_id(&self.request_id),
-            headers: Vec::new(),
-            agent_session: String::new(),
+            ..CallerInfo::new(Identity { agent: self.agent.as_deref().map(AgentId::named), ..identity })
         })
     }
 }

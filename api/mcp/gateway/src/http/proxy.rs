@@ -76,7 +76,7 @@ impl Frontend {
             Some(TenantPlacement::Nodes(_)) | None => return Err(unavailable(Reason::Stale)),
         };
         nodes.sort_by_key(|node| {
-            BuildHasherDefault::<DefaultHasher>::new().hash_one((caller.identity.key.as_str(), node.0))
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((caller.identity.key_text(), node.0))
         });
         incoming.headers.remove(HOME);
         let mut last = unreachable("none of the nodes that run the tenant's calls is responding");

@@ -36,7 +36,6 @@ impl GatewayCall {
             caller: &self.caller,
             kind: target.kind,
             item: &target.item,
-            own_name: &target.own_name,
             upstream: target.upstream.as_ref(),
             arguments: &target.arguments,
             argument_digest: target.argument_digest,

@@ -194,6 +194,7 @@ async fn an_impersonator_gets_no_signed_identity() {
     let (recorder, up) = Recorder::start(Protocol::Streamable).await;
     let world = World::new(vec![up]).await;
     let Identity { tenant, principal, key, .. } = world.fake.authenticate("key-ann", None).unwrap();
+    let key = key.unwrap();
     let by = RunAs {
         tenant: tenant.clone(),
         principal: PrincipalId::new("bob").unwrap(),

@@ -44,10 +44,7 @@ async fn unknown_fields_and_number_formats_pass_unchanged() {
     let admitted = world.fake.admitted.lock()[0].clone();
     let arguments = b"{\"n\": 1.000,\n\"big\":98765432109876543210}";
     assert_eq!(admitted.argument_digest, Digest(Sha3_256::digest(arguments).into()));
-    assert_eq!(
-        (admitted.kind, admitted.item.as_str(), admitted.own_name.as_str()),
-        (ItemKind::Tool, "up__t", "t")
-    );
+    assert_eq!((admitted.kind, admitted.item.as_str()), (ItemKind::Tool, "up__t"));
     let caller = &admitted.caller;
     assert_eq!((caller.identity.principal.as_str(), caller.tenant.as_str()), ("ann", "acme"));
     assert_eq!(caller.project.as_ref().map(|project| project.as_str()), Some("apollo"));

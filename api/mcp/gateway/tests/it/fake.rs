@@ -26,6 +26,18 @@ pub enum Seal {
     Revoked,
 }
 
+/// What the gateway has asked to admit.
+#[derive(Clone)]
+pub struct Asked {
+    pub caller: CallerInfo,
+    pub kind: ItemKind,
+    pub item: String,
+    pub argument_digest: Digest,
+    pub input_bytes: u64,
+    pub hints: Option<Hints>,
+    pub inspection: Option<Arc<CallInspection>>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Completed {
     pub item: String,
@@ -54,7 +66,7 @@ pub struct Fake {
     /// The inspection rules of every item.
     pub inspection_rules: Mutex<Vec<Arc<ActiveRule>>>,
     pub asks_for_hints: Mutex<bool>,
-    pub admitted: Mutex<Vec<CallRequest>>,
+    pub admitted: Mutex<Vec<Asked>>,
     pub paced: Mutex<Vec<(TenantId, u64)>>,
     /// Messages of at least this many bytes wait for bandwidth for ever.
     pub held_back_from: AtomicU64,
@@ -267,12 +279,11 @@ impl Authentication for Fake {
             "key-ops" => ("system", "ops"),
             _ => return Err(Reason::KeyUnknown),
         };
-        Ok(Identity {
-            tenant: TenantId::new(tenant).unwrap(),
-            principal: PrincipalId::new(principal).unwrap(),
-            key: ApiKeyId::new(key).unwrap(),
-            agent: None,
-        })
+        Ok(Identity::of_key(
+            TenantId::new(tenant).unwrap(),
+            PrincipalId::new(principal).unwrap(),
+            ApiKeyId::new(key).unwrap(),
+        ))
     }
 
     fn authenticate_token<'a>(
@@ -307,25 +318,26 @@ impl Authentication for Fake {
 }
 
 impl Admission for Fake {
-    type Compiled = ();
+    /// The item.
+    type Compiled = String;
 
-    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, _: &str) -> Option<Route<()>> {
-        Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: () })
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<String>> {
+        Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: item.to_owned() })
     }
 
-    fn inspection_rules(&self, (): &(), _: &CallerInfo) -> Vec<Arc<ActiveRule>> {
+    fn inspection_rules(&self, _: &String, _: &CallerInfo) -> Vec<Arc<ActiveRule>> {
         self.inspection_rules.lock().clone()
     }
 
-    async fn admit(&self, (): (), request: CallRequest) -> Result<Arc<dyn AdmittedCall>, Refused> {
-        if self.denied.lock().contains(&request.item) {
+    async fn admit(&self, item: String, request: CallRequest<'_>) -> Result<Arc<dyn AdmittedCall>, Refused> {
+        if self.denied.lock().contains(&item) {
             return Err(refused(Reason::NoPermission));
         }
         let place = WaitingAdmission::enter(&self.waiting_admissions);
         let _ = self.queued.subscribe().wait_for(|queued| !queued).await;
         drop(place);
         let admitted: Arc<dyn AdmittedCall> = Arc::new(Admitted {
-            item: request.item.clone(),
+            item: item.clone(),
             mode: *self.mode.lock(),
             seal: self.seal.subscribe(),
             node: self.node,
@@ -335,7 +347,15 @@ impl Admission for Fake {
             completed: self.completed.clone(),
             done: false.into(),
         });
-        self.admitted.lock().push(request);
+        self.admitted.lock().push(Asked {
+            caller: request.facts.caller.into_owned(),
+            kind: request.kind,
+            item,
+            argument_digest: request.argument_digest,
+            input_bytes: request.facts.input_bytes,
+            hints: request.facts.hints,
+            inspection: request.inspection,
+        });
         Ok(admitted)
     }
 }

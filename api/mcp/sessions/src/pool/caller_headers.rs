@@ -66,11 +66,7 @@ impl UpstreamPool {
         }
         let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
         let state = self.cluster.state();
-        if state
-            .api_keys
-            .get(&caller.identity.key)
-            .is_some_and(|key| state.other_holder(&key.value).is_some())
-        {
+        if caller.identity.key_record(&state).is_some_and(|key| state.other_holder(key).is_some()) {
             let why = "the caller's identity is not signed for an impersonation key, or a key that somebody else has \
                        issued: log in, or ask an administrator to rotate the key"
                 .to_owned();

@@ -298,8 +298,9 @@ impl UpstreamPool {
 
     /// Returns the principal whose tokens upstreams get. `None` for an operator in another tenant and if somebody else holds the key.
     pub fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
-        (self.cluster.state().calls_as_owner(&caller.identity.key) && caller.identity.tenant == caller.tenant)
-            .then(|| (caller.tenant.clone(), caller.identity.principal.clone()))
+        let who = &caller.identity;
+        (self.cluster.state().calls_as_owner(who.key.as_ref()?) && who.tenant == caller.tenant)
+            .then(|| (caller.tenant.clone(), who.principal.clone()))
     }
 
     pub fn lock(&self) -> MutexGuard<'_, PoolTable> {

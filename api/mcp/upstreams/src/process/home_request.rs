@@ -36,7 +36,7 @@ impl HomeRequest {
             return Self::shared(upstream, &caller.tenant);
         }
         let identity = &caller.identity;
-        let key = state.api_keys.get(&identity.key).map(|key| &key.value);
+        let key = identity.key_record(state);
         let holder = key.and_then(|key| state.other_holder(key));
         let ((tenant, owner), issuer) = match holder {
             Some(impersonator) if key.is_some_and(|key| key.run_as.is_some()) => (impersonator, None),

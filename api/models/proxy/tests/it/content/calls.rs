@@ -127,7 +127,6 @@ pub async fn admit_to<T>(
         // The double has no provider, and the formats do not depend on the kind.
         kind: ItemKind::Prompt,
         item: ITEM,
-        own_name: "ask",
         upstream: Some(&upstream.id),
         arguments: &arguments,
         argument_digest: Sha3::digest(body),
