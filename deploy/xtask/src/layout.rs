@@ -1,11 +1,12 @@
 //! The layout rules, which no linter checks: the length of files, the directories and files at the top level,
-//! test settings in benchmarks, modules included by path, and the layers of crates.
+//! test settings in benchmarks, modules included by path, the layers of crates, and the imports of the MCP gateway.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 
+use crate::gateway_imports::{Imports, used_by_model_proxy};
 use crate::{conversions, layers, mechanisms, workspace};
 
 /// The most lines that a file may have. A longer one has more than one subject and must be split.
@@ -23,7 +24,10 @@ const ANY_LENGTH: [&str; 4] = ["Cargo.lock", "LICENSE", "package-lock.json", "ku
 /// Returns one sentence for each broken rule. Files that git ignores are not checked.
 pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
     let files = workspace::files()?;
-    let mut broken = layers::broken_rules(&workspace::metadata(root)?);
+    let metadata = workspace::metadata(root)?;
+    let mut broken = layers::broken_rules(&metadata);
+    broken.extend(used_by_model_proxy(&metadata));
+    let mut imports = Imports::default();
     let mut top_level = BTreeSet::new();
     for name in files.iter().map(String::as_str) {
         top_level.insert(name.split_once('/').map_or((name, false), |(top, _)| (top, true)));
@@ -37,7 +41,9 @@ pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
         broken.extend(conversions::broken_rules(name, &bytes));
         broken.extend(test_setting_in_benchmark(name, &bytes));
         broken.extend(module_by_path(name, &bytes));
+        imports.add_file(name, &bytes);
     }
+    broken.extend(imports.broken_rules());
     broken.extend(top_level.into_iter().filter_map(|(name, is_directory)| misplaced(name, is_directory)));
     Ok(broken)
 }

@@ -10,6 +10,7 @@ mod dist;
 mod docs;
 mod fault_soak;
 mod fuzz_targets;
+mod gateway_imports;
 mod layers;
 mod layout;
 mod measurement;

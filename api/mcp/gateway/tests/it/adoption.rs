@@ -157,9 +157,9 @@ async fn a_session_that_lost_its_authority_does_not_come_back() {
     assert_eq!(client.get().await.status, 404);
 }
 
-/// Such a node would pass a 404 that names the home on to its client.
+/// A node that is not looking for the home would pass a 404 that names it on to its client.
 #[tokio::test]
-async fn a_request_from_a_node_of_an_older_version_is_forwarded_again() {
+async fn a_forwarded_request_that_names_no_home_is_forwarded_again() {
     let (_home, second, _third, client) = three(Vec::new()).await;
     let headers = client.headers.into_iter().chain([("mcp-session-id".to_owned(), client.session.unwrap())]);
     let headers = headers.map(|(name, value)| (name, value.into())).collect();

@@ -3,9 +3,10 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::future::join_all;
-use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{Flow, OAuth, Upstream};
+use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::{Catalog, Flow, OAuth, Upstream};
 use only1mcp_domain::outcome::Effect;
+use only1mcp_domain::state::Versioned;
 use serde_json::{Value, json};
 use tokio::time::{Duration, sleep};
 
@@ -89,7 +90,9 @@ async fn tenants_versions_and_capabilities_share_no_list() {
     let server = numbering().await;
     let world = World::new(vec![Upstream { tenant: TenantId::system(), ..http("up", server.addr) }]).await;
     // Pins need a cluster, and their review would list too.
-    world.fake.state.lock().cluster.as_mut().unwrap().settings.value.feature_level = 1;
+    let key = (TenantId::system(), RecordId::new("catalogue").unwrap());
+    let value = Catalog { pin_tools: Some(false), ..Catalog::new(key.0.clone(), key.1.clone()) };
+    world.fake.state.lock().plain.catalogs.insert(key, Versioned { revision: 1, value });
     let kinds = [
         ("key-ann", "2025-11-25", json!({})),
         ("key-eve", "2025-11-25", json!({})),
