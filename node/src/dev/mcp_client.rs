@@ -7,6 +7,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::http::request::Builder;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use only1mcp_sse::SseFramer;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{Duration, timeout};
@@ -132,10 +133,10 @@ pub async fn send(url: &str, request: Builder, body: String) -> anyhow::Result<R
 
 /// Returns the answer to the request `id` among the events of a finished stream.
 fn last_event(body: &[u8], id: Option<&Value>) -> Option<Value> {
-    let text = std::str::from_utf8(body).ok()?;
-    text.lines()
-        .filter_map(|line| line.strip_prefix("data:"))
-        .filter_map(|data| serde_json::from_str::<Value>(data.trim_start()).ok())
+    let mut framer = SseFramer::new(body.len());
+    framer.push(body.to_vec().into());
+    std::iter::from_fn(|| framer.next_event().ok()?)
+        .filter_map(|event| serde_json::from_slice::<Value>(&event.data()).ok())
         .find(|message| message.get("id") == id && message.get("method").is_none())
 }
 

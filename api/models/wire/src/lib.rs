@@ -12,7 +12,6 @@ mod late_error;
 mod list;
 mod request;
 mod splice;
-mod sse;
 mod summary;
 mod tier;
 mod usage;
@@ -24,8 +23,8 @@ pub use item_ids::{ItemOrigin, SentItemId, Tagger, tag_items_in_body, tag_items_
 pub use json::is_json;
 pub use late_error::{late_error_body, late_error_status};
 pub use list::{ListedModel, OfferedModel, model_entry, model_list, parse_model_list};
+pub use only1mcp_sse::{EventTooLarge, SseEvent, SseFramer};
 pub use request::{CacheWrite, ModelRequest, Prefix, RequestError, Rewrite, Searches, ToolCalls};
-pub use sse::{EventTooLarge, SseEvent, SseFramer};
 pub use summary::AnswerSummary;
 pub use tier::Tier;
 pub use usage::{EventKind, TokenUsage, UsageReader};

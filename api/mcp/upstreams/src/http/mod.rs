@@ -10,7 +10,6 @@ mod profile;
 mod redirect;
 mod sent_tokens;
 mod session_check;
-mod sse;
 mod sse_link;
 mod wire;
 
@@ -19,6 +18,5 @@ pub(crate) use link::HttpLink;
 pub(crate) use openapi::ApiLink;
 pub(crate) use profile::Profile;
 pub(crate) use session_check::Check;
-pub(crate) use sse::{SseEvent, SseParser, TooLarge};
 pub(crate) use sse_link::SseLink;
 pub(crate) use wire::{Wire, status_error};

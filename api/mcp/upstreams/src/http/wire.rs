@@ -1,5 +1,6 @@
 //! Sends single HTTP requests to an upstream and reads their responses as messages, without the secrets that it was sent.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -20,6 +21,7 @@ use only1mcp_mcp_protocol::cookies::CookieJar;
 use only1mcp_mcp_protocol::json::{Line, Message, SendState};
 use only1mcp_mcp_runtime::Config;
 use only1mcp_outbound::host_header;
+use only1mcp_sse::{SseEvent, SseFramer};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -33,13 +35,16 @@ use crate::http::redirect;
 use crate::http::redirect::REDIRECTS_MAX;
 use crate::http::sent_tokens::SentTokens;
 use crate::http::session_check::Check;
-use crate::http::sse::{MESSAGES, SseEvent, SseParser};
 
 pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id");
 pub(crate) const VERSION: HeaderName = HeaderName::from_static("mcp-protocol-version");
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 /// How soon after its answer a stream has to end for its connection to be kept.
 const END_WITHIN: Duration = Duration::from_secs(1);
+/// The names of the events that carry messages.
+const MESSAGES: &[&[u8]] = &[b"", b"message"];
+/// Shorter data of an event is copied, so that a queued message keeps no large read buffer alive.
+const SHARED_BYTES_MIN: usize = 64 << 10;
 
 /// The address of an upstream, and the headers that every request to it carries.
 pub(crate) struct Wire {
@@ -311,7 +316,7 @@ async fn read_to_end<B: Body<Data = Bytes> + Unpin>(mut body: B) -> Result<Bytes
 }
 
 /// Copies only what is not UTF-8, to repair it.
-pub(super) fn text_of(bytes: Bytes) -> ByteString {
+fn text_of(bytes: Bytes) -> ByteString {
     ByteString::try_from(bytes.clone())
         .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned().into())
 }
@@ -334,10 +339,33 @@ pub(crate) fn status_error(response: &Response<Incoming>) -> UpstreamError {
     UpstreamError::Status { status: response.status().as_u16(), retry_after: wait.map(Duration::from_secs) }
 }
 
+/// What MCP uses of an event.
+#[derive(PartialEq, Eq, Debug, Default)]
+pub(crate) struct McpEvent {
+    pub(crate) data: Option<ByteString>,
+    pub(crate) id: Option<String>,
+    pub(crate) retry_ms: Option<u64>,
+}
+
+impl McpEvent {
+    /// Ignores the data of an event that has none of the `names`. `None` if nothing is left.
+    fn of(event: &SseEvent, names: &[&[u8]]) -> Option<Self> {
+        let fields = event.fields();
+        let data = fields.data.filter(|_| names.contains(&fields.name.unwrap_or_default()));
+        let data = data.map(|data| match data {
+            Cow::Borrowed(line) if line.len() >= SHARED_BYTES_MIN => event.bytes().slice_ref(line),
+            other => other.into_owned().into(),
+        });
+        let id = fields.id.map(|id| String::from_utf8_lossy(id).into_owned());
+        Some(Self { data: data.map(text_of), id, retry_ms: fields.retry_ms })
+            .filter(|found| *found != Self::default())
+    }
+}
+
 /// A response body that is read as events.
 pub(crate) struct SseBody {
     body: Inflated,
-    parser: SseParser,
+    framer: SseFramer,
     sent: Redactor,
     tokens: Arc<SentTokens>,
     bytes_max: usize,
@@ -351,18 +379,16 @@ impl SseBody {
             sent,
             tokens,
             body: inflated(response).into_body(),
-            parser: SseParser::new(bytes_max),
+            framer: SseFramer::new(bytes_max),
             bytes_max,
         }
     }
 
     /// Returns the address with which a stream of HTTP+SSE begins.
     pub(super) async fn endpoint(&mut self) -> Option<ByteString> {
-        self.parser.wanted = &["endpoint"];
         loop {
             // It may repeat the key in the upstream's URL.
-            if let Some(endpoint) = self.next_unredacted().await.ok()??.data {
-                self.parser.wanted = MESSAGES;
+            if let Some(endpoint) = self.next_unredacted(&[b"endpoint"]).await.ok()??.data {
                 return Some(endpoint);
             }
         }
@@ -371,7 +397,7 @@ impl SseBody {
     /// Waits for the first bytes. Returns true if the stream ends regularly without any.
     pub(crate) async fn is_empty(&mut self) -> bool {
         let Some(frame) = self.body.frame().await else { return true };
-        self.parser.push(&frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default());
+        self.framer.push(frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default());
         false
     }
 
@@ -385,8 +411,8 @@ impl SseBody {
 
     /// Returns the next event. `None` at the end of the stream, which can be resumed even if it broke.
     /// Errors: an event is too long. The events after it can be read.
-    pub(crate) async fn next(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
-        let Some(mut event) = self.next_unredacted().await? else { return Ok(None) };
+    pub(crate) async fn next(&mut self) -> Result<Option<McpEvent>, UpstreamError> {
+        let Some(mut event) = self.next_unredacted(MESSAGES).await? else { return Ok(None) };
         // A copy, because a stream can outlive any number of tokens.
         let mut sent = self.sent.clone();
         self.tokens.add_to(&mut sent);
@@ -394,19 +420,18 @@ impl SseBody {
         Ok(Some(event))
     }
 
-    async fn next_unredacted(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
+    async fn next_unredacted(&mut self, names: &[&[u8]]) -> Result<Option<McpEvent>, UpstreamError> {
+        let bytes_max = self.bytes_max;
         loop {
-            let found = self.parser.next();
-            let found = found.map_err(|_| UpstreamError::TooLarge { bytes_max: self.bytes_max })?;
-            if found.is_some() {
-                return Ok(found);
+            while let Some(event) =
+                self.framer.next_event().map_err(|_| UpstreamError::TooLarge { bytes_max })?
+            {
+                if let Some(found) = McpEvent::of(&event, names) {
+                    return Ok(Some(found));
+                }
             }
             match self.body.frame().await {
-                Some(Ok(frame)) => {
-                    if let Some(data) = frame.data_ref() {
-                        self.parser.push(data);
-                    }
-                }
+                Some(Ok(frame)) => self.framer.push(frame.into_data().unwrap_or_default()),
                 Some(Err(_)) | None => return Ok(None),
             }
         }
@@ -427,6 +452,29 @@ mod tests {
         assert_eq!(read_to_end(Limited::new(line.clone(), text.len())).await.unwrap(), text);
         for bytes_max in [first_bytes, text.len() - 1] {
             assert!(read_to_end(Limited::new(line.clone(), bytes_max)).await.is_err(), "{bytes_max}");
+        }
+    }
+
+    #[test]
+    fn only_events_called_message_carry_data() {
+        let read = |raw: &'static [u8]| McpEvent::of(&SseEvent::from_bytes(raw.into()), MESSAGES);
+        for raw in [&b"data: caf\xe9"[..], b"event: message\ndata: caf\xe9", b"event\ndata: caf\xe9"] {
+            assert_eq!(read(raw).unwrap().data.unwrap(), "caf\u{fffd}");
+        }
+        assert_eq!(read(b": ping\nevent: Message\ndata: a"), None);
+        let other = McpEvent { data: None, id: Some("1".to_owned()), retry_ms: Some(30) };
+        assert_eq!(read(b"event: ping\nid: 1\nretry: 30\ndata: a"), Some(other));
+    }
+
+    #[test]
+    fn only_short_data_is_copied() {
+        for (bytes, is_shared) in [(SHARED_BYTES_MIN - 1, false), (SHARED_BYTES_MIN, true)] {
+            let event = SseEvent::new(None, &vec![b'x'; bytes]);
+            let data = McpEvent::of(&event, MESSAGES).unwrap().data.unwrap();
+            assert_eq!(
+                (data.len(), event.bytes().as_ptr_range().contains(&data.as_ptr())),
+                (bytes, is_shared)
+            );
         }
     }
 

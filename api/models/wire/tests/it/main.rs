@@ -14,5 +14,4 @@ mod kit;
 mod prefixes;
 mod requests;
 mod rewrites;
-mod sse;
 mod usage;

@@ -1,6 +1,6 @@
 //! The framing of event streams.
 
-use only1mcp_model_wire::{EventTooLarge, SseEvent, SseFramer};
+use only1mcp_sse::{EventTooLarge, SseEvent, SseFramer};
 
 fn split(stream: &str, chunk_bytes: usize, event_bytes_max: usize) -> Result<Vec<SseEvent>, EventTooLarge> {
     let (mut framer, mut events) = (SseFramer::new(event_bytes_max), Vec::new());
@@ -41,6 +41,27 @@ fn the_limit_applies_to_each_event() {
         assert_eq!(split("data: 12\n\ndata: 34\n\n", chunk_bytes, 10).unwrap().len(), 2);
         assert_eq!(split("data: 123\n\n", chunk_bytes, 10), Err(EventTooLarge));
         assert_eq!(split("data: 12345", chunk_bytes, 10), Err(EventTooLarge));
+    }
+}
+
+#[test]
+fn a_long_event_has_the_same_content_and_bound_in_any_chunks() {
+    let long: String = (0..4_000).map(|number| format!("{number} ")).collect();
+    let first = SseEvent::from_bytes(format!("data: a\r\ndata: {long}\r\n\n").into());
+    let (second, bytes) = (SseEvent::new(None, b"b"), first.bytes().len());
+    let stream = [first.bytes().as_ref(), second.bytes()].concat();
+    for chunk_bytes in [1, 7, 1_000, 4_096, stream.len()] {
+        for (bytes_max, expected) in
+            [(bytes, Ok(first.clone())), (bytes - 1, Err(EventTooLarge)), (bytes / 2, Err(EventTooLarge))]
+        {
+            let (mut framer, mut found) = (SseFramer::new(bytes_max), Vec::new());
+            for chunk in stream.chunks(chunk_bytes) {
+                framer.push(chunk.to_vec().into());
+                found.extend(std::iter::from_fn(|| framer.next_event().transpose()));
+                assert!(framer.buffered_bytes() <= bytes_max);
+            }
+            assert_eq!(found, [expected, Ok(second.clone())], "chunks of {chunk_bytes}, at most {bytes_max}");
+        }
     }
 }
 
