@@ -11,7 +11,6 @@ mod phone;
 mod slots;
 mod sms;
 mod smtp;
-mod wire;
 
 pub use error::SendError;
 pub use letter::{ATTACHMENTS_BYTES_MAX, Attachment, Letter};

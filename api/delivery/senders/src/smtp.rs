@@ -1,22 +1,37 @@
-//! Runs the SMTP dialog step by step, so that a failure identifies the setting to check.
-//! Source: RFC 5321, RFC 8314 (implicit TLS), RFC 3207 (STARTTLS), RFC 4954 (AUTH), RFC 6531 (SMTPUTF8).
+//! Submits one mail over a connection of `only1mcp-outbound`, step by step, so that a failure names the setting to check.
+//! Source: RFC 5321, 4.5.3.2 (timeouts); RFC 8314 (implicit TLS); RFC 3207 (STARTTLS); RFC 6531 (SMTPUTF8).
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
+use std::fmt::Display;
+
 use lettre::Address;
+use mail_send::smtp::AssertReply as _;
+use mail_send::smtp::message::Parameters;
+use mail_send::{Credentials, Error, SmtpClient};
 use only1mcp_outbound::{Connector, OutboundError, TlsOptions, parse_certificates};
+use smtp_proto::{EXT_8BIT_MIME, EXT_SMTP_UTF8, EXT_START_TLS, EhloResponse};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, join};
 use tokio::time::{Duration, timeout};
 
 use crate::error::refused;
 use crate::host::{self, SETTING_BYTES_MAX};
-use crate::wire::{Reply, Stream, Wire, WireError};
 use crate::{Letter, Mail, SendError, slots};
 
 const AUTHORITY_BYTES_MAX: usize = 256 * 1024;
+/// All that a server sends on one connection. The library does not bound the number of lines in a reply.
+const RECEIVED_BYTES_MAX: u64 = 256 * 1024;
 const REPLY_TIMEOUT: Duration = Duration::from_mins(5);
 const INTERACTIVE_REPLY_TIMEOUT: Duration = Duration::from_secs(30);
+const UPLOAD_TIMEOUT: Duration = Duration::from_mins(10);
 /// A sender that gives up sooner on the reply to a complete message causes duplicates.
 const ACCEPTANCE_TIMEOUT: Duration = Duration::from_mins(10);
 const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+type Client = SmtpClient<Box<dyn Stream>>;
+type Extensions = EhloResponse<String>;
 
 #[derive(PartialEq, Eq)]
 enum Encryption {
@@ -43,13 +58,13 @@ pub(crate) async fn submit(mail: &Mail<'_>, letter: &Letter<'_>) -> Result<(), S
     // Encoded only now, so that waiting mail holds no copy of its attachments.
     let message = letter.encode(&from, &to)?;
     let reply_timeout = if letter.is_interactive { INTERACTIVE_REPLY_TIMEOUT } else { REPLY_TIMEOUT };
-    let (mut wire, extensions) = Box::pin(server.open(&from.email, reply_timeout)).await?;
-    let mut sent = log_in(&mut wire, &extensions, mail).await;
+    let (mut client, extensions) = Box::pin(server.open(&from.email, reply_timeout)).await?;
+    let mut sent = log_in(&mut client, &extensions, mail).await;
     if sent.is_ok() {
-        sent = transfer(&mut wire, &extensions, (&from.email, &to), &message).await;
+        sent = transfer(&mut client, &extensions, (from.email.as_ref(), to.as_ref()), &message).await;
     }
     // The outcome is settled, whatever becomes of QUIT.
-    let _ = timeout(QUIT_TIMEOUT, wire.quit()).await;
+    let _ = timeout(QUIT_TIMEOUT, quit(client)).await;
     sent
 }
 
@@ -81,97 +96,101 @@ impl Server {
     }
 
     /// Returns the connection, and the server's reply to EHLO.
-    async fn open(&self, from: &Address, reply_timeout: Duration) -> Result<(Wire, Reply), SendError> {
-        let unreached =
-            failed("the connection", "check its host and port, and whether that is for smtp:// or smtps://");
+    async fn open(&self, from: &Address, timeout: Duration) -> Result<(Client, Extensions), SendError> {
+        let (step, advice) =
+            ("the connection", "check its host and port, and whether that is for smtp:// or smtps://");
         let tcp = self.connector.tcp(&self.host, self.port).await;
-        let tcp = tcp.map_err(WireError::Broken).map_err(&unreached)?;
-        let mut wire = if self.encryption == Encryption::Implicit {
-            self.secure(Box::new(tcp), reply_timeout).await?
-        } else {
-            Wire::new(tcp, reply_timeout)
-        };
-        wire.reply().await.and_then(|greeting| greeting.of_class(2)).map_err(&unreached)?;
-        // Some relays reject clients that identify as localhost.
-        let hello = format!("EHLO {}", if from.domain().is_ascii() { from.domain() } else { "[127.0.0.1]" });
-        let mut extensions = wire.command(&hello, 2).await.map_err(&unreached)?;
-        if self.encryption == Encryption::StartTls {
-            let (step, advice) = ("the step STARTTLS", "switch that on there, or use smtps://");
-            if !extensions.offers("STARTTLS", None) {
-                return Err(refused(format!("the mail server refuses {step}: {advice}")));
-            }
-            wire.command("STARTTLS", 2).await.map_err(failed(step, advice))?;
-            wire = self.secure(wire.into_stream(), reply_timeout).await?;
-            extensions = wire.command(&hello, 2).await.map_err(&unreached)?;
+        let (input, output) = tcp.map_err(|error| unavailable(step, error, advice))?.into_split();
+        let mut client = Client { stream: Box::new(join(input.take(RECEIVED_BYTES_MAX), output)), timeout };
+        if self.encryption == Encryption::Implicit {
+            client = self.secure(client).await?;
         }
-        Ok((wire, extensions))
+        positive_reply(&mut client, timeout).await.map_err(failed(step, advice))?;
+        // Some relays reject clients that identify as localhost.
+        let name = if from.domain().is_ascii() { from.domain() } else { "[127.0.0.1]" };
+        let mut extensions = client.ehlo(name).await.map_err(failed(step, advice))?;
+        if self.encryption == Encryption::StartTls {
+            let not_started = failed("the step STARTTLS", "switch that on there, or use smtps://");
+            if !extensions.has_capability(EXT_START_TLS) {
+                return Err(not_started(Error::MissingStartTls));
+            }
+            client.cmd("STARTTLS\r\n").await.and_then(|reply| reply.assert_code(220)).map_err(not_started)?;
+            client = self.secure(client).await?;
+            extensions = client.ehlo(name).await.map_err(failed(step, advice))?;
+        }
+        Ok((client, extensions))
     }
 
-    async fn secure(&self, stream: Box<dyn Stream>, reply_timeout: Duration) -> Result<Wire, SendError> {
-        let secured = Box::pin(self.connector.secure(&self.host, self.port, stream)).await;
-        Ok(Wire::new(secured.map_err(|error| handshake_failed(&error))?, reply_timeout))
+    async fn secure(&self, client: Client) -> Result<Client, SendError> {
+        let secured = Box::pin(self.connector.secure(&self.host, self.port, client.stream)).await;
+        let stream = Box::new(secured.map_err(|error| handshake_failed(&error))?);
+        Ok(Client { stream, timeout: client.timeout })
     }
 }
 
-async fn log_in(wire: &mut Wire, extensions: &Reply, mail: &Mail<'_>) -> Result<(), SendError> {
-    let Mail { user, password, access_token, .. } = *mail;
-    let advice = if access_token.is_some() {
-        "check that it offers XOAUTH2, and that the application may send as the user"
-    } else {
-        "check user and password, and that it offers PLAIN or LOGIN; Microsoft 365 needs token_url and client_id"
+async fn log_in(client: &mut Client, extensions: &Extensions, mail: &Mail<'_>) -> Result<(), SendError> {
+    let (credentials, advice) = match mail.access_token {
+        Some(token) => (
+            Credentials::new_xoauth2(mail.user, token),
+            "check that it offers XOAUTH2, and that the application may send as the user",
+        ),
+        None if mail.user.is_empty() => return Ok(()),
+        None => (
+            Credentials::new(mail.user, mail.password),
+            "check user and password, and that it offers PLAIN or LOGIN; Microsoft 365 needs token_url and client_id",
+        ),
     };
-    let offers = |mechanism| extensions.offers("AUTH", Some(mechanism));
-    let encode = |text: &str| BASE64_STANDARD.encode(text);
-    let (command, responses) = match access_token {
-        // A challenge carries an error, and the empty response makes the server conclude.
-        Some(token) if offers("XOAUTH2") => {
-            let login = encode(&format!("user={user}\x01auth=Bearer {token}\x01\x01"));
-            (format!("AUTH XOAUTH2 {login}"), vec![String::new()])
-        }
-        None if user.is_empty() => return Ok(()),
-        None if offers("PLAIN") => {
-            let login = encode(&format!("\0{user}\0{password}"));
-            (format!("AUTH PLAIN {login}"), vec![login])
-        }
-        None if offers("LOGIN") => ("AUTH LOGIN".to_owned(), vec![encode(user), encode(password)]),
-        _ => return Err(refused(format!("the mail server refuses the login: {advice}"))),
-    };
-    let mut reply = wire.exchange(&command).await;
-    for response in responses {
-        if matches!(reply, Ok(Reply { code: 334, .. })) {
-            reply = wire.exchange(&response).await;
-        }
-    }
-    reply.and_then(|reply| reply.of_class(2)).map(drop).map_err(failed("the login", advice))
+    client.authenticate(credentials, extensions).await.map(drop).map_err(failed("the login", advice))
 }
 
 async fn transfer(
-    wire: &mut Wire,
-    extensions: &Reply,
-    (from, to): (&Address, &Address),
+    client: &mut Client,
+    extensions: &Extensions,
+    (from, to): (&str, &str),
     message: &[u8],
 ) -> Result<(), SendError> {
-    let (mut sender, recipient) = (format!("MAIL FROM:<{from}>"), format!("RCPT TO:<{to}>"));
+    let mut parameters = Parameters::new();
     for (is_needed, extension, parameter) in [
-        (!sender.is_ascii() || !recipient.is_ascii(), "SMTPUTF8", " SMTPUTF8"),
-        (!message.is_ascii(), "8BITMIME", " BODY=8BITMIME"),
+        (!from.is_ascii() || !to.is_ascii(), EXT_SMTP_UTF8, "SMTPUTF8"),
+        (!message.is_ascii(), EXT_8BIT_MIME, "BODY=8BITMIME"),
     ] {
-        if is_needed && !extensions.offers(extension, None) {
-            return Err(refused(format!("the mail server lacks {extension}: use addresses in ASCII")));
+        if is_needed {
+            if !extensions.has_capability(extension) {
+                return Err(refused(format!("the mail server lacks {parameter}: use addresses in ASCII")));
+            }
+            parameters.add(parameter);
         }
-        sender.extend(is_needed.then_some(parameter));
     }
     let advice = "check the address, and whether it wants a login";
-    wire.command(&sender, 2).await.map_err(failed("the sender", advice))?;
-    wire.command(&recipient, 2).await.map_err(failed("the recipient", advice))?;
+    client.mail_from(from, &parameters).await.map_err(failed("the sender", advice))?;
+    client.rcpt_to(to, &Parameters::new()).await.map_err(failed("the recipient", advice))?;
+    // The library's `data` does not report whether the server may have got the message.
     let not_taken = failed("the mail", "check sender, recipient and the server's limits");
-    wire.command("DATA", 3).await.map_err(&not_taken)?;
-    wire.data(message).await.map_err(&not_taken)?;
-    wire.reply_timeout = ACCEPTANCE_TIMEOUT;
-    wire.command(".", 2).await.map(drop).map_err(|error| match error {
-        WireError::Code(_) => not_taken(error),
+    client.cmd("DATA\r\n").await.and_then(|reply| reply.assert_code(354)).map_err(&not_taken)?;
+    let upload = client.write_message(message.strip_suffix(b"\r\n").unwrap_or(message));
+    within(UPLOAD_TIMEOUT, upload).await.map_err(&not_taken)?;
+    positive_reply(client, ACCEPTANCE_TIMEOUT).await.map_err(|error| match error {
+        Error::UnexpectedReply(_) => not_taken(error),
         _ => SendError::Unconfirmed(format!("the mail server did not confirm the mail ({})", cause(&error))),
     })
+}
+
+/// Waits until the server has closed the connection, because it counts the connection until then.
+async fn quit(mut client: Client) -> Result<(), Error> {
+    client.cmd("QUIT\r\n").await?;
+    client.stream.shutdown().await?;
+    client.read().await.map(drop)
+}
+
+async fn positive_reply(client: &mut Client, limit: Duration) -> Result<(), Error> {
+    within(limit, client.read()).await?.assert_positive_completion()
+}
+
+async fn within<T>(
+    limit: Duration,
+    step: impl Future<Output = Result<T, impl Into<Error>>>,
+) -> Result<T, Error> {
+    timeout(limit, step).await.map_err(|_| Error::Timeout)?.map_err(Into::into)
 }
 
 fn handshake_failed(error: &OutboundError) -> SendError {
@@ -180,26 +199,30 @@ fn handshake_failed(error: &OutboundError) -> SendError {
     if error.is_tls() { refused(why) } else { SendError::Unavailable(why) }
 }
 
-fn cause(error: &WireError) -> String {
-    match error {
-        WireError::Code(code) => format!("code {code}"),
-        WireError::TimedOut => "it takes too long".to_owned(),
-        WireError::Malformed => "its reply is not SMTP".to_owned(),
-        WireError::Broken(error) => error.to_string(),
+fn failed(step: &'static str, advice: &'static str) -> impl Fn(Error) -> SendError {
+    move |error| match error {
+        Error::UnexpectedReply(reply) | Error::AuthenticationFailed(reply) => match reply.code() {
+            code @ 500.. => refused(format!("the mail server refuses {step} (code {code}): {advice}")),
+            code => SendError::Unavailable(format!("the mail server does not take {step} now (code {code})")),
+        },
+        Error::MissingStartTls | Error::UnsupportedAuthMechanism => {
+            refused(format!("the mail server refuses {step}: {advice}"))
+        }
+        _ => unavailable(step, cause(&error), advice),
     }
 }
 
-fn failed(step: &'static str, advice: &'static str) -> impl Fn(WireError) -> SendError {
-    move |error| {
-        let cause = cause(&error);
-        match error {
-            WireError::Code(500..) => refused(format!("the mail server refuses {step} ({cause}): {advice}")),
-            WireError::Code(_) => {
-                SendError::Unavailable(format!("the mail server does not take {step} now ({cause})"))
-            }
-            _ => SendError::Unavailable(format!(
-                "the mail server does not take {step} now ({cause}): if it lasts, {advice}"
-            )),
-        }
+fn unavailable(step: &str, cause: impl Display, advice: &str) -> SendError {
+    SendError::Unavailable(format!(
+        "the mail server does not take {step} now ({cause}): if it lasts, {advice}"
+    ))
+}
+
+/// The library's own texts quote the server, which can echo the recipient.
+fn cause(error: &Error) -> String {
+    match error {
+        Error::Timeout => "it takes too long".to_owned(),
+        Error::Io(error) => OutboundError::of(error).to_string(),
+        _ => "it closed the connection, or its reply is not SMTP".to_owned(),
     }
 }

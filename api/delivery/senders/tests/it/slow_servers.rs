@@ -88,6 +88,36 @@ async fn silent_server_is_given_up_sooner_if_somebody_waits() {
 }
 
 #[tokio::test]
+async fn endless_reply_is_given_up() {
+    let server = server().await;
+    let (sent, mut dialog) = (send(&server, letter()), Dialog::accept(&server).await);
+    while dialog.0.write_all("220-\r\n".repeat(1_000).as_bytes()).await.is_ok() {}
+    assert!(matches!(sent.await.unwrap(), Err(SendError::Unavailable(why)) if why.contains("not SMTP")));
+}
+
+#[tokio::test]
+async fn unknown_extensions_and_replies_without_text_are_accepted() {
+    let server = server().await;
+    let url = format!("smtp://{}", server.local_addr().unwrap());
+    let (mail, letter) = (Mail { url: &url, user: "a", password: "b", ..plain() }, letter());
+    let (sent, ()) = tokio::join!(mail.send(&letter), async {
+        let mut dialog = Dialog::accept(&server).await;
+        dialog.reply("220-one\r\n220 two", "\r\n").await;
+        let extensions = "250-hello [::1]\r\n250-SIZE\r\n250-X-EXPS GSSAPI NTLM\r\n250-AUTH=LOGIN\r\n\
+                          250-auth NTLM login\r\n250-XAVERYLONGEXTENSIONNAME\r\n250 ";
+        assert_eq!(dialog.reply(extensions, "\r\n").await, "AUTH LOGIN\r\n");
+        assert_eq!(dialog.reply("334 VXNlcm5hbWU6", "\r\n").await, "YQ==\r\n");
+        assert_eq!(dialog.reply("334 UGFzc3dvcmQ6", "\r\n").await, "Yg==\r\n");
+        for reply in ["235", "250 2.1.0", "250"] {
+            dialog.reply(reply, "\r\n").await;
+        }
+        assert!(dialog.reply("354", "\r\n.\r\n").await.ends_with("Hi\r\n.\r\n"));
+        dialog.conclude("250").await;
+    });
+    assert_eq!(sent, Ok(()));
+}
+
+#[tokio::test]
 async fn full_server_delays_only_its_own_mail() {
     let (full, other, mut open) = (server().await, server().await, Vec::new());
     for _ in 0..CONNECTIONS_MAX {
