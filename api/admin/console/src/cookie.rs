@@ -1,7 +1,9 @@
 //! The cookies of sessions and logins.
 
+use cookie::time::Duration;
+use cookie::{CookieBuilder, SameSite};
 use http::HeaderMap;
-use http::header::{HeaderValue, SET_COOKIE};
+use only1mcp_login::set_cookie;
 
 use crate::dispatch::ROOT;
 
@@ -22,12 +24,8 @@ impl Cookie {
 
     /// An empty value deletes the cookie.
     pub(crate) fn set(self, response: &mut HeaderMap, value: &str, is_secure: bool) {
-        let secure = if is_secure { "; Secure" } else { "" };
-        let expiry = if value.is_empty() { "; Max-Age=0" } else { "" };
         // `Strict` would leave it out after a provider's redirect, or a link in an email.
-        let cookie = format!("{}={value}; Path={ROOT}; HttpOnly; SameSite=Lax{secure}{expiry}", self.0);
-        if let Ok(cookie) = HeaderValue::from_str(&cookie) {
-            response.append(SET_COOKIE, cookie);
-        }
+        let cookie = CookieBuilder::new(self.0, value).path(ROOT).same_site(SameSite::Lax).secure(is_secure);
+        set_cookie(response, if value.is_empty() { cookie.max_age(Duration::ZERO) } else { cookie });
     }
 }

@@ -6,12 +6,13 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use cookie::{CookieBuilder, SameSite};
 use futures_util::StreamExt as _;
 use futures_util::stream::{BoxStream, poll_fn};
-use http::HeaderValue;
-use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, SET_COOKIE};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use maud::{Markup, html};
 use only1mcp_design::zone;
+use only1mcp_login::set_cookie;
 use only1mcp_proto::admin::WriteResult;
 
 use crate::context::Context;
@@ -99,11 +100,8 @@ impl Reply {
 /// Sets the notice for the next page, or deletes it if `notice` is empty.
 fn with_notice(mut response: Response, notice: &str) -> Response {
     let value = segment(&notice.chars().take(NOTICE_CHARS_MAX).collect::<String>());
-    let seconds = if notice.is_empty() { 0 } else { 60 };
-    let cookie =
-        format!("{NOTICE_COOKIE}={value}; Path={ROOT}; Max-Age={seconds}; HttpOnly; SameSite=Strict");
-    if let Ok(cookie) = HeaderValue::from_str(&cookie) {
-        response.headers_mut().append(SET_COOKIE, cookie);
-    }
+    let age = cookie::time::Duration::seconds(if notice.is_empty() { 0 } else { 60 });
+    let cookie = CookieBuilder::new(NOTICE_COOKIE, value).path(ROOT).max_age(age).same_site(SameSite::Strict);
+    set_cookie(response.headers_mut(), cookie);
     response
 }

@@ -1,6 +1,8 @@
 //! Sets and reads the cookies of a login. A long value is split over several, because browsers silently drop a cookie of
 //! more than 4,096 bytes.
 
+use cookie::time::Duration;
+use cookie::{Cookie, CookieBuilder, SameSite};
 use http::header::{COOKIE, HeaderMap, HeaderValue, SET_COOKIE};
 
 use crate::answer::Answer;
@@ -19,7 +21,17 @@ pub fn cookie_values<'h>(headers: &'h HeaderMap, name: &str) -> impl Iterator<It
     let lines = headers.get_all(COOKIE).into_iter();
     let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let texts = pairs.filter(|pair| pair.is_ascii()).filter_map(|pair| str::from_utf8(pair).ok());
-    texts.filter_map(move |pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
+    texts
+        .flat_map(Cookie::parse)
+        .filter(move |cookie| cookie.name() == name)
+        .filter_map(|cookie| cookie.value_raw())
+}
+
+/// Adds a cookie to a response. Scripts cannot read it.
+pub fn set_cookie(response: &mut HeaderMap, cookie: CookieBuilder<'_>) {
+    if let Ok(value) = HeaderValue::try_from(cookie.http_only(true).to_string()) {
+        response.append(SET_COOKIE, value);
+    }
 }
 
 fn part_name(name: &str, index: usize) -> String {
@@ -34,14 +46,12 @@ impl Site {
         (name, value): (&str, &str),
         seconds: u64,
     ) -> Answer {
-        let secure = if self.issuer.starts_with("https://") { "; Secure" } else { "" };
-        let text = format!(
-            "{name}={value}; Path={}; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}",
-            self.path("")
-        );
-        if let Ok(cookie) = HeaderValue::from_str(&text) {
-            answer.headers_mut().append(SET_COOKIE, cookie);
-        }
+        let cookie = Cookie::build((name, value))
+            .path(self.path(""))
+            .max_age(Duration::seconds(seconds.cast_signed()))
+            .same_site(SameSite::Lax)
+            .secure(self.issuer.starts_with("https://"));
+        set_cookie(answer.headers_mut(), cookie);
         answer
     }
 

@@ -60,7 +60,7 @@ pub use self::console::{
     Browser, ConsoleLogins, ConsoleReturn, ConsoleSession, ConsoleSite, FormCipher, LoginOptions,
     ProviderOption, SessionAccess, SessionError, TestReport, Tester,
 };
-pub use self::cookies::cookie_values;
+pub use self::cookies::{cookie_values, set_cookie};
 pub use self::lease::{LeaseWarning, Leases, SendWarning};
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};

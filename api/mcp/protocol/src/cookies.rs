@@ -1,22 +1,22 @@
 //! The cookies of one upstream session or one call. A jar serves a single origin, so `Secure` restricts
-//! nothing further. Source: RFC 6265, section 5.
+//! nothing further. `cookie_store` reads and matches each cookie, but its own store has no bounds.
 
 use std::fmt;
-use std::net::Ipv4Addr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 
-use cookie::Cookie;
-use cookie::time::OffsetDateTime;
+use cookie_store::{Cookie, CookieExpiration, CookiePath};
 use http::header::{COOKIE, SET_COOKIE};
-use http::uri::Authority;
 use http::{HeaderMap, HeaderValue};
 use parking_lot::Mutex;
+use url::Url;
 
 /// The oldest cookies are dropped beyond either bound.
 const COOKIES_MAX: usize = 50;
 /// Names, values and paths together. Common servers refuse a header of more than 8 KiB.
 const JAR_BYTES_MAX: usize = 7 << 10;
+/// For the library, where the host does not matter.
+const ANY_HOST: &str = "localhost";
 
 #[derive(Default)]
 pub struct CookieJar {
@@ -29,24 +29,16 @@ pub struct CookieJar {
 struct StoredCookie {
     name: String,
     value: String,
-    path: String,
-    expires_at: Option<OffsetDateTime>,
+    path: CookiePath,
+    expires: CookieExpiration,
 }
 
 impl StoredCookie {
+    /// `None` if it is malformed, too large, or for a domain that has none of the `hosts`.
     fn parse(text: &str, hosts: &[&str]) -> Option<Self> {
-        let cookie = Cookie::parse(text).ok()?;
-        let domain = cookie.domain().filter(|domain| !domain.is_empty());
-        if domain.is_some_and(|domain| !hosts.iter().any(|host| is_in_domain(host, domain))) {
-            return None;
-        }
-        let by_age = cookie.max_age().map(|age| OffsetDateTime::now_utc().saturating_add(age));
-        let stored = Self {
-            name: cookie.name().to_owned(),
-            value: cookie.value().to_owned(),
-            path: cookie.path().filter(|path| path.starts_with('/')).unwrap_or("/").to_owned(),
-            expires_at: by_age.or(cookie.expires_datetime()),
-        };
+        let cookie = hosts.iter().find_map(|host| Cookie::parse(text, &url(host, "/")?).ok())?;
+        let (name, value) = (cookie.name().to_owned(), cookie.value().to_owned());
+        let stored = Self { name, value, path: cookie.path, expires: cookie.expires };
         (stored.bytes() <= JAR_BYTES_MAX).then_some(stored)
     }
 
@@ -55,20 +47,12 @@ impl StoredCookie {
     }
 
     fn is_live(&self) -> bool {
-        self.expires_at.is_none_or(|at| at > OffsetDateTime::now_utc())
-    }
-
-    fn covers(&self, path: &str) -> bool {
-        let rest = path.strip_prefix(self.path.trim_end_matches('/'));
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        !self.expires.is_expired()
     }
 }
 
-/// `host` may have a port.
-fn is_in_domain(host: &str, domain: &str) -> bool {
-    let Ok(authority) = host.parse::<Authority>() else { return false };
-    let (host, domain) = (authority.host().to_ascii_lowercase(), domain.to_ascii_lowercase());
-    host == domain || (host.ends_with(&format!(".{domain}")) && host.parse::<Ipv4Addr>().is_err())
+fn url(host: &str, path: &str) -> Option<Url> {
+    Url::parse(&format!("https://{host}{path}")).ok()
 }
 
 impl CookieJar {
@@ -80,13 +64,13 @@ impl CookieJar {
 
     /// Stores the cookies of a `Cookie` header.
     pub fn restore(&self, header: &str) {
-        header.split(';').for_each(|pair| self.set(pair, &[]));
+        header.split(';').for_each(|pair| self.set(pair, &[ANY_HOST]));
     }
 
     fn set(&self, text: &str, hosts: &[&str]) {
         let Some(new) = StoredCookie::parse(text, hosts).filter(|_| !self.is_shared()) else { return };
         let mut cookies = self.cookies.lock();
-        cookies.retain(|old| old.is_live() && (&old.name, &old.path) != (&new.name, &new.path));
+        cookies.retain(|old| old.is_live() && (&old.name, &*old.path) != (&new.name, &*new.path));
         cookies.extend(Some(new).filter(StoredCookie::is_live));
         while cookies.len() > COOKIES_MAX
             || cookies.iter().map(StoredCookie::bytes).sum::<usize>() > JAR_BYTES_MAX
@@ -101,9 +85,10 @@ impl CookieJar {
         if !self.is_used.load(SeqCst) {
             return;
         }
+        let Some(url) = url(ANY_HOST, path) else { return };
         let mut header = request.get(COOKIE).map(|own| own.as_bytes().to_vec()).unwrap_or_default();
         for cookie in
-            self.cookies.lock().iter().rev().filter(|cookie| cookie.is_live() && cookie.covers(path))
+            self.cookies.lock().iter().rev().filter(|cookie| cookie.is_live() && cookie.path.matches(&url))
         {
             let start = format!("{}=", cookie.name);
             if !header.split(|byte| *byte == b';').any(|pair| pair.trim_ascii().starts_with(start.as_bytes()))

@@ -91,7 +91,7 @@ pub async fn console_is_on_the_admin_port_by_default_or_off(cluster: &mut Cluste
         &get_from_admin_port(cluster, 3, callback, &field(&start, "set-cookie: ")).await,
         "set-cookie: ",
     );
-    assert!(session.ends_with("; Secure"), "{session}");
+    assert!(session.contains("; Secure;"), "{session}");
     assert!(
         get_from_admin_port(cluster, 3, "/console/acme/me/keys", &session).await.starts_with("HTTP/1.1 200")
     );

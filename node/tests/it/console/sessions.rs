@@ -36,7 +36,7 @@ pub async fn key_logs_in_and_leads_back_to_the_page(cluster: &Cluster) {
     assert_eq!(header(&answer, "location"), PAGE);
     let cookie = header(&answer, "set-cookie");
     assert!(
-        cookie.ends_with("; Path=/console; HttpOnly; SameSite=Lax") && !cookie.contains(&key),
+        cookie.ends_with("; HttpOnly; SameSite=Lax; Path=/console") && !cookie.contains(&key),
         "{cookie}"
     );
     for node in [2, 3, 1] {
@@ -58,7 +58,7 @@ pub async fn cookies_are_secure_behind_a_tls_balancer(cluster: &Cluster) {
     browser.get("/console/-/login").await;
     let headers = [("host", "mcp.example"), ("origin", "https://mcp.example")];
     let answer = browser.post("/console/-/login", &format!("key={}", cluster.key("viewer")), &headers).await;
-    assert!(answer.status == 303 && header(&answer, "set-cookie").ends_with("; Secure"));
+    assert!(answer.status == 303 && header(&answer, "set-cookie").contains("; Secure;"));
 }
 
 pub async fn revoked_key_ends_its_session(cluster: &Cluster) {
