@@ -1,5 +1,7 @@
 //! Talks to a proxy: `CONNECT` for tunnels, and absolute URLs for plain HTTP, because proxies usually deny tunnels to
 //! port 80. Source: RFC 9110, section 9.3.6; RFC 9112, section 3.2.2.
+//!
+//! hyper-util's tunnel hides the proxy's status, and drops what arrives with it, such as an SMTP greeting.
 
 use http::header::{CACHE_CONTROL, MAX_FORWARDS, PROXY_AUTHORIZATION};
 use http::{HeaderMap, HeaderValue, StatusCode};
@@ -69,7 +71,7 @@ impl Proxy {
     }
 }
 
-/// Reads the head of a response byte by byte, because what follows it, such as an SMTP greeting, belongs to the caller.
+/// Reads the head of a response byte by byte, because what follows it belongs to the caller.
 async fn read_status(stream: &mut (impl AsyncRead + Unpin)) -> Option<u16> {
     let mut head = Vec::new();
     while !head.ends_with(b"\n\r\n") && !head.ends_with(b"\n\n") {

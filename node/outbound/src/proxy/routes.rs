@@ -1,4 +1,6 @@
 //! Chooses the proxy for a destination, from the standard variables or from `node.yaml`.
+//!
+//! hyper-util's matcher connects directly if a variable is invalid, and its exceptions have no ports or wildcards.
 
 use std::sync::Arc;
 

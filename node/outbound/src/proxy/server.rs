@@ -2,11 +2,15 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use http::HeaderValue;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use zeroize::Zeroizing;
 
 use crate::destination::{Destination, split_port};
 use crate::reload::Reloaded;
 use crate::{ProxyConfig, SettingsError};
+
+/// All but the unreserved characters. Source: RFC 3986, section 2.3.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 type Password = Zeroizing<Vec<u8>>;
 
@@ -30,7 +34,8 @@ impl Proxy {
             .and_then(|(host, port)| Destination::new(host, port.unwrap_or(80)).ok())
             .ok_or("not a valid proxy URL; write http://HOST:PORT")?;
         let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-        Ok(Self { address, user: decode(user), password: decode(password).into(), password_file: None })
+        let [user, password] = [user, password].map(|text| Vec::from_iter(percent_decode_str(text)));
+        Ok(Self { address, user, password: password.into(), password_file: None })
     }
 
     pub(crate) fn from_config(config: &ProxyConfig) -> Result<Self, SettingsError> {
@@ -70,29 +75,13 @@ impl Proxy {
 
     pub(crate) fn url(&self, with_credentials: bool) -> String {
         if with_credentials && self.has_credentials() {
-            format!("http://{}:{}@{}", encode(&self.user), encode(&self.password()), self.address)
+            let password = self.password();
+            let [user, password] = [&self.user, &*password].map(|bytes| percent_encode(bytes, ESCAPED));
+            format!("http://{user}:{password}@{}", self.address)
         } else {
             format!("http://{}", self.address)
         }
     }
-}
-
-fn encode(bytes: &[u8]) -> String {
-    url::form_urlencoded::byte_serialize(bytes).collect::<String>().replace('+', "%20")
-}
-
-/// Decodes percent escapes. Any other `%` stands for itself.
-fn decode(text: &str) -> Vec<u8> {
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        let escape = part.split_at_checked(2).filter(|(digits, _)| !digits.starts_with('+'));
-        let escape = escape.and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
-        let (byte, rest) = escape.unwrap_or((b'%', part));
-        bytes.push(byte);
-        bytes.extend(rest.bytes());
-    }
-    bytes
 }
 
 #[cfg(test)]
