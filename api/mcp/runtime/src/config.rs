@@ -185,6 +185,7 @@ impl Default for Config {
     }
 }
 
+#[inline]
 pub fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }

@@ -29,6 +29,7 @@ impl Line {
         Self { send_state, ..self }
     }
 
+    #[inline]
     pub fn len(&self) -> usize {
         self.before.iter().map(Bytes::len).sum::<usize>() + self.last.len()
     }

@@ -36,11 +36,13 @@ impl RawObject {
         Self::parse(value.get()).ok()
     }
 
+    #[inline]
     fn member(&self, name: &str) -> Option<&Member> {
         self.members.iter().find(|member| &*member.name == name)
     }
 
     /// The JSON text of a member. Unlike [`RawObject::get`] this does not go through it again.
+    #[inline]
     pub fn source(&self, name: &str) -> Option<&str> {
         self.member(name).map(|member| &*member.text)
     }
@@ -88,6 +90,7 @@ impl RawObject {
     }
 
     /// The `params` or `result` of a message as it was read, without a clone.
+    #[inline]
     pub fn inner(&self, name: &str) -> Option<&Self> {
         self.member(name)?.object.as_ref()
     }
@@ -124,6 +127,7 @@ impl RawObject {
         serde_json::from_str(self.source(name)?).ok()
     }
 
+    #[inline]
     pub fn is_true(&self, name: &str) -> bool {
         self.source(name) == Some("true")
     }
