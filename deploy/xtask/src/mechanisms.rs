@@ -10,10 +10,11 @@ const MAY_RENAME: [&str; 5] = [
     "api/protection/sandbox/src/packages/mirror.rs",
     "api/delivery/sinks/src/receiver/file.rs",
 ];
-/// These do not depend on the domain.
-const MAY_WRITE_HEX: [&str; 3] = ["api/identity/ldap/", "node/outbound/", "storage/history/sql/"];
 /// The client on developers' machines has no async runtime.
 const MAY_CONNECT: [&str; 2] = ["node/outbound/", "node/only1/src/gateway.rs"];
+/// Nodes serve from level 36, so only replay and the raise at startup meet an older one.
+const MAY_KNOW_OLD_LEVELS: [&str; 3] = ["raft/domain/", "raft/apply/", "node/protocols/src/members/raise.rs"];
+const OLD_LEVELS: [&str; 4] = ["release_7", "release_17", "release_24", "release_35"];
 const TIME_UNITS: [&str; 3] = ["const DAY_MS: u64", "const HOUR_MS: u64", "const MINUTE_MS: u64"];
 const RENAMES: [&str; 3] = ["fs::rename(", ".persist(", ".persist_noclobber("];
 const CLIENTS: [&str; 5] =
@@ -42,11 +43,19 @@ fn violation(name: &str, line: &str) -> Option<&'static str> {
     {
         return Some("builds a client; use only1mcp_outbound, which applies the proxy and trust settings");
     }
-    if line.contains(":02x}\"))") && !MAY_WRITE_HEX.iter().any(|directory| name.starts_with(directory)) {
-        return Some("encodes bytes by hand; use only1mcp_domain::hex");
+    if line.contains(":02x}\"))") {
+        return Some("encodes bytes by hand; use only1mcp_domain::hex, or base16ct");
+    }
+    if line.contains("serde_norway::from_") {
+        return Some("reads YAML without bounds; use only1mcp_yaml");
     }
     if TIME_UNITS.iter().any(|unit| line.contains(unit)) && name != "raft/domain/src/time.rs" {
         return Some("defines a unit of time; use only1mcp_domain::time");
+    }
+    if OLD_LEVELS.iter().any(|level| line.to_lowercase().contains(level))
+        && !MAY_KNOW_OLD_LEVELS.iter().any(|place| name.starts_with(place))
+    {
+        return Some("names a level at which no node serves; delete the check, or move it to members::raise");
     }
     let mut doubled = DOUBLINGS.iter().filter_map(|doubling| line.split_once(doubling));
     doubled
@@ -66,7 +75,9 @@ mod tests {
             ("file.persist(path)?;", "atomic_file"),
             ("pause = pause.saturating_mul(2).min(MAX);", "Backoff"),
             (r#"id.iter().map(|byte| format!("{byte:02x}")).collect()"#, "only1mcp_domain::hex"),
+            ("serde_norway::from_str(text)?", "only1mcp_yaml"),
             ("const DAY_MS: u64 = 86_400_000;", "only1mcp_domain::time"),
+            ("if level < limits::release_35::MODELS {", "members::raise"),
             ("wait = (wait * 2).min(MAX);", "Backoff"),
         ] {
             let broken = broken_rules("node/src/a.rs", format!("\n{line}").as_bytes());
