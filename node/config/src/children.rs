@@ -32,7 +32,7 @@ mod tests {
     #[test]
     fn budget_is_positive_and_upstreams_have_a_tenant() {
         let is_valid = |text: &str| {
-            serde_norway::from_str::<ChildrenConfig>(text).is_ok_and(|read| read.names_upstreams())
+            only1mcp_yaml::from_str::<ChildrenConfig>(text).is_ok_and(|read| read.names_upstreams())
         };
         assert!(is_valid("{memory_mib: 1, proxy_credentials: [acme/files, '*']}"));
         for text in ["memory_mib: 0", "proxy_credentials: [files]", "proxy_credentials: [acme/*]"] {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use only1mcp_keys::{KeysConfig, Owner};
 use only1mcp_outbound::OutboundConfig;
 use only1mcp_secrets::SecretsConfig;
-use only1mcp_text::{TextError, from_yaml_or_json};
+use only1mcp_text::TextError;
 use serde::{Deserialize, Serialize};
 
 use crate::children::ChildrenConfig;
@@ -395,7 +395,7 @@ impl NodeConfig {
     /// Reads a file without checking its values, which [`Self::problems`] does.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let text = only1mcp_text::read(path)?;
-        let mut config: Self = from_yaml_or_json(&text)
+        let mut config: Self = only1mcp_yaml::from_str(&text)
             .map_err(|problem| ConfigError::Parse { path: path.to_owned(), problem })?;
         config.use_own_certificates();
         path.clone_into(&mut config.file);
@@ -626,7 +626,7 @@ keys: { file: node.keys }
     #[test]
     fn problems_lists_every_wrong_field() {
         let text = GOOD.replace(", ca: ca.pem", "") + "disk_low_bytes: 1\n";
-        let config: NodeConfig = serde_norway::from_str(&text).unwrap();
+        let config: NodeConfig = only1mcp_yaml::from_str(&text).unwrap();
         let found: Vec<String> = config.problems().iter().map(ToString::to_string).collect();
         assert!(
             found.len() == 2 && found[0].starts_with("peer.tls.ca") && found[1].starts_with("disk_low"),

@@ -1,7 +1,7 @@
 //! Reports how each field of the input file was used, so that none is silently ignored.
 
 use serde::Serialize;
-use serde_norway::Value;
+use serde_json::Value;
 
 /// A section, whether it is used, and how.
 const SECTIONS: [(&str, bool, &str); 6] = [
@@ -68,14 +68,14 @@ pub fn of(file: &Value) -> Vec<Answer> {
 
 /// The parser bounds the depth.
 fn gather(value: &Value, fields: &mut Vec<String>) {
-    for item in value.as_sequence().into_iter().flatten() {
+    for item in value.as_array().into_iter().flatten() {
         gather(item, fields);
     }
-    for (name, inner) in value.as_mapping().into_iter().flatten() {
-        fields.extend(name.as_str().map(|name| name.escape_debug().to_string()));
+    for (name, inner) in value.as_object().into_iter().flatten() {
+        fields.push(name.escape_debug().to_string());
         if name == "availability_zones" {
             // Zone names are not fields.
-            let zones = inner.as_sequence().into_iter().flatten().filter_map(Value::as_mapping).flatten();
+            let zones = inner.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
             zones.for_each(|(_, zone)| gather(zone, fields));
         } else {
             gather(inner, fields);

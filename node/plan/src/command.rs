@@ -3,7 +3,7 @@
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use only1mcp_text::{TextError, from_yaml_or_json};
+use only1mcp_text::TextError;
 
 use crate::deployment::{File, is_label};
 use crate::plan::Plan;
@@ -81,8 +81,8 @@ pub enum PlanError {
 pub fn run(args: &PlanArgs) -> Result<(), PlanError> {
     let text = only1mcp_text::read(&args.file)?;
     let invalid = |problem| PlanError::Invalid { file: args.file.clone(), problem };
-    let file: File = from_yaml_or_json(&text).map_err(invalid)?;
-    let fields = answers::of(&from_yaml_or_json(&text).map_err(invalid)?);
+    let file: File = only1mcp_yaml::from_str(&text).map_err(invalid)?;
+    let fields = answers::of(&only1mcp_yaml::to_value(&text).map_err(invalid)?);
     let plan = Plan::new(args, &file.high_availability).map_err(invalid)?;
     let mut files = files::of(&plan).map_err(|error| invalid(error.to_string()))?;
     let report = Report::new(&plan, fields, files.keys().cloned().collect());

@@ -117,7 +117,7 @@ fn configuration(plan: &Plan, number: u16) -> anyhow::Result<String> {
         ports.http(number)?,
     );
     // Written from `NodeConfig` with every default, so that each field can be changed in place.
-    let mut config: NodeConfig = serde_norway::from_str(&text)?;
+    let mut config: NodeConfig = only1mcp_yaml::from_str(&text).map_err(anyhow::Error::msg)?;
     // Below the value from which each node would reserve disk space.
     config.disk_low_bytes = 100 << 20;
     Ok(serde_norway::to_string(&config)?)

@@ -20,7 +20,6 @@ mod finops;
 mod form;
 mod image;
 mod integrations;
-mod json_tree;
 mod kind;
 mod nearest;
 pub mod omissions;

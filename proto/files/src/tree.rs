@@ -2,18 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_text::{YAML_VALUE_BYTES, looks_like_json, yaml_fault};
-use saphyr_parser::{Event, Parser, ScalarStyle, Span};
+use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StrInput};
+use only1mcp_yaml::{KEY_CHARS_MAX, VALUE_BYTES, mask_controls, unmask_controls, with_hint};
 
 use crate::bounds::Bounds;
 use crate::error::{FileError, Position};
-use crate::json_tree;
 
 /// The most values of one file, with those that aliases repeat.
-pub(crate) const VALUES_MAX: usize = 1_000_000;
-const NO_YAML: &str = "is not valid YAML";
+const VALUES_MAX: usize = 1_000_000;
 /// The deepest nesting.
-pub(crate) const DEPTH_MAX: usize = 32;
+const DEPTH_MAX: usize = 32;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
@@ -65,7 +63,7 @@ impl Node {
             Value::List(items) => items.iter().map(Self::size_bytes).sum(),
             Value::Map(entries) => entries.iter().map(|(key, node)| key.text.len() + node.size_bytes()).sum(),
         };
-        YAML_VALUE_BYTES + content
+        VALUE_BYTES + content
     }
 
     /// The number of levels below the value.
@@ -87,53 +85,29 @@ impl Node {
     }
 }
 
-fn position(span: Span) -> Position {
-    Position { line: span.start.line(), column: span.start.col().saturating_add(1) }
+fn position(marker: Marker) -> Position {
+    Position { line: marker.line(), column: marker.col().saturating_add(1) }
 }
 
 /// Returns the documents of a text.
 pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
-    match looks_like_json(text).then(|| json_tree::check(file, text)) {
-        Some(Ok(())) => json_tree::parse(file, text),
-        // YAML also reads JSON with comments or trailing commas.
-        Some(Err(as_json)) => parse_yaml(file, text, bounds)
-            .map_err(|as_yaml| if as_yaml.problem.starts_with(NO_YAML) { as_json } else { as_yaml }),
-        None => parse_yaml(file, text, bounds)
-            .map_err(|fault| FileError { problem: yaml_fault(text, &fault.problem), ..fault }),
-    }
-}
-
-fn parse_yaml(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
-    if text.bytes().filter(|byte| b",[]{}:?&*!#\"'".contains(byte)).nth(bounds.indicators).is_some() {
-        return Err(FileError::of_file(file, bounds.problem));
-    }
-    // JSON may be indented with tabs, which YAML does not take.
-    let is_json = text.trim_start().starts_with(['{', '[']);
-    let spaced = is_json.then(|| text.replace('\t', " "));
+    let masked = mask_controls(text);
+    let options = granit_parser::options! { simple_key_max_lookahead: KEY_CHARS_MAX };
     let mut builder = Builder {
         file,
-        events: Parser::new_from_str(spaced.as_deref().unwrap_or(text)),
+        events: Parser::new_from_str_with_options(&masked, options),
         bounds,
         values: 0,
         bytes: 0,
         copied_bytes: 0,
         anchors: BTreeMap::new(),
     };
-    let mut documents = Vec::new();
-    loop {
-        match builder.next()? {
-            (Event::StreamEnd, _) => break,
-            (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd | Event::Nothing, _) => {}
-            (event, span) => documents.push(builder.node(event, span, 0)?),
-        }
-    }
-    documents.retain(|document| !matches!(document.value, Value::Null));
-    Ok(documents)
+    builder.documents().map_err(|fault| FileError { problem: with_hint(text, &fault.problem), ..fault })
 }
 
 struct Builder<'t> {
     file: &'t str,
-    events: Parser<'t, saphyr_parser::StrInput<'t>>,
+    events: Parser<'t, StrInput<'t>>,
     bounds: Bounds,
     values: usize,
     /// The size of the tree so far.
@@ -145,35 +119,38 @@ struct Builder<'t> {
 }
 
 impl<'t> Builder<'t> {
+    fn documents(&mut self) -> Result<Vec<Node>, FileError> {
+        let mut documents = Vec::new();
+        loop {
+            match self.next()? {
+                (Event::StreamEnd { .. }, _) => break,
+                (event, span) if event.is_node() => documents.push(self.node(event, span, 0)?),
+                _ => {}
+            }
+        }
+        documents.retain(|document| !matches!(document.value, Value::Null));
+        Ok(documents)
+    }
+
     fn fault(&self, at: Position, problem: impl Into<String>) -> FileError {
         FileError { file: self.file.to_owned(), at, problem: problem.into() }
     }
 
     fn next(&mut self) -> Result<(Event<'t>, Span), FileError> {
-        match self.events.next() {
-            Some(Ok((event, span))) => {
-                // The parser copies the prefix of a `%TAG` directive into each tag.
-                if let Event::Scalar(.., Some(tag))
-                | Event::SequenceStart(_, Some(tag))
-                | Event::MappingStart(_, Some(tag)) = &event
-                {
-                    self.count_copy(tag.handle.len(), position(span))?;
-                    // Dropping it would leave another value than the author wrote.
-                    if !tag.is_yaml_core_schema() {
-                        let problem =
-                            "has a YAML tag, which files do not support: quote a text that begins with `!`";
-                        return Err(self.fault(position(span), problem));
-                    }
-                }
-                Ok((event, span))
-            }
+        let (event, span) = match self.events.next() {
+            Some(Ok(parsed)) => parsed,
             Some(Err(error)) => {
-                let marker = error.marker();
-                let at = Position { line: marker.line(), column: marker.col().saturating_add(1) };
-                Err(self.fault(at, format!("{NO_YAML}: {}", error.info())))
+                let problem = format!("is not valid YAML or JSON: {}", error.info());
+                return Err(self.fault(position(*error.marker()), problem));
             }
-            None => Ok((Event::StreamEnd, Span::default())),
+            None => (Event::stream_end(), Span::default()),
+        };
+        // Dropping the tag would leave another value than the author wrote.
+        if event.tag().is_some_and(|tag| !tag.is_yaml_core_schema()) {
+            let problem = "has a YAML tag, which files do not support: quote a text that begins with `!`";
+            return Err(self.fault(position(span.start), problem));
         }
+        Ok((event, span))
     }
 
     fn count(&mut self, more: usize, at: Position) -> Result<(), FileError> {
@@ -202,31 +179,31 @@ impl<'t> Builder<'t> {
     }
 
     fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, FileError> {
-        let at = position(span);
+        let at = position(span.start);
         self.check_depth(depth, at)?;
         let (before, bytes_before) = (self.values, self.bytes);
         self.count(1, at)?;
-        self.bytes += YAML_VALUE_BYTES;
-        let is_bare = matches!(event, Event::Scalar(_, ScalarStyle::Plain, _, None));
+        self.bytes += VALUE_BYTES;
+        let is_bare = matches!(event, Event::Scalar { style: ScalarStyle::Plain, tag: None, .. });
         let (anchor, value) = match event {
-            Event::Scalar(text, style, anchor, _) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, .. } => {
                 self.bytes += text.len();
                 let is_null =
                     style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
-                (anchor, if is_null { Value::Null } else { Value::Text(text.into_owned()) })
+                (anchor, if is_null { Value::Null } else { Value::Text(unmask_controls(&text).into_owned()) })
             }
-            Event::SequenceStart(anchor, _) => {
+            Event::SequenceStart { anchor_id: anchor, .. } => {
                 let mut items = Vec::new();
                 loop {
                     match self.next()? {
-                        (Event::SequenceEnd, _) => break,
+                        (Event::SequenceEnd { .. }, _) => break,
                         (event, span) => items.push(self.node(event, span, depth + 1)?),
                     }
                 }
                 (anchor, Value::List(items))
             }
-            Event::MappingStart(anchor, _) => (anchor, Value::Map(self.entries(depth)?)),
-            Event::Alias(anchor) => {
+            Event::MappingStart { anchor_id: anchor, .. } => (anchor, Value::Map(self.entries(depth)?)),
+            Event::Alias { anchor_id: anchor, .. } => {
                 let (values, bytes) =
                     self.anchors.get(&anchor).map_or((0, 0), |(_, values, bytes)| (*values, *bytes));
                 self.count(values, at)?;
@@ -254,15 +231,15 @@ impl<'t> Builder<'t> {
         let mut seen: BTreeMap<String, Position> = BTreeMap::new();
         loop {
             let (event, span) = self.next()?;
-            let at = position(span);
+            let at = position(span.start);
             let text = match event {
-                Event::MappingEnd => {
+                Event::MappingEnd { .. } => {
                     // The mapping's own fields win, wherever they stand.
                     inherited.retain(|(key, _)| seen.insert(key.text.clone(), key.at).is_none());
                     entries.append(&mut inherited);
                     return Ok(entries);
                 }
-                Event::Scalar(text, ..) => text.into_owned(),
+                Event::Scalar { value, .. } => unmask_controls(&value).into_owned(),
                 _ => return Err(self.fault(at, "is not a valid field name")),
             };
             self.bytes += text.len();

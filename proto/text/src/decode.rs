@@ -2,24 +2,18 @@
 
 use std::io::{self, BufRead};
 
+use encoding_rs::{DecoderResult, Encoding, UTF_8};
 use zeroize::Zeroizing;
-
-const UTF8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
-const UTF16_LITTLE_MARK: &[u8] = &[0xff, 0xfe];
-const UTF16_BIG_MARK: &[u8] = &[0xfe, 0xff];
-const UTF32_MARKS: [&[u8]; 2] = [&[0xff, 0xfe, 0, 0], &[0, 0, 0xfe, 0xff]];
 
 /// The reason why bytes are not readable text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TextDefect {
     #[error("line {line} is not UTF-8: save the file as UTF-8")]
     NotUtf8 { line: usize },
-    #[error("it is UTF-16 without a byte order mark, or not text: save it as UTF-8")]
+    #[error("it is UTF-16 without a byte order mark, UTF-32, or not text: save it as UTF-8")]
     ZeroBytes,
     #[error("it is UTF-16, cut off or damaged: save it as UTF-8")]
     BrokenUtf16,
-    #[error("it is UTF-32: save it as UTF-8")]
-    Utf32,
     #[error("it is binary (DER or PKCS#12), not text: convert it to PEM")]
     Binary,
     #[error("it is longer than {bytes_max} bytes")]
@@ -29,44 +23,18 @@ pub enum TextDefect {
 /// Returns the text of a file without its byte order mark and with line feeds only. UTF-16 is converted if the mark
 /// says so. The text is wiped when it is dropped, because it may be a secret.
 pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextDefect> {
-    // In little-endian order, UTF-32's mark begins with that of UTF-16.
-    if UTF32_MARKS.iter().any(|mark| bytes.starts_with(mark)) {
-        return Err(TextDefect::Utf32);
+    let mut decoder = UTF_8.new_decoder();
+    // The buffer must not grow, because that would leave copies in memory.
+    let capacity = decoder.max_utf8_buffer_length_without_replacement(bytes.len()).unwrap_or_default();
+    let mut text = Zeroizing::new(String::with_capacity(capacity));
+    match decoder.decode_to_string_without_replacement(bytes, &mut text, true).0 {
+        // An ASN.1 sequence with a length of several bytes: the beginning of certificates and keys that are not PEM.
+        _ if matches!(bytes, [0x30, 0x81..=0x84, ..]) => Err(TextDefect::Binary),
+        _ if text.contains('\0') => Err(TextDefect::ZeroBytes),
+        DecoderResult::InputEmpty => Ok(line_feeds(&text)),
+        _ if decoder.encoding() != UTF_8 => Err(TextDefect::BrokenUtf16),
+        _ => Err(TextDefect::NotUtf8 { line: text.split('\n').count() }),
     }
-    if let Some(rest) = bytes.strip_prefix(UTF16_LITTLE_MARK) {
-        return utf16(rest, u16::from_le_bytes);
-    }
-    if let Some(rest) = bytes.strip_prefix(UTF16_BIG_MARK) {
-        return utf16(rest, u16::from_be_bytes);
-    }
-    utf8(bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes))
-}
-
-fn utf8(bytes: &[u8]) -> Result<Zeroizing<String>, TextDefect> {
-    // An ASN.1 sequence with a length of several bytes: the beginning of certificates and keys that are not PEM.
-    if let [0x30, 0x81..=0x84, ..] = bytes {
-        return Err(TextDefect::Binary);
-    }
-    if bytes.contains(&0) {
-        return Err(TextDefect::ZeroBytes);
-    }
-    match std::str::from_utf8(bytes) {
-        Ok(text) => Ok(line_feeds(text)),
-        Err(error) => {
-            let before = bytes.iter().take(error.valid_up_to());
-            Err(TextDefect::NotUtf8 { line: before.filter(|byte| **byte == b'\n').count() + 1 })
-        }
-    }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, TextDefect> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    // A UTF-16 unit needs at most three bytes. The buffer must not grow, because that would leave copies in memory.
-    let mut text = Zeroizing::new(String::with_capacity(pairs.len().saturating_mul(3)));
-    for character in char::decode_utf16(pairs.iter().map(|pair| unit(*pair))) {
-        text.push(character.map_err(|_| TextDefect::BrokenUtf16)?);
-    }
-    if rest.is_empty() { Ok(line_feeds(&text)) } else { Err(TextDefect::BrokenUtf16) }
 }
 
 /// Replaces Windows line ends, which have two characters.
@@ -84,13 +52,11 @@ fn line_feeds(text: &str) -> Zeroizing<String> {
 /// Skips a UTF-8 byte order mark at the beginning, for files that are too long to be held in memory.
 /// Errors: `InvalidData` where the mark is of another encoding.
 pub fn skip_byte_order_mark(input: &mut impl BufRead) -> io::Result<()> {
-    let begin = input.fill_buf()?;
-    if begin.starts_with(UTF16_LITTLE_MARK) || begin.starts_with(UTF16_BIG_MARK) {
+    let (encoding, mark_bytes) = Encoding::for_bom(input.fill_buf()?).unwrap_or((UTF_8, 0));
+    if encoding != UTF_8 {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "it is UTF-16: save it as UTF-8"));
     }
-    if begin.starts_with(UTF8_MARK) {
-        input.consume(UTF8_MARK.len());
-    }
+    input.consume(mark_bytes);
     Ok(())
 }
 
@@ -98,6 +64,7 @@ pub fn skip_byte_order_mark(input: &mut impl BufRead) -> io::Result<()> {
 mod tests {
     use super::*;
 
+    const UTF8_MARK: &[u8] = "\u{feff}".as_bytes();
     const CLEAN: &str = "name: zürich\nkey: \u{1f511}\n";
 
     fn in_utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
@@ -131,9 +98,9 @@ mod tests {
             (&little[2..], TextDefect::ZeroBytes),
             (&little[..little.len() - 1], TextDefect::BrokenUtf16),
             (&[0xff, 0xfe, 0x00, 0xd8], TextDefect::BrokenUtf16),
-            (&wide, TextDefect::Utf32),
+            (&wide, TextDefect::ZeroBytes),
             (&[0x30, 0x82, 0x01, 0x0a, 0x02, 0x00], TextDefect::Binary),
-            (&[0, 0, 0xfe, 0xff, 0, 0, 0, 0x61], TextDefect::Utf32),
+            (&[0, 0, 0xfe, 0xff, 0, 0, 0, 0x61], TextDefect::ZeroBytes),
         ];
         for (bytes, fault) in cases {
             assert_eq!(decode(bytes).unwrap_err(), fault, "{bytes:x?}");

@@ -1,9 +1,9 @@
-//! Random text: decoding, escaping and rewriting numbers keep its meaning.
+//! Random text: decoding, escaping and parsing numbers keep its meaning.
 
 use only1mcp_test_support::fuzz::{JSON_WORDS, Rng, fuzz};
 use serde_json::Value;
 
-use crate::{Layout, decode, from_yaml_or_json, visible, visible_json, whole_number, with_whole_numbers};
+use crate::{Layout, decode, visible, visible_json, whole_number};
 
 fn check_decoding(rng: &mut Rng, text: &str) {
     let marked = format!("\u{feff}{text}");
@@ -28,7 +28,6 @@ fn check_display(rng: &mut Rng, text: &str) {
     assert!(shown.len() <= 40 * text.len() && (shown.is_ascii() || !layout.ascii), "{text:?}");
     if let Ok(value) = serde_json::from_str::<Value>(text) {
         assert_eq!(serde_json::from_str::<Value>(&shown).unwrap(), value);
-        assert!(serde_json::from_str::<Value>(&with_whole_numbers(text)).is_ok(), "{text:?}");
     }
 }
 
@@ -37,10 +36,7 @@ fn check_number(rng: &mut Rng) {
     let digits = number.to_string();
     let (integer, fraction) = digits.split_at(1 + rng.below(digits.len()));
     let spelled = format!("{integer}.{fraction}0e{}", fraction.len());
-    assert_eq!(
-        from_yaml_or_json(&format!(r#"["\"{spelled}",{spelled}]"#)),
-        Ok((format!("\"{spelled}"), number))
-    );
+    assert_eq!(whole_number(&spelled), Some(number));
     let text = rng.varied(&spelled, &["0", "9", ".", "e", "-", "+", "2147483647"]);
     if let Some(whole) = whole_number(&text) {
         assert_eq!(text.parse::<f64>(), whole.to_string().parse::<f64>(), "{text}");

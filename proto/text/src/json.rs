@@ -1,15 +1,20 @@
-//! Recognizes JSON, and the ways in which it can spell an integer.
+//! The spellings of JSON.
 
-use std::borrow::Cow;
+use jsonc_parser::ParseOptions;
 
-/// Whether the text begins as JSON does, and not as YAML's flow style with unquoted keys.
-pub fn looks_like_json(text: &str) -> bool {
-    let rest = text.trim_start_matches(|c: char| c == '[' || c.is_ascii_whitespace());
-    match rest.strip_prefix('{') {
-        Some(members) => members.trim_start().starts_with(['"', '}']),
-        None => text.trim_start().starts_with('[') && !rest.starts_with(char::is_alphabetic),
-    }
-}
+/// JSON as editors take it: with comments and trailing commas, and nothing else of JSON5.
+pub const JSON_WITH_COMMENTS: ParseOptions = ParseOptions {
+    allow_comments: true,
+    allow_trailing_commas: true,
+    allow_loose_object_property_names: false,
+    allow_missing_commas: false,
+    allow_single_quoted_strings: false,
+    allow_hexadecimal_numbers: false,
+    allow_unary_plus_numbers: false,
+    allow_bare_decimal_point_numbers: false,
+    allow_non_finite_numbers: false,
+    allow_extended_string_escapes: false,
+};
 
 /// Parses a non-negative integer exactly, also when it is written as `5000.0` or `5e3`.
 pub fn whole_number(text: &str) -> Option<u64> {
@@ -29,22 +34,6 @@ pub fn whole_number(text: &str) -> Option<u64> {
         return Some(0);
     }
     significant.parse::<u64>().ok()?.checked_mul(10_u64.checked_pow(u32::try_from(scale).ok()?)?)
-}
-
-/// Rewrites numbers such as `5000.0` in JSON text as integers. Padding keeps the columns of what follows.
-pub fn with_whole_numbers(json: &str) -> Cow<'_, str> {
-    let (mut out, mut copied, mut at) = (String::new(), 0, 0);
-    while let Some(rest) = json.get(at..).filter(|rest| !rest.is_empty()) {
-        let token = next_json_token(rest);
-        let is_float = token.starts_with(|c: char| c.is_ascii_digit()) && token.contains(['.', 'e', 'E']);
-        if let Some(whole) = is_float.then(|| whole_number(token)).flatten() {
-            out += json.get(copied..at).unwrap_or_default();
-            out += &format!("{whole:<width$}", width = token.len().min(64));
-            copied = at + token.len();
-        }
-        at += token.len();
-    }
-    if copied == 0 { Cow::Borrowed(json) } else { Cow::Owned(out + json.get(copied..).unwrap_or_default()) }
 }
 
 /// Returns the string, number, keyword or single character at the start of JSON text.
@@ -79,11 +68,5 @@ mod tests {
         for text in ["5000.5", "-1.0", "1e20", "1e-1", "", ".", "e3", "1e", "0x10", "9007199254740993.1"] {
             assert_eq!(whole_number(text), None, "{text}");
         }
-    }
-
-    #[test]
-    fn only_numbers_are_rewritten() {
-        let json = r#"{"a\"1.0": "2.0\\", "b": [3.0, -4.0, 0.5]}"#;
-        assert_eq!(with_whole_numbers(json), r#"{"a\"1.0": "2.0\\", "b": [3  , -4.0, 0.5]}"#);
     }
 }

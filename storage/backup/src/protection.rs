@@ -49,7 +49,7 @@ fn install_outbound(text: &str, file: &Path) -> Result<(), String> {
     struct Document {
         outbound: Option<only1mcp_outbound::OutboundConfig>,
     }
-    let Some(mut config) = only1mcp_text::from_yaml_or_json::<Document>(text)?.outbound else {
+    let Some(mut config) = only1mcp_yaml::from_str::<Document>(text)?.outbound else {
         return Ok(());
     };
     config.paths().for_each(|path| *path = file.with_file_name(&*path));

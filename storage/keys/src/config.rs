@@ -233,7 +233,7 @@ impl KeysConfig {
         struct ConfiguredKeys {
             keys: KeysConfig,
         }
-        let mut keys = only1mcp_text::from_yaml_or_json::<ConfiguredKeys>(text)?.keys;
+        let mut keys = only1mcp_yaml::from_str::<ConfiguredKeys>(text)?.keys;
         let directory = file.parent().unwrap_or(Path::new(""));
         keys.resolve(|path| *path = directory.join(&*path));
         keys.check_provider().map_err(|(field, problem)| format!("{field}: {problem}"))?;

@@ -4,7 +4,6 @@ use serde_json::Value;
 
 use crate::errors::{DocumentError, Reason};
 use crate::style::decode;
-use crate::yaml;
 
 /// The longest document that is read.
 pub const DOCUMENT_BYTES_MAX: usize = 32 << 20;
@@ -25,12 +24,10 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<(Value, Version), DocumentError> {
         return Err(DocumentError::TooLarge("32 MiB"));
     }
     let text = only1mcp_text::decode(bytes).map_err(unreadable)?;
-    let root = match only1mcp_text::looks_like_json(&text).then(|| serde_json::from_str(&text)) {
-        Some(Ok(root)) => root,
-        // YAML's flow style can begin like JSON.
-        Some(Err(error)) => yaml::parse(&text).map_err(|_| unreadable(error))?,
-        None => yaml::parse(&text).map_err(unreadable)?,
-    };
+    // The YAML parser reads JSON too, but much more slowly, and published documents have tens of megabytes.
+    let root: Value = serde_json::from_str(&text)
+        .or_else(|_| only1mcp_yaml::to_value_leniently(&text))
+        .map_err(unreadable)?;
     // Without quotes, 3.1 is a number.
     let key = if root.get("openapi").is_some() { "openapi" } else { "swagger" };
     let version = at(&root, key).to_string();

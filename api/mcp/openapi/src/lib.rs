@@ -12,7 +12,6 @@ mod errors;
 mod field_names;
 mod file;
 mod headers;
-mod lenient_yaml;
 mod media;
 mod multipart;
 mod names;
@@ -27,7 +26,6 @@ mod schema;
 mod servers;
 mod style;
 mod swagger;
-mod yaml;
 
 pub use api::Api;
 pub use document::DOCUMENT_BYTES_MAX;

@@ -125,21 +125,12 @@ pub(crate) fn encode(text: &str, kept: &[u8]) -> String {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || kept.contains(&byte) {
             out.push(char::from(byte));
         } else {
-            out.push_str(&format!("%{byte:02X}"));
+            out.push_str(percent_encoding::percent_encode_byte(byte));
         }
     }
     out
 }
 
 pub(crate) fn decode(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut out = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        let digits = part.split_at_checked(2).filter(|_| !part.starts_with('+'));
-        let escaped = digits.and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
-        let (byte, rest) = escaped.unwrap_or((b'%', part));
-        out.push(byte);
-        out.extend_from_slice(rest.as_bytes());
-    }
-    String::from_utf8_lossy(&out).into_owned()
+    percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }

@@ -97,7 +97,7 @@ fn read(file: &Path, defaults: &pb::Question) -> anyhow::Result<Vec<pb::Question
         None => bail!("it contains no questions"),
         Some('{') => serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?,
         Some('[') => serde_json::from_str(&text)?,
-        Some(_) => only1mcp_text::from_yaml_or_json(&text).map_err(anyhow::Error::msg)?,
+        Some(_) => only1mcp_yaml::from_str(&text).map_err(anyhow::Error::msg)?,
     };
     let question = |(number, one): (u64, QuestionLine)| {
         one.over(defaults.clone()).with_context(|| format!("question {number}"))

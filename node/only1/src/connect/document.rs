@@ -4,24 +4,12 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
-use jsonc_parser::ParseOptions;
 use jsonc_parser::cst::{CstInputValue, CstRootNode};
+use only1mcp_text::JSON_WITH_COMMENTS;
 use serde_json::{Map, Value};
 use toml_edit::{DocumentMut, InlineTable, Item, Table, TableLike};
 
 const BYTE_ORDER_MARK: &str = "\u{feff}";
-const JSON_WITH_COMMENTS: ParseOptions = ParseOptions {
-    allow_comments: true,
-    allow_trailing_commas: true,
-    allow_loose_object_property_names: false,
-    allow_missing_commas: false,
-    allow_single_quoted_strings: false,
-    allow_hexadecimal_numbers: false,
-    allow_unary_plus_numbers: false,
-    allow_bare_decimal_point_numbers: false,
-    allow_non_finite_numbers: false,
-    allow_extended_string_escapes: false,
-};
 
 /// The names that lead to a value.
 pub(super) type Key = Vec<String>;

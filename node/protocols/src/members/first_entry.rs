@@ -88,7 +88,7 @@ mod tests {
                  peer: {{ listen: '127.0.0.1:2', tls: {{ cert: c, key: k, ca: a }} }}\n\
                  admin: {{ listen: '127.0.0.1:3', tls: {{ cert: c, key: k }} }}\n{more}"
             );
-            serde_norway::from_str(&text).unwrap()
+            only1mcp_yaml::from_str(&text).unwrap()
         };
         check(&config(""), "root").unwrap();
         check(&config(""), "mara.muster@example.org").unwrap();

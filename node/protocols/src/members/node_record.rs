@@ -108,7 +108,7 @@ keys: { file: node.keys }
     }
 
     async fn single_node_cluster() -> (NodeConfig, Consensus) {
-        let config: NodeConfig = serde_norway::from_str(CONFIG).unwrap();
+        let config: NodeConfig = only1mcp_yaml::from_str(CONFIG).unwrap();
         let disk = MemDisk::new(MemOptions::default());
         let stores = Stores {
             log: Arc::new(disk.log()),

@@ -151,7 +151,7 @@ mod tests {
     #[test]
     fn unconfirmed_clock_jump_ages_no_backup() {
         let config =
-            serde_norway::from_str("{to: b, keys_file: k, key_table: {to: t, recovery: r}}").unwrap();
+            only1mcp_yaml::from_str("{to: b, keys_file: k, key_table: {to: t, recovery: r}}").unwrap();
         let mut state = State { log_time: TimestampMs(9_000 * HOUR_MS), ..State::default() };
         state.clock.unconfirmed_ms = 8_000 * HOUR_MS;
         assert_eq!(expiry(&config, &state, &BackupStatus::default()).horizon_ms, 1_000 * HOUR_MS);

@@ -173,7 +173,7 @@ mod tests {
              admin: {{ listen: '127.0.0.1:3', tls: {{ cert: c, key: k }} }}\n",
             data_dir.display()
         );
-        serde_norway::from_str(&text).unwrap()
+        only1mcp_yaml::from_str(&text).unwrap()
     }
 
     #[test]

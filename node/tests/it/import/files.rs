@@ -226,7 +226,7 @@ fn yaml_aliases_are_bounded() {
         assert!(desk.refusal(product, file(1_100), &[]).contains("YAML_TOO_LARGE"), "{product}");
     }
     let refusal = desk.refusal("litellm", r#"{"a": "x&y=*" "b": 1}"#, &[]);
-    assert!(refusal.contains("its JSON is invalid"), "{refusal}");
+    assert!(refusal.contains("not valid YAML or JSON") && refusal.contains("line 1"), "{refusal}");
 }
 
 /// Runs its arguments on a terminal, answers each question, and prints what the terminal showed.

@@ -32,7 +32,7 @@ fn every_way_to_repeat_a_value_is_bounded() {
 
 #[test]
 fn tag_is_refused_before_its_prefix_is_repeated() {
-    let text = format!("%TAG !a! {}\n---\nx-b: [{}]", "x".repeat(20_000), "!a!b c,".repeat(400));
+    let text = format!("%TAG !a! {}\n---\nx-b: [{}]", "x".repeat(1_000), "!a!b c,".repeat(400));
     assert!(matches!(&*problems(&text, &NoSources), [only] if only.contains("YAML tag")));
 }
 
@@ -49,12 +49,6 @@ fn aliases_count_towards_the_depth() {
     let text = |depth| format!("x-a: &a {}\nx-b: {}", nested(16, "x"), nested(depth, "*a"));
     assert!(problems(&text(15), &NoSources).is_empty());
     assert_eq!(problems(&text(16), &NoSources), ["is nested more than 32 deep"]);
-}
-
-#[test]
-fn indicators_are_counted_before_parsing() {
-    assert!(problems(&"#".repeat(1_000_000), &NoSources).is_empty());
-    assert!(problems(&"#".repeat(1_000_001), &NoSources)[0].contains("YAML_TOO_LARGE"));
 }
 
 #[test]

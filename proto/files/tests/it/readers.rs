@@ -1,11 +1,11 @@
-//! JSON is read as JSON, YAML aliases are bounded, and an empty file prunes nothing.
+//! JSON is read, YAML aliases are bounded, and an empty file prunes nothing.
 
 use only1mcp_files::{Document, read};
 
 use crate::world::{Known, document, faults, records};
 
 #[test]
-fn json_that_yaml_rejects_is_read() {
+fn json_is_read_in_all_its_spellings() {
     let expected = records("notes: [{id: a, title: 😀/}]");
     let long_key = format!(r#"{{"x-{}": 1, "notes": [{{"id": "a", "title": "😀/"}}]}}"#, "k".repeat(1_100));
     for text in [
@@ -18,19 +18,21 @@ fn json_that_yaml_rejects_is_read() {
     ] {
         assert_eq!(records(text), expected, "{text}");
     }
+    let note = |title: &str| records(&format!(r#"{{"notes": [{{"id": "a", "title": "{title}"}}]}}"#));
+    assert_eq!(note("\u{7f}\u{80}\u{85}"), note(r"\u007f\u0080\u0085"));
 }
 
 #[test]
-fn json_errors_are_in_json_terms_with_a_position() {
+fn json_errors_have_a_position() {
     for (text, expected) in [
-        ("{\n \"notes\": []\n \"roles\": []\n}", "f.yaml:3:2: is not valid JSON: expected `,` or `}`"),
-        ("{\"notes\": [", "f.yaml:1:11: is not valid JSON: EOF"),
-        (r#"{"notes": [{"id": "\ud83d"}]}"#, "f.yaml:1:19: is not valid JSON: half a surrogate pair"),
+        ("{\n \"notes\": []\n \"roles\": []\n}", "f.yaml:3:2: is not valid YAML or JSON: "),
+        ("{\"notes\": [", "f.yaml:1:11: is not valid YAML or JSON: unclosed bracket"),
+        (r#"{"notes": [{"id": "\ud83d"}]}"#, "f.yaml:1:19: is not valid YAML or JSON: "),
         ("{\"notes\": [],\n \"notes\": []}", "f.yaml:2:2: \"notes\" appears twice, first at 1:2"),
         ("{\"notes\": [\n  {\"id\": \"a\", \"titel\": \"b\"}]}", "f.yaml:2:15: "),
     ] {
         let found = faults(text);
-        assert!(found.starts_with(expected) && !found.contains("YAML"), "{found}");
+        assert!(found.starts_with(expected), "{found}");
     }
     assert!(faults(&format!("{{\"x-a\": {}{}}}", "[".repeat(10_000), "]".repeat(10_000))).contains("nested"));
 }

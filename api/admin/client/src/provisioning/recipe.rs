@@ -9,7 +9,7 @@ use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 use rust_decimal::Decimal;
 use serde::Deserialize;
-use serde_norway::Value;
+use serde_json::Value;
 
 use super::isolation::Isolation;
 use super::quotas;
@@ -93,10 +93,8 @@ impl Recipe {
     }
 
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        // Only this way of reading refuses a template or a quota that stands twice.
-        only1mcp_text::from_yaml_or_json::<Value>(text).map_err(anyhow::Error::msg)?;
         let Sections { templates, automation } =
-            only1mcp_text::from_yaml_or_json::<File>(text).map_err(anyhow::Error::msg)?.provisioning;
+            only1mcp_yaml::from_str::<File>(text).map_err(anyhow::Error::msg)?.provisioning;
         for (name, template) in &templates {
             check_name(name)?;
             template
@@ -160,7 +158,7 @@ impl Template {
         for (name, value) in &self.quotas {
             let text = match value {
                 Value::String(text) => text.clone(),
-                other => serde_norway::to_string(other)?.trim().to_owned(),
+                other => other.to_string(),
             };
             let set = match UNITS.iter().find(|(theirs, ..)| theirs == name) {
                 Some((_, ours, factor)) => quotas::set(all, ours, &scaled(&text, *factor).unwrap_or(text)),
@@ -181,7 +179,7 @@ fn scaled(text: &str, factor: u32) -> Option<String> {
 fn action(step: &str, written: Value) -> anyhow::Result<Action> {
     let LongAction { action, timeout, afterwards } = match written {
         Value::String(action) => LongAction { action, ..Default::default() },
-        other => serde_norway::from_value(other)?,
+        other => serde_json::from_value(other)?,
     };
     check_name(&action)?;
     let timeout_ms =

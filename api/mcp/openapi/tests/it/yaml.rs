@@ -43,14 +43,10 @@ fn flow_style_is_not_mistaken_for_json() {
 
 #[test]
 fn aliases_are_bounded() {
-    // The second prefix is valid only for the lenient parser.
-    for (prefix, most) in [("", 63), ("x-a: \"a\nb\"\n", 64)] {
-        edge(most, |n| {
-            let (large, aliases) = ("z".repeat((1 << 20) - 1024), vec!["{<<: *a}"; n].join(","));
-            Api::read(format!("openapi: 3.1\n{prefix}a: &a {{k: {large}}}\nb: [{aliases}]").as_bytes())
-                .is_ok()
-        });
-    }
+    edge(64, |n| {
+        let (large, aliases) = ("z".repeat((1 << 20) - 1024), vec!["{<<: *a}"; n].join(","));
+        Api::read(format!("openapi: 3.1\na: &a {{k: {large}}}\nb: [{aliases}]").as_bytes()).is_ok()
+    });
     let levels: String = (1..40).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     let error = Api::read(format!("openapi: 3.1\na0: &a0 x\n{levels}").as_bytes()).unwrap_err();
     assert!(error.to_string().contains("aliases"), "{error}");
@@ -59,10 +55,10 @@ fn aliases_are_bounded() {
 
 #[test]
 fn prefixes_of_tags_are_bounded() {
-    edge(1023, |n| {
-        let (prefix, tagged) = ("z".repeat((64 << 10) - 32), "!t 1,".repeat(n));
-        Api::read(format!("%TAG ! {prefix}\n---\nopenapi: 3.1\na: [{tagged}]").as_bytes()).is_ok()
-    });
+    let is_read = |length| {
+        Api::read(format!("%TAG ! {}\n---\nopenapi: 3.1\na: !t 1", "z".repeat(length)).as_bytes()).is_ok()
+    };
+    assert!(is_read(1_000) && !is_read(1_024));
 }
 
 #[test]

@@ -67,7 +67,7 @@ struct Row {
 fn configuration_reference_is_current() {
     let read = |name: &&str| structs::parse(&std::fs::read_to_string(root().join(name)).unwrap());
     let structs: Structs = SOURCES.iter().flat_map(read).collect();
-    let config: NodeConfig = serde_norway::from_str(EVERY_SECTION).unwrap();
+    let config: NodeConfig = only1mcp_yaml::from_str(EVERY_SECTION).unwrap();
     let mut rows = BTreeMap::new();
     collect(&structs, "NodeConfig", "", &serde_json::to_value(config).unwrap(), &mut rows);
 

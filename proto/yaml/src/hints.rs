@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 /// Returns a parser's error, with the first line that has a common mistake: tab indentation, a special space copied
 /// from a web page, or a code fence.
-pub fn yaml_fault(text: &str, error: impl Display) -> String {
+pub fn with_hint(text: &str, error: impl Display) -> String {
     let found = text.lines().enumerate().find_map(|(index, line)| Some((index + 1, line_fault(line)?)));
     match found {
         Some((line, fault)) => format!("{error}; line {line} {fault}"),
@@ -32,7 +32,7 @@ mod tests {
 
     #[test]
     fn first_line_that_is_no_yaml_is_named() {
-        let fault = |text| yaml_fault(text, "bad");
+        let fault = |text| with_hint(text, "bad");
         assert_eq!(
             fault("a:\n  b: 1\n \tc: 2\n\td: 3\n"),
             "bad; line 3 is indented with a tab: YAML takes spaces only"
