@@ -248,12 +248,6 @@ number_id!(
     /// Index of the log entry that last changed what decisions depend on.
     Revision);
 
-fn hex_digits<const N: usize>(bytes: [u8; N]) -> [[u8; 2]; N] {
-    let mut pairs = [[0; 2]; N];
-    hex::encode_into(&bytes, &mut pairs);
-    pairs
-}
-
 macro_rules! bytes_id {
     ($(#[$doc:meta])* $name:ident, $len:literal) => {
         $(#[$doc])*
@@ -262,7 +256,7 @@ macro_rules! bytes_id {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(str::from_utf8(hex_digits(self.0).as_flattened()).map_err(|_| fmt::Error)?)
+                f.write_str(hex::encode_into(&self.0, &mut [0; 2 * $len]).map_err(|_| fmt::Error)?)
             }
         }
 
@@ -275,18 +269,12 @@ macro_rules! bytes_id {
         impl $name {
             /// Returns what `Display` writes, without the cost of a formatter.
             pub fn to_hex(&self) -> String {
-                str::from_utf8(hex_digits(self.0).as_flattened()).unwrap_or_default().to_owned()
+                hex::encode(&self.0)
             }
 
             /// Reads the hexadecimal text that `Display` writes; `None` when it is anything else.
             pub fn parse_hex(text: &str) -> Option<Self> {
-                let (pairs, _) = text.as_bytes().as_chunks();
-                if text.len() != 2 * $len || hex::trailing_pairs(pairs) != $len {
-                    return None;
-                }
-                let mut out = [0u8; $len];
-                hex::decode_into(pairs, &mut out);
-                Some(Self(out))
+                hex::decode_into(text, &mut [0; $len]).ok()?.try_into().ok().map(Self)
             }
         }
     };

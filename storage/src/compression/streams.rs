@@ -91,7 +91,8 @@ impl Streams {
         for run in pairs.chunks(RUN_BYTES_MAX) {
             let start = self.binary.len();
             self.binary.resize(start + run.len(), 0);
-            hex::decode_into(run, self.binary.get_mut(start..).unwrap_or_default());
+            // Cannot fail: the pairs are digits, and there is room for them.
+            let _ = hex::decode_into(run.as_flattened(), self.binary.get_mut(start..).unwrap_or_default());
             self.end_run(start, HEX, REPEATED_HEX);
         }
     }
@@ -152,7 +153,7 @@ impl Streams {
                     if matches!(code, BINARY | REPEATED_BINARY) {
                         out.extend_from_slice(run);
                     } else {
-                        push_digits(&mut out, run);
+                        push_digits(&mut out, run)?;
                     }
                 }
                 FIRST_RECORD | NEXT_RECORD => {
@@ -193,11 +194,10 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     Some(*taken)
 }
 
-fn push_digits(out: &mut Vec<u8>, bytes: &[u8]) {
+fn push_digits(out: &mut Vec<u8>, bytes: &[u8]) -> Option<()> {
     let start = out.len();
     out.resize(start + 2 * bytes.len(), 0);
-    let (pairs, _) = out.get_mut(start..).unwrap_or_default().as_chunks_mut::<2>();
-    hex::encode_into(bytes, pairs);
+    hex::encode_into(bytes, out.get_mut(start..)?).ok().map(drop)
 }
 
 /// Fills in the length and checksum of the open record, which ends where `out` does. Returns the chain's head after it.

@@ -1,8 +1,9 @@
 //! The parameters of a query or a form, and URLs built from them.
 
-use std::fmt::Write as _;
-
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use url::form_urlencoded;
+
+const ESCAPED_IN_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// Name-value pairs, in their order.
 #[derive(Clone, Default)]
@@ -56,15 +57,8 @@ pub(crate) fn with_query<'a>(url: &str, query: impl IntoIterator<Item = (&'a str
 /// Encodes any text as one segment of a path.
 pub(crate) fn segment(text: &str) -> String {
     // Browsers resolve the segments `.` and `..` even when they are percent-encoded.
-    let mut encoded = String::from(if matches!(text, "." | "..") { DOTS_PREFIX } else { "" });
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.".contains(&byte) {
-            encoded.push(byte.into());
-        } else {
-            let _ = write!(encoded, "%{byte:02X}");
-        }
-    }
-    encoded
+    let prefix = if matches!(text, "." | "..") { DOTS_PREFIX } else { "" };
+    format!("{prefix}{}", utf8_percent_encode(text, ESCAPED_IN_SEGMENT))
 }
 
 /// Whether a browser would keep `path` below the directory that it is appended to.

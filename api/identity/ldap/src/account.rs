@@ -109,11 +109,7 @@ fn guid(person: &Entry) -> Option<String> {
     let [a, b, c, d, e, f, g, h, i, j, rest @ ..] =
         <[u8; 16]>::try_from(person.exact_values(GUID)?.first()?.as_slice()).ok()?;
     let parts: [&[u8]; 5] = [&[d, c, b, a], &[f, e], &[h, g], &[i, j], &rest];
-    Some(parts.map(hex).join("-"))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    Some(parts.map(base16ct::lower::encode_string).join("-"))
 }
 
 #[cfg(test)]

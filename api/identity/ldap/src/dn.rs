@@ -50,13 +50,12 @@ fn split(text: &str, separator: char) -> Vec<&str> {
 fn unescape(value: &str) -> String {
     let (mut bytes, mut length) = (Vec::new(), 0);
     let mut rest = value.trim_start_matches(' ').as_bytes();
-    let hex = |digit: &u8| char::from(*digit).to_digit(16).and_then(|n| u8::try_from(n).ok());
     while let [first, tail @ ..] = rest {
         rest = tail;
         match (first, tail) {
             (b'"', _) => {}
             (b'\\', [escaped, after @ ..]) => {
-                let code = hex(escaped).zip(after.first().and_then(hex)).map(|(high, low)| high * 16 + low);
+                let code = tail.get(..2).and_then(|pair| base16ct::mixed::decode_vec(pair).ok()?.pop());
                 bytes.push(code.unwrap_or(*escaped));
                 rest = after.get(usize::from(code.is_some())..).unwrap_or_default();
             }

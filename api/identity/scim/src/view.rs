@@ -2,6 +2,7 @@
 //! Source: RFC 7644, 3.9.
 
 use only1mcp_text::time::rfc3339_millis;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use crate::answer::Problem;
@@ -11,17 +12,17 @@ use crate::values::{Object, get, is_nothing, items};
 
 /// In `attributes`, and in `excludedAttributes`.
 const NAMES_MAX: usize = 100;
+const ESCAPED_IN_ID: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'@')
+    .remove(b'+')
+    .remove(b':');
 
 pub(crate) fn location(base: &str, kind: Kind, id: &str) -> String {
-    let mut location = format!("{base}/{}s/", kind.name());
-    for byte in id.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~@+:".contains(&byte) {
-            location.push(byte.into());
-        } else {
-            location += &format!("%{byte:02X}");
-        }
-    }
-    location
+    format!("{base}/{}s/{}", kind.name(), utf8_percent_encode(id, ESCAPED_IN_ID))
 }
 
 pub(crate) struct View<'v> {

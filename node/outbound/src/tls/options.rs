@@ -104,7 +104,7 @@ pub struct Pin(String);
 
 impl Pin {
     pub fn of(certificate: &CertificateDer<'_>) -> Self {
-        Self(digest(&SHA256, certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
+        Self(base16ct::lower::encode_string(digest(&SHA256, certificate).as_ref()))
     }
 
     pub(crate) fn parse_all(texts: &[String]) -> Result<Vec<Self>, SettingsError> {

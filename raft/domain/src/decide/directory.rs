@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use percent_encoding::percent_decode_str;
+
 use crate::decide::uri::{may_have_unicode, nfkc};
 
 /// The directory of a `within` condition.
@@ -82,7 +84,11 @@ impl Directory {
 impl Path {
     fn read(text: &str, syntax: Syntax) -> Option<Self> {
         (text.len() <= PATH_BYTES_MAX).then_some(())?;
-        let mut text = if syntax.percent_encoded { percent_decoded(text) } else { Cow::Borrowed(text) };
+        let mut text = if syntax.percent_encoded {
+            percent_decode_str(text).decode_utf8_lossy()
+        } else {
+            Cow::Borrowed(text)
+        };
         if syntax.normalizes_unicode {
             text = nfkc(text.into_owned()).into();
         }
@@ -134,21 +140,6 @@ impl Path {
 fn drive(text: &str) -> Option<(char, &str)> {
     let letter = text.chars().next().filter(char::is_ascii_alphabetic)?;
     Some((letter, text.get(1..)?.strip_prefix(":/")?))
-}
-
-fn percent_decoded(text: &str) -> Cow<'_, str> {
-    let mut parts = text.split('%');
-    let Some(first) = parts.next().filter(|first| first.len() < text.len()) else { return text.into() };
-    let mut bytes = first.as_bytes().to_vec();
-    for part in parts {
-        let escape =
-            part.split_at_checked(2).filter(|(digits, _)| digits.bytes().all(|b| b.is_ascii_hexdigit()));
-        let escape = escape.and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
-        let (byte, rest) = escape.unwrap_or((b'%', part));
-        bytes.push(byte);
-        bytes.extend_from_slice(rest.as_bytes());
-    }
-    String::from_utf8_lossy(&bytes).into_owned().into()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use http::{Method, Request, Uri};
 use only1mcp_domain::model::{Checker, CheckerType};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::document::language;
 use crate::check::request;
@@ -29,10 +30,7 @@ pub fn support_request(checker: &Checker) -> Option<Request<String>> {
     let url: Uri = checker.url.parse().ok()?;
     let (parent, _) = url.path().trim_end_matches('/').rsplit_once('/').unwrap_or_default();
     let query = url.query().map(|query| format!("{query}&")).unwrap_or_default();
-    let encode = |byte: u8| {
-        if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("%{byte:02X}") }
-    };
-    let language: String = language(checker).bytes().map(encode).collect();
+    let language = utf8_percent_encode(language(checker), NON_ALPHANUMERIC);
     let url = format!(
         "{}://{}{parent}/supportedentities?{query}language={language}",
         url.scheme()?,

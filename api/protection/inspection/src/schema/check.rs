@@ -339,12 +339,5 @@ pub(super) fn is_base(keywords: &Map<String, Value>) -> bool {
 
 /// Finds what a reference such as `#/$defs/row` stands for.
 pub(super) fn resolve<'s>(base: &'s Value, reference: &str) -> Option<&'s Value> {
-    let mut pieces = reference.strip_prefix('#')?.split('%');
-    let mut pointer = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        let (digits, rest) = piece.split_at_checked(2)?;
-        pointer.push(u8::from_str_radix(digits, 16).ok()?);
-        pointer.extend(rest.as_bytes());
-    }
-    base.pointer(std::str::from_utf8(&pointer).ok()?)
+    base.pointer(&percent_encoding::percent_decode_str(reference.strip_prefix('#')?).decode_utf8().ok()?)
 }

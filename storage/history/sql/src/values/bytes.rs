@@ -1,20 +1,17 @@
 //! The encodings of `bytea`.
 
+use base16ct::lower::encode_string as hex;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD, Engine as _};
 use datafusion::common::exec_err;
 use datafusion::error::Result;
 
-use crate::errors::{fit, invalid, unsupported};
+use crate::errors::{invalid, unsupported};
 
 /// PostgreSQL ends a line of base64 after this many bytes.
 const LINE_BYTES: usize = 57;
 
 pub(crate) fn text(bytes: &[u8]) -> String {
     format!("\\x{}", hex(bytes))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 pub(crate) fn parse(text: &str) -> Result<Vec<u8>> {
@@ -39,16 +36,8 @@ pub(crate) fn encode(bytes: &[u8], encoding: &str) -> Result<String> {
 pub(crate) fn decode(text: &str, encoding: &str) -> Result<Vec<u8>> {
     let digits: String = text.split_ascii_whitespace().collect();
     match encoding.to_lowercase().as_str() {
-        "hex" => digits
-            .as_bytes()
-            .chunks(2)
-            .map(|pair| {
-                match pair.iter().map(|digit| char::from(*digit).to_digit(16)).collect::<Vec<_>>()[..] {
-                    [Some(high), Some(low)] => fit(high * 16 + low),
-                    _ => exec_err!("the text is not pairs of hexadecimal digits"),
-                }
-            })
-            .collect(),
+        "hex" => base16ct::mixed::decode_vec(digits)
+            .or_else(|_| exec_err!("the text is not pairs of hexadecimal digits")),
         "base64" | "base64pad" => {
             BASE64_STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).map_err(invalid)
         }

@@ -200,9 +200,7 @@ impl TenantColumns {
     pub(super) fn vector(&self, field: Field) -> Result<Vector, Malformed> {
         let StoredColumn { mut vector, ids } = self.stored(field)?.clone();
         if !ids.is_empty() {
-            let mut digits = vec![[0; 2]; ids.len()];
-            hex::encode_into(&ids, &mut digits);
-            let text = str::from_utf8(digits.as_flattened()).map_err(|_| Malformed)?;
+            let text = hex::encode(&ids);
             let starts = (0..text.len()).step_by(2 * ID_BYTES);
             vector.dictionary = starts.filter_map(|start| text.get(start..start + 2 * ID_BYTES)).collect();
         }
