@@ -8,7 +8,6 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{Digest, RecordId};
 use only1mcp_domain::inspection::{Finding, Objection};
-use only1mcp_domain::limits::FEATURE_LEVEL_PROTECTION;
 use only1mcp_domain::model::{CallPart, InspectionAction, Mask, Place};
 use only1mcp_inspection::Cause;
 use tokio::time::timeout;
@@ -173,10 +172,7 @@ impl Admitted<'_> {
         if !port.masks().is_empty() {
             let Masked { answer: masked, taken_out, not_checked } = format.mask(port.masks(), answer).await;
             ending.masked = taken_out;
-            // Nodes of older levels do not know findings.
-            if let Some(cause) = not_checked
-                && self.pipeline.host.state().feature_level() >= FEATURE_LEVEL_PROTECTION
-            {
+            if let Some(cause) = not_checked {
                 ending.findings.extend(mask_finding(port.masks(), cause, ending.outcome, masked.is_err()));
                 self.pipeline.host.count_findings(&self.caller.tenant, &ending.findings);
             }
