@@ -147,8 +147,11 @@ impl Dispatcher {
         };
         if let Some(kind) = ListKind::of_method(method) {
             let _awaited_at_shutdown = self.lifecycle.calls.token();
-            let page = Box::pin(self.catalog.list(sender, kind, &params));
-            return page.await.map_or_else(fail, |page| Reply::Now(object_response(&id.raw, &page)));
+            let page = Box::pin(self.catalog.list(sender, kind, &params)).await;
+            // Everything is filtered out for a caller who was revoked meanwhile, and its client would keep that list.
+            let page =
+                self.session_control.evaluate_session(&sender.caller).map_err(RpcError::reason).and(page);
+            return page.map_or_else(fail, |page| Reply::Now(object_response(&id.raw, &page)));
         }
         match method {
             "ping" => done(Ok(RawObject::default().to_raw())),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use only1mcp_domain::ids::PrincipalId;
 use serde_json::json;
 use tokio::sync::watch;
 
@@ -44,6 +45,23 @@ async fn a_list_over_fifty_upstreams_does_not_wait_for_one() {
     tool.send_replace(Some("new"));
     assert_eq!(client.get().await.message().await["method"], "notifications/tools/list_changed");
     assert_eq!(client.names("tools/list", "tools").await[0], "slow__new");
+    world.shutdown().await;
+}
+
+/// A client would keep an empty list, and so have no tools after the next login.
+#[tokio::test]
+async fn a_caller_who_is_revoked_during_a_list_gets_an_error() {
+    let (server, tool) = listing("t").await;
+    let world = World::new(vec![http("up", server.addr)]).await;
+    tool.send_replace(None);
+    let client = world.ann().await;
+    let revoke = async {
+        until("the upstream's list", || !server.texts("tools/list").is_empty()).await;
+        world.fake.barred.lock().insert(PrincipalId::new("ann").unwrap());
+        tool.send_replace(Some("t"));
+    };
+    let (answer, ()) = tokio::join!(biased; client.ask(1, "tools/list", json!({})), revoke);
+    assert_eq!(answer["error"]["data"]["code"], "principal_disabled", "{answer}");
     world.shutdown().await;
 }
 
