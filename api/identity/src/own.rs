@@ -59,6 +59,11 @@ impl Access {
         self.aud.strip_prefix(&self.iss) == Some(ADMINISTRATION)
     }
 
+    /// Returns the virtual server for which the token was requested. It is valid nowhere else. Source: RFC 8707, 2.
+    pub fn virtual_server(&self) -> Option<&str> {
+        self.aud.strip_prefix(&self.iss)?.strip_prefix("/s/")?.strip_suffix("/mcp")
+    }
+
     /// Returns the key that the token was issued to, if it is still valid: a login or a service's API key.
     pub fn key<'s>(&self, state: &'s State, now: TimestampMs) -> Option<&'s ApiKey> {
         let key = &state.api_keys.get(&ApiKeyId::new(&self.sid).ok()?)?.value;

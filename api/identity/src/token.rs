@@ -42,6 +42,8 @@ pub enum TokenError {
     LoginEnded,
     #[error("its audience is another one")]
     Audience,
+    #[error("it is only for the virtual server {0}: get one for this address")]
+    VirtualServer(String),
     #[error("its claim {0:?} is not as expected")]
     Claim(String),
     #[error("it has none of the scopes {0}")]

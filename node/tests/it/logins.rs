@@ -26,6 +26,7 @@ pub async fn people_log_in_with_the_official_client(cluster: &Cluster, provider:
     let company = register(cluster, provider).await;
     company.provider_is_tried().await;
     company.programs_log_in_with_their_key().await;
+    company.token_for_a_virtual_server_works_only_there().await;
     company.person_administers_after_a_login().await;
 }
 
@@ -210,6 +211,41 @@ impl Company<'_> {
         let tokens = Tokens { access, refresh: String::new(), client: String::new() };
         assert_eq!(self.call(3, &tokens).await.text(), Some("hello"));
         assert_eq!(ask("o1_none").await["error"], "invalid_client");
+    }
+
+    async fn token_for_a_virtual_server_works_only_there(&self) {
+        let file = self.cluster.path("servers.yaml").display().to_string();
+        let servers = "virtual_servers: [{id: desk, upstream: demo}, {id: lab, upstream: demo}]";
+        std::fs::write(&file, servers).unwrap();
+        self.cluster.ctl(1, &["apply", "-f", &file, "--tenant", "acme", "--wait"]).await;
+        let at = |path: &str| format!("{}/t/acme/{path}", self.cluster.http_url(1));
+        let post = async |form: String| http::send(Method::POST, &at("token"), &[], form).await.unwrap();
+        let ask = async |path: &str| {
+            let (key, resource) = (self.cluster.key("developer"), at(path));
+            let form = format!(
+                "grant_type=client_credentials&client_id=any&client_secret={key}&resource={resource}"
+            );
+            post(form).await.json()["access_token"].as_str().unwrap().to_owned()
+        };
+        let (whole, desk) = (ask("mcp").await, ask("s/desk/mcp").await);
+        for token in [&whole, &desk] {
+            let mut client = Client::new(&at("s/desk/mcp"), token);
+            assert_eq!(client.initialize().await.status, 200);
+            assert_eq!(client.call("echo", json!({"text": "hello"})).await.text(), Some("hello"));
+        }
+
+        let (bearer, refusal) = (format!("Bearer {desk}"), "only for the virtual server desk");
+        let headers = [("authorization", bearer.as_str()), ("content-type", "application/json")];
+        for path in ["mcp", "s/lab/mcp", "v1/chat/completions", "api/Principals/WhoAmI"] {
+            let answer = http::send(Method::POST, &at(path), &headers, "{}".to_owned()).await.unwrap();
+            assert!(answer.status == 401 && answer.text().contains(refusal), "{path}: {}", answer.text());
+        }
+        let run = post(format!(
+            "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token={desk}\
+             &subject_token_type=urn:ietf:params:oauth:token-type:access_token"
+        ));
+        let run = run.await.text();
+        assert!(run.contains(refusal), "{run}");
     }
 
     async fn provider_is_tried(&self) {

@@ -13,7 +13,7 @@ use crate::answer::{Answer, later, ok, refuse};
 use crate::complete_login::{LoginAttempt, LoginError, login_id};
 use crate::http_request::HttpRequest;
 use crate::people;
-use crate::site::Site;
+use crate::site::{Site, split_virtual_server};
 use crate::token::TokenIssuer;
 
 pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
@@ -114,7 +114,12 @@ fn resource(site: &Site, permitted: &[String], requested: &str) -> Option<String
     if permitted.is_empty() {
         return requested;
     }
-    permitted.iter().filter_map(|address| own(address)).min_by_key(|own| Some(own) != requested.as_ref())
+    let permitted: Vec<String> = permitted.iter().filter_map(|address| own(address)).collect();
+    // The tenant's own address covers its virtual servers.
+    let covers = |own: &String, requested: &String| own == requested || split_virtual_server(own).1.is_none();
+    requested
+        .filter(|requested| permitted.iter().any(|own| covers(own, requested)))
+        .or_else(|| permitted.first().cloned())
 }
 
 /// Returns the token's scope and the items that it covers; `None` if the provider's scopes are ignored.

@@ -64,5 +64,5 @@ pub use self::cookies::{cookie_values, set_cookie};
 pub use self::lease::{LeaseWarning, Leases, SendWarning};
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};
-pub use self::site::strip_virtual_server;
+pub use self::site::split_virtual_server;
 pub use self::start::StartOptions;

@@ -124,7 +124,7 @@ impl TokenIssuer {
         Ok(Parent { key, agent, token_expires_at })
     }
 
-    /// Accepts the tokens that calls accept, and those for administration.
+    /// Accepts the tokens that are valid in the whole tenant, for calls or for administration.
     async fn find_by_token(
         &self,
         tenant: &TenantId,
@@ -133,6 +133,9 @@ impl TokenIssuer {
     ) -> Result<(ApiKeyId, Option<AgentId>), TokenError> {
         let (state, now) = self.port.state();
         if let Some(access) = self.own.verify(&state, token, now).transpose()? {
+            if let Some(server) = access.virtual_server() {
+                return Err(TokenError::VirtualServer(server.to_owned()));
+            }
             self.port.wait(access.idx).await;
             let (state, now) = self.port.state();
             return Ok((access.key(&state, now).ok_or(TokenError::LoginEnded)?.id.clone(), access.agent()));

@@ -8,7 +8,7 @@ use http::StatusCode;
 use http::header::CONTENT_TYPE;
 use only1mcp_design::{THEME_COOKIE, theme};
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::ids::{ApiKeyId, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Tenant};
 use only1mcp_domain::state;
@@ -62,13 +62,13 @@ impl LoginStore {
     }
 }
 
-/// Returns the tenant's own address for that of one of its virtual servers. A login is good for all of them.
-pub fn strip_virtual_server(address: &str) -> String {
+/// Splits the address of a virtual server into its tenant's own address and its name. Returns any other unchanged.
+pub fn split_virtual_server(address: &str) -> (String, Option<&str>) {
     let named = address
         .strip_suffix("/mcp")
         .and_then(|rest| rest.rsplit_once("/s/"))
         .filter(|(_, name)| !name.contains('/'));
-    named.map_or_else(|| address.to_owned(), |(base, _)| format!("{base}/mcp"))
+    named.map_or_else(|| (address.to_owned(), None), |(base, name)| (format!("{base}/mcp"), Some(name)))
 }
 
 /// Removes what clients add to a resource URL without meaning another one: a query, a final slash, the default port, capitals
@@ -127,17 +127,26 @@ impl Site {
         owner.value.enabled.then_some((key, login))
     }
 
-    /// Returns the address for which a client wants tokens: one of the gateway's, or that of administration. `None` if it
-    /// is none of this tenant.
+    /// Returns the address for which a client wants tokens: one of the gateway's, a virtual server's, or that of
+    /// administration. `None` if it is none of this tenant.
     pub(crate) fn resource(&self, wanted: &str) -> Option<String> {
         let own = self.providers.first()?.resources(&self.tenant);
-        let wanted = strip_virtual_server(&canonical(wanted));
+        let wanted = canonical(wanted);
+        let (wanted, server) = split_virtual_server(&wanted);
         let administration = format!("{}{ADMINISTRATION}", self.issuer);
         let mut own = own.into_iter().chain([administration]);
         // Some clients name only the gateway's origin, or the issuer.
         let is_general =
             [&self.issuer, &self.providers.first()?.address].iter().any(|url| canonical(url) == wanted);
-        if wanted.is_empty() || is_general { own.next() } else { own.find(|own| canonical(own) == wanted) }
+        let found = if wanted.is_empty() || is_general {
+            own.next()
+        } else {
+            own.find(|own| canonical(own) == wanted)
+        }?;
+        match server {
+            Some(name) => Some(format!("{}/s/{}/mcp", self.issuer, RecordId::new(name).ok()?)),
+            None => Some(found),
+        }
     }
 
     /// The tenant's display name.

@@ -8,7 +8,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{ApiKey, NodeRole, PrincipalKind, Protocol, TokenRule};
 use only1mcp_gateway::ports::{Authentication, Identity, LoginMetadata, TokenRefused};
 use only1mcp_identity::{Token, TokenError};
-use only1mcp_login::strip_virtual_server;
+use only1mcp_login::split_virtual_server;
 use tokio::time::{Duration, timeout};
 
 use super::GatewayPort;
@@ -20,11 +20,12 @@ impl GatewayPort {
     async fn find_by_token(
         &self,
         tenant: &TenantId,
+        server: Option<&str>,
         text: &str,
         source: Option<IpAddr>,
     ) -> Result<Identity, TokenError> {
         let token = Token::parse(text).ok_or(TokenError::Untrusted)?;
-        if let Some(found) = self.find_login(tenant, &token).await {
+        if let Some(found) = self.find_login(tenant, server, &token).await {
             return found;
         }
         let view = self.enforcer.view();
@@ -43,7 +44,12 @@ impl GatewayPort {
     }
 
     /// Finds a login by a token of this cluster; `None` for a token of another issuer.
-    async fn find_login(&self, tenant: &TenantId, token: &Token<'_>) -> Option<Result<Identity, TokenError>> {
+    async fn find_login(
+        &self,
+        tenant: &TenantId,
+        server: Option<&str>,
+        token: &Token<'_>,
+    ) -> Option<Result<Identity, TokenError>> {
         let view = self.enforcer.view();
         let access =
             match self.own.verify(&self.secrets.with_values(&view.state), token, self.enforcer.now())? {
@@ -51,6 +57,9 @@ impl GatewayPort {
                 Ok(access) => access,
                 Err(why) => return Some(Err(why)),
             };
+        if let Some(own) = access.virtual_server().filter(|own| server != Some(own)) {
+            return Some(Err(TokenError::VirtualServer(own.to_owned())));
+        }
         if view.applied < access.idx {
             // The login was committed by another node, a moment ago.
             let _ = timeout(LOGIN_WAIT, self.enforcer.wait_view(access.idx)).await;
@@ -83,11 +92,12 @@ impl Authentication for GatewayPort {
     fn authenticate_token<'a>(
         &'a self,
         tenant: &'a TenantId,
+        server: Option<&'a str>,
         token: &'a str,
         source: Option<IpAddr>,
     ) -> BoxFuture<'a, Result<Identity, TokenRefused>> {
         Box::pin(async move {
-            self.find_by_token(tenant, token, source).await.map_err(|why| {
+            self.find_by_token(tenant, server, token, source).await.map_err(|why| {
                 self.enforcer.unauthenticated(source);
                 match why {
                     TokenError::Scope(scopes) => TokenRefused::LacksScope(scopes),
@@ -107,7 +117,7 @@ impl Authentication for GatewayPort {
         };
         for provider in state.browser_providers(tenant) {
             let resources = state.tenants.get(tenant).map(|record| provider.resources(&record.value));
-            let base = strip_virtual_server(address);
+            let (base, _) = split_virtual_server(address);
             let scheme = resources
                 .iter()
                 .flatten()

@@ -80,7 +80,7 @@ impl GatewayPort for AdminGateway {
         source: Option<IpAddr>,
     ) -> BoxFuture<'a, Result<Identity, AdminError>> {
         Box::pin(async move {
-            self.1.authenticate_token(tenant, token, source).await.map_err(|refused| match refused {
+            self.1.authenticate_token(tenant, None, token, source).await.map_err(|refused| match refused {
                 TokenRefused::Invalid(why) => AdminError::TokenRefused { why },
                 TokenRefused::LacksScope(scopes) => {
                     AdminError::TokenRefused { why: format!("it has none of the scopes {scopes}") }

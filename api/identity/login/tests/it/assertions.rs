@@ -48,6 +48,13 @@ async fn every_form_gives_a_token_for_mcp_only() {
     ] {
         assert_eq!(claims(&redeem(&setup, &form, &[]).await)["aud"], mcp, "{form}");
     }
+    let [wiki, desk] = ["wiki", "desk"].map(|name| format!("{ISSUER}/s/{name}/mcp"));
+    for (permitted, requested, audience) in
+        [(&mcp, &wiki, &wiki), (&wiki, &mcp, &wiki), (&wiki, &desk, &wiki)]
+    {
+        let given = redeem(&setup, &json!({"resource": [permitted]}), &[("resource", requested)]).await;
+        assert_eq!(claims(&given)["aud"], *audience, "{permitted} {requested}");
+    }
     for (form, requested, error) in [
         (json!({"resource": [other, admin]}), &mcp, "invalid_target"),
         (json!({}), &admin, "invalid_target"),

@@ -12,17 +12,26 @@ use crate::world::{Client, ISSUER, SITE, World};
 async fn spellings_of_a_resource_give_one_audience() {
     let setup = Setup::new().await;
     let (world, client, own) = (&setup.world, &setup.client, format!("{ISSUER}/mcp"));
-    for resource in [&format!("{own}?tools=search"), &format!("{ISSUER}/s/wiki/mcp/?a=b"), ISSUER, SITE] {
+    let wiki = format!("{ISSUER}/s/wiki/mcp");
+    for (resource, audience) in [
+        (&*format!("{own}?tools=search"), &own),
+        (&format!("{wiki}/?a=b"), &wiki),
+        (ISSUER, &own),
+        (SITE, &own),
+    ] {
         let page = world.authorize(client, &[("resource", resource)]).await;
         let code = setup.continue_from(page).await.page.parameter("code");
         let given = world.exchange(client, &code).await.json();
         let claims: Value =
             jsonwebtoken::dangerous::insecure_decode_claims(given["access_token"].as_str().unwrap()).unwrap();
-        assert_eq!(claims["aud"], own, "{resource}");
+        assert_eq!(claims["aud"], *audience, "{resource}");
     }
-    for resource in
-        [format!("{SITE}/t/other/mcp?{own}"), format!("https://other.example/?{own}"), format!("{own}x")]
-    {
+    for resource in [
+        format!("{SITE}/t/other/mcp?{own}"),
+        format!("https://other.example/?{own}"),
+        format!("{own}x"),
+        format!("{SITE}/t/other/s/wiki/mcp"),
+    ] {
         assert_eq!(
             world.authorize(client, &[("resource", &resource)]).await.parameter("error"),
             "invalid_target"

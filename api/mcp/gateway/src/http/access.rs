@@ -86,7 +86,9 @@ impl Authenticator {
             let tenant = self.named_tenant(incoming, authority.as_deref())?;
             let path =
                 if only1mcp_services::model_path(incoming.uri.path()).is_some() { "v1" } else { "mcp" };
-            let identity = self.authenticate_token(tenant.as_ref(), path, token, incoming.source).await?;
+            let server = incoming.path_server.as_deref();
+            let identity =
+                self.authenticate_token(tenant.as_ref(), server, path, token, incoming.source).await?;
             return self.caller(incoming, authority.as_deref(), identity, tenant);
         }
         if let Some(catching_up) = key.and_then(|key| self.authentication.catch_up_for(key)) {
@@ -141,12 +143,13 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
     async fn authenticate_token(
         &self,
         tenant: Option<&TenantId>,
+        server: Option<&str>,
         path: &str,
         token: &str,
         source: Option<IpAddr>,
     ) -> Result<Identity, Answer> {
         let found = match tenant {
-            Some(tenant) => self.authentication.authenticate_token(tenant, token, source).await,
+            Some(tenant) => self.authentication.authenticate_token(tenant, server, token, source).await,
             None => {
                 Err(TokenRefused::Invalid(format!("send it to the address of its tenant, /t/TENANT/{path}")))
             }

@@ -37,11 +37,12 @@ pub trait Authentication: Send + Sync + 'static {
         None
     }
 
-    /// Finds the key of `tenant` that a token of another issuer proves.
+    /// Finds the key of `tenant` that a token proves. `server` is the virtual server to which it was sent.
     /// Errors: what is wrong with the token. Failures are counted as those of keys are.
     fn authenticate_token<'a>(
         &'a self,
         tenant: &'a TenantId,
+        server: Option<&'a str>,
         token: &'a str,
         source: Option<IpAddr>,
     ) -> BoxFuture<'a, Result<Identity, TokenRefused>>;

@@ -289,6 +289,7 @@ impl Authentication for Fake {
     fn authenticate_token<'a>(
         &'a self,
         tenant: &'a TenantId,
+        _server: Option<&'a str>,
         token: &'a str,
         source: Option<IpAddr>,
     ) -> BoxFuture<'a, Result<Identity, TokenRefused>> {
