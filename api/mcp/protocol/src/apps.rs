@@ -44,7 +44,7 @@ impl AppRole {
     /// A tool without `visibility` is for both.
     pub const DEFAULT: Self = Self { has_app: false, is_for_model: true, is_for_apps: true };
 
-    pub fn of(definition: &RawValue) -> Self {
+    pub(crate) fn of(definition: &RawValue) -> Self {
         let Some(meta) = RawObject::of(definition).and_then(|tool| tool.object("_meta")) else {
             return Self::DEFAULT;
         };

@@ -84,7 +84,7 @@ impl ClientCapabilities {
 
     pub const ALL: Self = Self(u8::MAX);
 
-    pub fn read(stated: &RawObject) -> Self {
+    pub(crate) fn read(stated: &RawObject) -> Self {
         let has = |(name, part): (&str, Option<&str>)| {
             stated
                 .object(name)

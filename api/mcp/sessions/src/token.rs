@@ -82,7 +82,7 @@ impl TokenKey {
     }
 
     /// Errors: `Forged` if the token was not encrypted with this key, `Expired` if it has expired at `now_ms`.
-    pub fn open(&self, text: &str, now_ms: u64) -> Result<TokenText, TokenError> {
+    pub(crate) fn open(&self, text: &str, now_ms: u64) -> Result<TokenText, TokenError> {
         self.decrypt(&[LAYOUT], &[LAYOUT], text, TokenText::decode)
             .ok_or(TokenError::Forged)?
             .unless_expired(now_ms)

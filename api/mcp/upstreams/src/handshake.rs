@@ -57,7 +57,7 @@ impl InitializeParams {
         }
     }
 
-    pub fn params(&self) -> Box<RawValue> {
+    pub(crate) fn params(&self) -> Box<RawValue> {
         RawObject::default()
             .with("protocolVersion", string(self.version.min(Version::LATEST).text()))
             .with("capabilities", self.capabilities.clone())
@@ -85,7 +85,7 @@ pub struct Offers {
 }
 
 impl Offers {
-    pub fn read(answer: &Message) -> Result<Self, UpstreamError> {
+    pub(crate) fn read(answer: &Message) -> Result<Self, UpstreamError> {
         let result = result_of(answer)?;
         let broken = UpstreamError::Protocol { why: "its answer to initialize is not complete" };
         let version = result.text("protocolVersion").ok_or_else(|| broken.clone())?;
@@ -96,7 +96,7 @@ impl Offers {
     }
 
     /// Reads the result of `initialize` or `server/discover`.
-    pub fn of(version: String, result: &RawObject) -> Option<Self> {
+    pub(crate) fn of(version: String, result: &RawObject) -> Option<Self> {
         let can = result.object("capabilities")?;
         let announces = |name: &str| can.object(name).is_some_and(|one| one.is_true("listChanged"));
         // The oldest versions support completions, but have no capability of that name.

@@ -29,7 +29,7 @@ pub struct Audiences {
 }
 
 impl Audiences {
-    pub fn new(is_personal: bool) -> Self {
+    pub(crate) fn new(is_personal: bool) -> Self {
         Self { is_personal, ..Self::default() }
     }
 

@@ -17,21 +17,21 @@ const SETUP_METHODS: [&str; 5] =
 #[derive(Default)]
 pub struct RunningProcesses(Mutex<Vec<Arc<Running>>>);
 
-pub struct Running {
-    pub upstream: Arc<Upstream>,
+pub(crate) struct Running {
+    pub(crate) upstream: Arc<Upstream>,
     /// `None` for the upstream's own directory.
     home: Option<HomeId>,
     /// Cancelled once it takes no further requests.
     pub(crate) ending: CancellationToken,
     /// Cancelled for a spare that must end before another process saves.
     pub(crate) displaced: CancellationToken,
-    pub ended: CancellationToken,
+    pub(crate) ended: CancellationToken,
     is_spare: AtomicBool,
 }
 
 impl RunningProcesses {
     /// Registers a process that ends with `stop`. Drop the guard when it has ended.
-    pub fn add(
+    pub(crate) fn add(
         &self,
         upstream: &Arc<Upstream>,
         home: Option<&HomeId>,

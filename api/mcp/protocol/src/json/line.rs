@@ -74,9 +74,9 @@ impl Body for Line {
 }
 
 /// Writes JSON text on one line, as both stdio and SSE need it. Line breaks in it are only white space.
-pub struct LineWriter {
+pub(crate) struct LineWriter {
     before: VecDeque<Bytes>,
-    pub text: Vec<u8>,
+    pub(crate) text: Vec<u8>,
 }
 
 impl LineWriter {
@@ -84,7 +84,7 @@ impl LineWriter {
         Self { before: VecDeque::new(), text: Vec::with_capacity(bytes.min(SHARED_BYTES_MIN)) }
     }
 
-    pub fn share(&mut self, value: &ByteString, may_have_breaks: bool) {
+    pub(crate) fn share(&mut self, value: &ByteString, may_have_breaks: bool) {
         let value = value.as_bytes();
         if value.len() < SHARED_BYTES_MIN || (may_have_breaks && has_breaks(value)) {
             self.text.extend_from_slice(value);
@@ -101,7 +101,7 @@ impl LineWriter {
         std::mem::take(&mut self.text).into()
     }
 
-    pub fn finish(mut self) -> Line {
+    pub(crate) fn finish(mut self) -> Line {
         Line { last: self.take_text(), before: self.before, ..Line::default() }
     }
 }

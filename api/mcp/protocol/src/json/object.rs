@@ -192,7 +192,7 @@ impl RawObject {
         out.finish()
     }
 
-    pub fn write(&self, out: &mut LineWriter, replaced: Option<(&str, &Self)>) {
+    pub(super) fn write(&self, out: &mut LineWriter, replaced: Option<(&str, &Self)>) {
         out.text.push(b'{');
         for (at, member) in self.members.iter().enumerate() {
             out.text.extend((at > 0).then_some(b','));

@@ -26,7 +26,7 @@ use crate::store::{PREFERS_SESSIONLESS, SessionStore};
 pub(crate) type UpstreamKey = (TenantId, UpstreamId);
 
 #[derive(Default)]
-pub struct PoolTable {
+pub(crate) struct PoolTable {
     upstream_states: HashMap<UpstreamKey, Arc<UpstreamState>>,
     /// Slots of upstreams in `SharedStateless` mode: one connection per node.
     shared: HashMap<UpstreamKey, Arc<Slot>>,
@@ -49,14 +49,14 @@ pub struct UpstreamPool {
     pub connector: Connector,
     pub hosted: HostedProcesses,
     pub models: Arc<ModelCircuits>,
-    pub config: Arc<Config>,
-    pub lifecycle: Arc<Lifecycle>,
+    pub(crate) config: Arc<Config>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
     pub deliveries: Deliveries,
-    pub policy: Arc<dyn CallPolicy>,
-    pub directory: Arc<dyn UpstreamDirectory>,
-    pub upstream_access: Arc<dyn UpstreamAccess>,
-    pub cluster: Arc<dyn ClusterView>,
-    pub placement: Arc<Placement>,
+    pub(crate) policy: Arc<dyn CallPolicy>,
+    pub(crate) directory: Arc<dyn UpstreamDirectory>,
+    pub(crate) upstream_access: Arc<dyn UpstreamAccess>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    pub(crate) placement: Arc<Placement>,
     pub store: Arc<SessionStore>,
 }
 
@@ -303,7 +303,7 @@ impl UpstreamPool {
             .then(|| (caller.tenant.clone(), who.principal.clone()))
     }
 
-    pub fn lock(&self) -> MutexGuard<'_, PoolTable> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, PoolTable> {
         self.table.lock()
     }
 }

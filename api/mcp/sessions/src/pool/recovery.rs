@@ -90,7 +90,12 @@ impl UpstreamPool {
     }
 
     /// Sends the session's subscriptions over a new connection, until that ends.
-    pub async fn subscribe_again(&self, slot: &Weak<Slot>, connection: &Weak<Connection>, uris: Vec<String>) {
+    pub(crate) async fn subscribe_again(
+        &self,
+        slot: &Weak<Slot>,
+        connection: &Weak<Connection>,
+        uris: Vec<String>,
+    ) {
         for uri in uris {
             let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
             let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };

@@ -10,7 +10,7 @@ use crate::session::slot::Slot;
 
 /// The slot of a listing connection. Only sessions and the pool's table hold references to a lease, so its reference count
 /// shows whether the connection is in use.
-pub struct Lease(pub(crate) Arc<Slot>);
+pub(crate) struct Lease(pub(crate) Arc<Slot>);
 
 /// At most one lease per upstream, ordered by id. A map would take ten times the memory.
 #[derive(Default)]
@@ -21,24 +21,24 @@ fn position(leases: &[Arc<Lease>], upstream: &UpstreamId) -> Result<usize, usize
 }
 
 impl Leases {
-    pub fn slot(&self, upstream: &UpstreamId) -> Option<Arc<Slot>> {
+    pub(crate) fn slot(&self, upstream: &UpstreamId) -> Option<Arc<Slot>> {
         let leases = self.0.lock();
         Some(leases.get(position(&leases, upstream).ok()?)?.0.clone())
     }
 
-    pub fn contains(&self, slot: &Arc<Slot>) -> bool {
+    pub(crate) fn contains(&self, slot: &Arc<Slot>) -> bool {
         self.slot(&slot.state.upstream.id).is_some_and(|leased| Arc::ptr_eq(&leased, slot))
     }
 
     /// Replaces an earlier lease for the same upstream.
-    pub fn insert(&self, lease: Arc<Lease>) {
+    pub(crate) fn insert(&self, lease: Arc<Lease>) {
         let mut leases = self.0.lock();
         let found = position(&leases, &lease.0.state.upstream.id);
         let index = found.inspect(|index| drop(leases.remove(*index))).unwrap_or_else(|index| index);
         leases.insert(index, lease);
     }
 
-    pub fn release(&self, upstream: &UpstreamId) {
+    pub(crate) fn release(&self, upstream: &UpstreamId) {
         let mut leases = self.0.lock();
         if let Ok(index) = position(&leases, upstream) {
             leases.remove(index);

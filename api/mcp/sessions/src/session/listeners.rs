@@ -37,7 +37,7 @@ impl Listeners {
     }
 
     /// Passes a notification to those who have asked for such.
-    pub fn notify_client(&self, line: Line) {
+    pub(crate) fn notify_client(&self, line: Line) {
         let Some(message) = Message::of_line(line) else { return };
         let (method, params) = (message.method(), message.params().unwrap_or_default());
         let updated = params.text("uri").filter(|_| method == "notifications/resources/updated");
@@ -56,7 +56,7 @@ impl Listeners {
         all.values().filter(|listener| !listener.uris.is_empty()).for_each(|listener| listener.log.finish());
     }
 
-    pub fn end(&self) {
+    pub(crate) fn end(&self) {
         self.lock().values().for_each(|listener| listener.log.finish());
     }
 

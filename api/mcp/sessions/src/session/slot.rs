@@ -60,7 +60,7 @@ pub struct Slot {
     /// Whether it holds a shared listing connection.
     pub(crate) is_listing: bool,
     /// The replica to which it is pinned.
-    pub replica: Option<Arc<Replica>>,
+    pub(crate) replica: Option<Arc<Replica>>,
     /// The slots for requests that must reach a certain replica. They close with this one.
     pinned: Mutex<BTreeMap<ReplicaId, Arc<Slot>>>,
     has_connected: AtomicBool,
@@ -164,7 +164,7 @@ impl Slot {
 
     /// Returns a working connection. If there is none, it is opened once for all waiting callers. `opened` gets each
     /// new connection and its unsolicited messages, and completes before those callers continue.
-    pub async fn connection<F>(
+    pub(crate) async fn connection<F>(
         self: &Arc<Self>,
         connector: &Connector,
         initialize: &InitializeParams,

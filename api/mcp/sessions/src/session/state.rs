@@ -37,7 +37,7 @@ const SERVER_REQUEST_AGE_MAX: Duration = Duration::from_secs(3_600);
 #[derive(Clone)]
 pub struct ServerRequest {
     pub connection: Weak<Connection>,
-    pub id: Box<RawValue>,
+    pub(crate) id: Box<RawValue>,
     pub(crate) progress_token: Option<Box<RawValue>>,
     /// The stream of the call in which the request was made. The request ends with that call.
     stream: Option<u64>,
@@ -82,7 +82,7 @@ pub struct Session {
     capabilities_digest: Option<Digest>,
     pub expires_at_ms: u64,
     /// 0 at its first home. It is the upper half of the numbers of streams and requests, so no two homes give the same.
-    pub generation: u32,
+    pub(crate) generation: u32,
     pub stateful: Stateful,
     pub leases: Leases,
     pub listeners: Listeners,
@@ -260,7 +260,7 @@ impl Session {
 
     /// Returns the slot for an upstream. `make` creates one if there is none or if the upstream's definition has
     /// changed.
-    pub fn slot(
+    pub(crate) fn slot(
         &self,
         key: (TenantId, UpstreamId),
         fits: impl Fn(&Slot) -> bool,
@@ -385,7 +385,7 @@ impl Session {
     }
 
     /// Ends streams and connections. The tasks that own processes kill and reap them.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.closed.cancel();
         self.retire();
         self.leases.retain(|_| false);
@@ -401,7 +401,7 @@ impl Session {
     }
 
     /// Gives up what the session's next home needs: the client's stream and the permit.
-    pub fn retire(&self) {
+    pub(crate) fn retire(&self) {
         self.stream.finish();
         self.listeners.end();
         drop(self.permit.lock().take());

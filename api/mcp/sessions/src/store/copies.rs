@@ -20,7 +20,7 @@ const FOUND_HOMES_MAX: usize = 16_384;
 pub struct CopyVersion {
     /// 0 at the first home; grows with each adoption.
     pub generation: u32,
-    pub home: u64,
+    pub(crate) home: u64,
     pub(super) change: u64,
 }
 
@@ -64,7 +64,7 @@ pub struct SessionCopies {
     /// Wakes the task that sends them.
     pub(crate) changed: Notify,
     /// The number up to which they were offered to the other nodes.
-    pub shared: watch::Sender<u64>,
+    pub(crate) shared: watch::Sender<u64>,
 }
 
 #[derive(Default)]

@@ -25,7 +25,7 @@ const CLIENTS_MAX: usize = 4_096;
 pub struct Fallbacks(Mutex<VecDeque<(Digest, Instant)>>);
 
 impl Fallbacks {
-    pub fn insert(&self, client: Digest) {
+    pub(crate) fn insert(&self, client: Digest) {
         let mut clients = self.recent();
         if clients.len() == CLIENTS_MAX {
             clients.pop_front();

@@ -56,7 +56,7 @@ impl Sessions {
         self.0.lock().sessions.get(&id).cloned()
     }
 
-    pub fn remove(&self, id: McpSessionId) -> Option<Arc<Session>> {
+    pub(crate) fn remove(&self, id: McpSessionId) -> Option<Arc<Session>> {
         let mut table = self.0.lock();
         let session = table.sessions.remove(&id)?;
         let owner = owner(&session);

@@ -30,12 +30,12 @@ pub struct SessionStore {
     pub named_links: NamedLinks,
     /// Lets other nodes detect a restart.
     pub(crate) started_at_ms: u64,
-    pub config: Arc<Config>,
-    pub lifecycle: Arc<Lifecycle>,
+    pub(crate) config: Arc<Config>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
     pub homes: Arc<dyn HomeNodes>,
-    pub session_control: Arc<dyn SessionControl>,
-    pub cluster: Arc<dyn ClusterView>,
-    pub placement: Arc<Placement>,
+    pub(crate) session_control: Arc<dyn SessionControl>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    pub(crate) placement: Arc<Placement>,
 }
 
 impl SessionStore {

@@ -145,7 +145,7 @@ impl SessionTasks {
         self.latest.lock().iter().rev().map(|(shown, _)| shown.clone()).collect()
     }
 
-    pub fn shown(&self, upstream: &UpstreamId, own: &str) -> Option<String> {
+    pub(crate) fn shown(&self, upstream: &UpstreamId, own: &str) -> Option<String> {
         let is_it =
             |(_, task): &&(String, Task)| task.own_id() == own && task.upstream().as_ref() == Some(upstream);
         self.latest.lock().iter().find(is_it).map(|(shown, _)| shown.clone())

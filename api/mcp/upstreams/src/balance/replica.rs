@@ -33,9 +33,9 @@ pub struct ReplicaHealth {
 pub struct Replica {
     pub id: ReplicaId,
     /// Empty for a process.
-    pub url: String,
+    pub(crate) url: String,
     /// Open connections and running handshakes.
-    pub connections: AtomicUsize,
+    pub(crate) connections: AtomicUsize,
     pub(crate) answers: AtomicU64,
     pub(crate) is_checked: AtomicBool,
     /// The upstream was used since the last health check.
@@ -57,7 +57,7 @@ struct Failure {
 }
 
 impl Replica {
-    pub fn new(url: &str, concurrency: usize) -> Arc<Self> {
+    pub(crate) fn new(url: &str, concurrency: usize) -> Arc<Self> {
         Arc::new(Self {
             id: Sha3::digest(url.as_bytes()).0.first_chunk().copied().map_or(0, u64::from_le_bytes),
             url: url.to_owned(),
@@ -78,7 +78,7 @@ impl Replica {
         timeout(wait, self.permits.clone().acquire_owned()).await.ok()?.ok()
     }
 
-    pub fn calls_in_flight(&self) -> usize {
+    pub(crate) fn calls_in_flight(&self) -> usize {
         self.concurrency.saturating_sub(self.permits.available_permits())
     }
 
@@ -115,7 +115,7 @@ impl Replica {
         }
     }
 
-    pub fn request_failed(&self, error: &UpstreamError) {
+    pub(crate) fn request_failed(&self, error: &UpstreamError) {
         self.fail(error, false);
     }
 
@@ -132,7 +132,7 @@ impl Replica {
     }
 
     /// Makes its health unknown.
-    pub fn forget(&self) {
+    pub(crate) fn forget(&self) {
         self.clear(&mut self.failure.lock(), false);
     }
 
@@ -155,7 +155,7 @@ impl Replica {
         self.is_out.fetch_or(is_check, Relaxed);
     }
 
-    pub fn report(&self) -> ReplicaHealth {
+    pub(crate) fn report(&self) -> ReplicaHealth {
         let health = match &*self.failure.lock() {
             Some(Failure { error, requests, checks, .. }) => {
                 Health::Failing { error: error.detailed(), failures: requests.saturating_add(*checks) }

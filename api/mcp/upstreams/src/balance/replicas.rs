@@ -23,7 +23,7 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    pub fn new(upstream: &Upstream) -> Self {
+    pub(crate) fn new(upstream: &Upstream) -> Self {
         let concurrency =
             usize::try_from(upstream.concurrency_max).unwrap_or(CONCURRENCY_MAX).clamp(1, CONCURRENCY_MAX);
         let mut urls = upstream.urls();
@@ -93,7 +93,7 @@ impl Replicas {
         }
     }
 
-    pub fn report(&self) -> Vec<ReplicaHealth> {
+    pub(crate) fn report(&self) -> Vec<ReplicaHealth> {
         self.iter().filter(|_| self.are_several()).map(|replica| replica.report()).collect()
     }
 }

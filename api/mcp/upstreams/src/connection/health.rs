@@ -16,7 +16,7 @@ use crate::retry::Retry;
 const PING_AFTER: u32 = 5;
 
 #[derive(Default)]
-pub struct ConnectionHealth {
+pub(crate) struct ConnectionHealth {
     timeouts: AtomicU32,
     is_retired: AtomicBool,
 }

@@ -53,14 +53,14 @@ struct Cached {
 pub struct Connection {
     pub upstream: Arc<Upstream>,
     pub state: Arc<UpstreamState>,
-    pub config: Arc<Config>,
+    pub(crate) config: Arc<Config>,
     pub offers: Offers,
     pub opened_at: Instant,
     /// Names a process, or a session that ends with its stream. Another one may give the same ids to the tasks of others.
     pub instance: Option<[u8; 8]>,
     pub replica: Arc<Replica>,
     _counted: Counted,
-    pub health: ConnectionHealth,
+    pub(crate) health: ConnectionHealth,
     /// `None` for a process.
     pub(crate) wire: Option<Arc<Wire>>,
     process: Option<StdioLink>,
@@ -72,7 +72,7 @@ pub struct Connection {
     pub known: Arc<MetadataCache>,
     /// How often the upstream has announced a changed list.
     pub changes: AtomicU64,
-    pub closed: CancellationToken,
+    pub(crate) closed: CancellationToken,
 }
 
 impl Connection {
@@ -186,7 +186,7 @@ impl Connection {
     }
 
     /// Sends a request whose id is `id`.
-    pub async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
+    pub(crate) async fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
         self.is_used.store(true, Ordering::Relaxed);
         self.link.exchange(id, line, headers).await
     }
@@ -252,7 +252,7 @@ impl Connection {
     }
 
     /// Sends a request under a new id.
-    pub async fn request(&self, method: &str, params: &RawObject, sent: SendState) -> Exchange {
+    pub(crate) async fn request(&self, method: &str, params: &RawObject, sent: SendState) -> Exchange {
         let id = self.next_id();
         self.exchange(
             id,

@@ -25,7 +25,7 @@ pub fn outlives_session(task_id: &str) -> bool {
 
 impl Exchange {
     /// If the answer is a task, runs `on_task` with its id and waits for the task's result.
-    pub fn through_task<F: Future<Output = ()> + Send>(
+    pub(crate) fn through_task<F: Future<Output = ()> + Send>(
         mut self,
         (first, reconnect): (Arc<Connection>, Reconnect),
         tasks: TaskTracker,

@@ -18,7 +18,7 @@ use crate::exchange::ids::number_of;
 /// The most messages of one exchange that wait to be read.
 const INBOUND_MAX: usize = 256;
 
-pub enum Inbound {
+pub(crate) enum Inbound {
     /// A notification or a request that belongs to the exchange.
     Interim(Message),
     /// The answer, after which nothing follows.
@@ -27,7 +27,7 @@ pub enum Inbound {
 }
 
 /// A running exchange. Dropping it stops reading its messages.
-pub enum Exchange {
+pub(crate) enum Exchange {
     /// Over HTTP. The request runs only while its messages are awaited, so it needs no task.
     Posted { post: Fuse<BoxFuture<'static, ()>>, inbox: Arc<Inbox> },
     /// On a stream that all exchanges share.
@@ -36,14 +36,14 @@ pub enum Exchange {
 
 /// The messages of one HTTP body or event that are not read yet.
 #[derive(Default)]
-pub struct Inbox(Mutex<VecDeque<Inbound>>);
+pub(crate) struct Inbox(Mutex<VecDeque<Inbound>>);
 
 impl Inbox {
     fn messages(&self) -> MutexGuard<'_, VecDeque<Inbound>> {
         self.0.lock()
     }
 
-    pub fn put(&self, inbound: Inbound) {
+    pub(crate) fn put(&self, inbound: Inbound) {
         self.messages().push_back(inbound);
     }
 
@@ -55,7 +55,7 @@ impl Inbox {
 
 impl Exchange {
     /// An exchange that `run` makes of others. It leaves what comes before its answer in the inbox.
-    pub fn of<F>(run: impl FnOnce(Arc<Inbox>) -> F) -> Self
+    pub(crate) fn of<F>(run: impl FnOnce(Arc<Inbox>) -> F) -> Self
     where
         F: Future<Output = Result<Message, UpstreamError>> + Send + 'static,
     {
@@ -78,7 +78,7 @@ impl Exchange {
         }
     }
 
-    pub async fn next(&mut self) -> Inbound {
+    pub(crate) async fn next(&mut self) -> Inbound {
         let next = poll_fn(|context| match self {
             Self::Pending { received, .. } => received.poll_recv(context),
             Self::Posted { post, inbox } => {
@@ -91,7 +91,7 @@ impl Exchange {
     }
 
     /// Waits for the answer and ignores the messages before it.
-    pub async fn answer(&mut self) -> Result<Message, UpstreamError> {
+    pub(crate) async fn answer(&mut self) -> Result<Message, UpstreamError> {
         loop {
             match self.next().await {
                 Inbound::Interim(_) => {}
@@ -113,7 +113,7 @@ struct ExchangeTable {
     ended: Option<UpstreamError>,
 }
 
-pub struct PendingGuard {
+pub(crate) struct PendingGuard {
     pending: PendingExchanges,
     id: u64,
 }

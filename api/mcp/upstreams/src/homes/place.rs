@@ -31,7 +31,7 @@ pub(super) enum NotStarted {
 }
 
 impl HomeRequest {
-    pub async fn start(
+    pub(crate) async fn start(
         &self,
         state: &Arc<UpstreamState>,
         connector: &Connector,

@@ -34,14 +34,14 @@ const SPARE_GRACE: Duration = Duration::from_millis(500);
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A running process, on this node or on another.
-pub struct Process {
-    pub input: mpsc::Sender<json::Line>,
+pub(crate) struct Process {
+    pub(crate) input: mpsc::Sender<json::Line>,
     /// Closes once the process has ended.
     pub(crate) output: mpsc::Receiver<Output>,
     /// `None` on another node.
     pub(crate) stderr_log: Option<Arc<StderrLog>>,
     /// Ends the process.
-    pub stop: CancellationToken,
+    pub(crate) stop: CancellationToken,
     pub(crate) running: Arc<Running>,
 }
 
@@ -64,7 +64,7 @@ pub(crate) enum Output {
 impl Process {
     /// Starts the process and the one task that owns it. Without `home`, it runs in the upstream's own directory.
     /// Cancelling `closed` ends it.
-    pub fn start(
+    pub(crate) fn start(
         upstream: &Arc<Upstream>,
         connector: &Connector,
         home: Option<HomeGuard>,

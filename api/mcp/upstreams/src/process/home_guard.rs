@@ -17,8 +17,8 @@ const ENDED: &str = "its home directory was deleted, or is on another node now";
 const NOT_RECORDED: &str = "the cluster could not record which node has its data";
 
 pub struct HomeGuard {
-    pub home: Arc<Home>,
-    pub connector: Connector,
+    pub(crate) home: Arc<Home>,
+    pub(crate) connector: Connector,
 }
 
 impl HomeGuard {
@@ -27,7 +27,7 @@ impl HomeGuard {
         Self { home, connector: connector.clone() }.claim_data().await != Err(NOT_RECORDED)
     }
 
-    pub fn home(&self) -> &Home {
+    pub(crate) fn home(&self) -> &Home {
         &self.home
     }
 
@@ -60,7 +60,7 @@ impl HomeGuard {
     }
 
     /// Waits until the directory must not be used any more. Meanwhile it claims what a server saves after its answer.
-    pub async fn ended(&self) -> &'static str {
+    pub(crate) async fn ended(&self) -> &'static str {
         let mut checks = 0_u64;
         while self.status() != HomeStatus::Ended {
             sleep(CHECK_INTERVAL).await;

@@ -8,9 +8,9 @@ use only1mcp_pipeline::ports::CallerInfo;
 /// The home directory in which a process is to run.
 #[derive(Clone)]
 pub struct HomeRequest {
-    pub home: HomeId,
+    pub(crate) home: HomeId,
     /// The tenant whose calls it serves, which limits the nodes.
-    pub tenant: TenantId,
+    pub(crate) tenant: TenantId,
 }
 
 impl HomeRequest {

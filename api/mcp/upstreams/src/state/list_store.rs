@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 
 /// The lists that are in use, by the hash of their content.
 #[derive(Default)]
-pub struct ListStore(Mutex<HashMap<u64, Weak<Listed>>>);
+pub(crate) struct ListStore(Mutex<HashMap<u64, Weak<Listed>>>);
 
 impl ListStore {
     /// Returns the stored list that equals `list`, or else stores `list`.

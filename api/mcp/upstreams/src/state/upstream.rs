@@ -38,7 +38,7 @@ pub struct UpstreamState {
     /// It is only being tested, and has no record.
     pub is_unsaved: bool,
     pub known: Audiences,
-    pub lists: ListStore,
+    pub(crate) lists: ListStore,
     pub(super) spare: Spare,
     pub(crate) profile: Arc<Profile>,
     /// Held while changed tools, prompts and instructions are reported.
@@ -46,7 +46,7 @@ pub struct UpstreamState {
     pub replicas: Replicas,
     pub(super) circuit: Circuit,
     /// For health checks. Set by the first connection.
-    pub connector: OnceLock<Connector>,
+    pub(crate) connector: OnceLock<Connector>,
     state: Mutex<HealthRecord>,
 }
 
@@ -132,7 +132,7 @@ impl UpstreamState {
     }
 
     /// Records a failed request. Only transport failures affect the upstream's health.
-    pub fn request_failed(self: &Arc<Self>, error: &UpstreamError) {
+    pub(crate) fn request_failed(self: &Arc<Self>, error: &UpstreamError) {
         if error.is_outage() {
             self.failed(error);
             self.suspect();
@@ -147,7 +147,7 @@ impl UpstreamState {
     }
 
     /// Marks the upstream as failing, unless another replica can take its calls.
-    pub fn failed(&self, error: &UpstreamError) {
+    pub(crate) fn failed(&self, error: &UpstreamError) {
         let has_other =
             self.replicas.are_several() && self.replicas.iter().any(|replica| replica.is_healthy());
         if !(has_other && error.depends_on_replica()) {
