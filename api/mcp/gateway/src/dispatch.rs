@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use crate::call::CallRunner;
 use crate::catalog::{CALL_TOOL, Catalog, FIND_TOOLS};
-use crate::ports::{CallerInfo, UpstreamDirectory};
+use crate::ports::{CallerInfo, SessionControl, UpstreamDirectory};
 use crate::request::{Reply, Sender};
 use crate::shared::Shared;
 use crate::tasks::{TaskCall, TaskHandler, TaskRequest};
@@ -31,6 +31,7 @@ fn is_per_session(upstream: &Upstream) -> bool {
 pub(crate) struct Dispatcher {
     config: Arc<Config>,
     lifecycle: Arc<Lifecycle>,
+    session_control: Arc<dyn SessionControl>,
     directory: Arc<dyn UpstreamDirectory>,
     store: Arc<SessionStore>,
     pool: Arc<UpstreamPool>,
@@ -51,6 +52,7 @@ impl Dispatcher {
         Arc::new(Self {
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),
+            session_control: shared.session_control.clone(),
             directory: shared.directory.clone(),
             store: shared.store.clone(),
             pool: shared.pool.clone(),

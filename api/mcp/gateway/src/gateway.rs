@@ -233,7 +233,7 @@ impl Gateway {
     }
 
     pub fn metrics(&self) -> MetricsSnapshot {
-        self.shared.metrics.snapshot(self.store.sessions.len(), self.store.flights.count())
+        self.shared.metrics.snapshot(self.store.sessions.count(), self.store.flights.count())
     }
 
     /// Returns the most sessions that one principal has on this node.

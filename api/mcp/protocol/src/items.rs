@@ -62,7 +62,7 @@ pub struct Listed {
     pub is_reviewed: AtomicBool,
     /// Keeps equal lists of tools and of prompts apart, because each is compared with its own pins.
     pub pin_kind: Option<PinKind>,
-    pub(crate) schema_gaps: OnceLock<Vec<SchemaGap>>,
+    pub schema_gaps: OnceLock<Vec<SchemaGap>>,
 }
 
 impl Item {

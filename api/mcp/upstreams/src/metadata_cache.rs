@@ -128,7 +128,7 @@ mod tests {
     fn only_audiences_without_a_connection_are_dropped_beyond_audiences_max() {
         let (audiences, tenant) = (Audiences::default(), TenantId::new("acme").unwrap());
         let of = |number: usize| {
-            let capabilities = Some(only1mcp_domain::hash::Sha3::digest(&number.to_be_bytes()));
+            let capabilities = Some(only1mcp_domain::hash::Sha3::digest(number.to_be_bytes()));
             audiences.of(Some(Audience { tenant: &tenant, capabilities }))
         };
         let _connected = of(0);

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use futures_util::stream::StreamExt as _;
 use http::HeaderMap;
 use only1mcp_domain::decide::normalize_uri;
 use only1mcp_domain::limits;

@@ -7,6 +7,7 @@
 use http::{HeaderName, Method, StatusCode};
 use only1mcp_domain::decide::Reason;
 use only1mcp_mcp_protocol::json::{Kind, Message, RpcError, raw, response};
+use serde_json::json;
 
 use crate::http::answer::{Answer, empty, error, json, no_such_method};
 use crate::http::headers::presented_key;

@@ -8,7 +8,7 @@ use axum::extract::{Path, Request, State};
 use http::header::{ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN};
 use http::{HeaderValue, Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, json};

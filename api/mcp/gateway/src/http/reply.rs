@@ -9,6 +9,7 @@ use http::StatusCode;
 use only1mcp_mcp_protocol::json::{CANCELLED, Line, Message, RequestId, RpcError, notification, raw};
 use only1mcp_mcp_runtime::ms;
 use only1mcp_mcp_sessions::{EndReason, EventReader, TokenText};
+use serde_json::json;
 use tokio::time::timeout;
 
 use crate::http::Frontend;

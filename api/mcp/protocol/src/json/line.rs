@@ -30,6 +30,7 @@ impl Line {
     }
 
     #[inline]
+    #[expect(clippy::len_without_is_empty, reason = "nobody asks whether a message is empty")]
     pub fn len(&self) -> usize {
         self.before.iter().map(Bytes::len).sum::<usize>() + self.last.len()
     }

@@ -31,7 +31,7 @@ pub(crate) fn server_request_id(number: u64) -> String {
     format!("only1mcp-{number}")
 }
 
-/// Returns the number in an id or token that [`server_request_id`] made.
+/// Returns the number in an id or token that `server_request_id` made.
 pub fn server_request_number(id: &RawValue) -> Option<u64> {
     string_of(id)?.strip_prefix("only1mcp-")?.parse().ok()
 }

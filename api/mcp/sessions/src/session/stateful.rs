@@ -39,7 +39,7 @@ impl Stateful {
         (!called.is_unknown).then(|| called.connections.keys().cloned().collect())
     }
 
-    /// Takes what [`Stateful::called`] returned at an earlier home.
+    /// Takes what `called` returned at an earlier home.
     pub fn lose(&self, ids: Option<&[String]>) {
         let connections = ids.into_iter().flatten().map(|id| (id.clone(), Weak::new())).collect();
         *self.0.lock() = CalledUpstreams { connections, is_unknown: ids.is_none() };

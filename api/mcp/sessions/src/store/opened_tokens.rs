@@ -33,7 +33,7 @@ impl Default for OpenedTokens {
 }
 
 impl OpenedTokens {
-    /// Returns what [`TokenKey::open`] returns for that key.
+    /// Returns what `TokenKey::open` returns for that key.
     pub fn open(&self, key: [u8; 32], text: &str, now_ms: u64) -> Result<TokenText, TokenError> {
         let key = Zeroizing::new(key);
         let slots = || self.slots.lock();

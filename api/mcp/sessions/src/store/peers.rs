@@ -145,7 +145,7 @@ impl SessionStore {
 
     fn session_status(&self, session: McpSessionId, tenant: &TenantId) -> SessionStatus {
         let is_home = self.sessions.get(session).is_some();
-        let can_adopt = self.cluster.serves(tenant) && self.sessions.len() < self.config.sessions_max;
+        let can_adopt = self.cluster.serves(tenant) && self.sessions.count() < self.config.sessions_max;
         SessionStatus {
             is_willing: !self.lifecycle.is_draining()
                 && self.placement.runs_here(tenant)

@@ -92,7 +92,7 @@ impl Sessions {
         self.0.lock().sessions.values().cloned().collect()
     }
 
-    pub fn len(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.0.lock().sessions.len()
     }
 

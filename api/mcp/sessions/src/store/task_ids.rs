@@ -17,10 +17,11 @@ impl SessionStore {
         session: Option<&Arc<Session>>,
         task: &Task,
     ) -> Option<String> {
-        let task = &Task { owner_since: self.owner_since(caller), ..task.clone() };
-        let shown = self.session_control.token_key()?.encrypt_value(&owner(caller), task)?;
+        let mut task = task.clone();
+        task.owner_since = self.owner_since(caller);
+        let shown = self.session_control.token_key()?.encrypt_value(&owner(caller), &task)?;
         if let Some(session) = session.filter(|session| !session.is_implied()) {
-            session.tasks.add(&shown, task);
+            session.tasks.add(&shown, &task);
             self.copy_session(session);
         }
         Some(shown)
