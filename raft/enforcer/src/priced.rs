@@ -8,7 +8,7 @@ use only1mcp_domain::activity::{Admission, Hold};
 use only1mcp_domain::cost::{Cost, CostSource};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::{Charge, LimitId, TouchedLimit};
-use only1mcp_domain::limits::{self, NAME_BYTES_MAX};
+use only1mcp_domain::limits::NAME_BYTES_MAX;
 use only1mcp_domain::model::{Measure, Tags};
 use only1mcp_domain::price::{
     Amounts, CostError, Meter, Metering, PriceBook, Quote, QuoteError, QuoteLine, QuoteRequest,

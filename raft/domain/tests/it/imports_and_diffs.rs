@@ -3,7 +3,7 @@
 use only1mcp_domain::audit::{AuditEvent, EventKind, carries_proposer_signature};
 use only1mcp_domain::command::{Changes, Command, RecordCommand};
 use only1mcp_domain::ids::SourceId;
-use only1mcp_domain::limits::release_35 as LEVEL;
+use only1mcp_domain::limits::release_35::COST_BASIS as LEVEL;
 use only1mcp_domain::model::{Principal, Sink, Tenant, Transport, Upstream};
 use only1mcp_domain::price::Meter;
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 use only1mcp_domain::activity::{CallOutcome, NoticeKind, Record};
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::model::Constraints;
-use only1mcp_enforcer::ClusterPort as _;
 
 use crate::world::{World, grant};
 
