@@ -18,6 +18,7 @@ fn check_preview(world: &mut World, (previews, reports): &(PreviewCache, ReportC
     let tenant = acme();
     let mut terms = Terms::new(&world.state, &tenant, month("2026-11"), Purpose::Preview).unwrap();
     (terms.shows_basis, terms.counts_estimates) = (world.shows_basis, world.counts_estimates);
+    terms.corrections_through = 0;
     let history = CostHistory::new(&*world, &world.state, &tenant).with_cache(reports);
     let contents = |tally: &Tally| -> Vec<String> {
         Closing::new(tally, &terms, &[]).unwrap().statements.into_iter().map(|one| one.content).collect()

@@ -224,7 +224,9 @@ impl World {
     pub fn terms(&self, name: &str) -> Result<Terms, ChargebackError> {
         let mut terms = Terms::new(&self.state, &acme(), month(name), Purpose::Close)?;
         terms.waives_recovery &= !self.bills_recovery;
-        terms.shows_basis |= self.shows_basis;
+        // As in the terms of old releases, a correction is billed in the month in which it is posted.
+        terms.corrections_through = 0;
+        terms.shows_basis = self.shows_basis;
         terms.counts_estimates = self.counts_estimates;
         Ok(terms)
     }
