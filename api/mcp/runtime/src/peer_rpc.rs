@@ -2,9 +2,11 @@
 
 use std::net::IpAddr;
 
+use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream, StreamExt as _};
 use only1mcp_domain::ids::{NodeId, TenantId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,7 +29,7 @@ pub struct Forwarded {
 pub struct ForwardedAnswer {
     pub status: u16,
     pub headers: Vec<(String, Bytes)>,
-    pub body: futures_util::stream::BoxStream<'static, Result<Bytes, std::io::Error>>,
+    pub body: BoxStream<'static, Result<Bytes, std::io::Error>>,
 }
 
 impl ForwardedAnswer {
@@ -37,6 +39,23 @@ impl ForwardedAnswer {
         match chunk {
             Ok(chunk) => chunk.chunks(PART_BYTES_MAX).map(|part| Ok(chunk.slice_ref(part))).collect(),
             failed => vec![failed],
+        }
+    }
+}
+
+impl From<Response> for ForwardedAnswer {
+    fn from(answer: Response) -> Self {
+        let (parts, body) = answer.into_parts();
+        let headers = parts.headers.iter();
+        let headers =
+            headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
+        Self {
+            status: parts.status.as_u16(),
+            headers: headers.collect(),
+            body: body
+                .into_data_stream()
+                .flat_map(|chunk| stream::iter(Self::split(chunk.map_err(std::io::Error::other))))
+                .boxed(),
         }
     }
 }

@@ -43,4 +43,14 @@ mod tests {
             assert_eq!(model_path(other), None, "{other}");
         }
     }
+
+    #[test]
+    fn the_version_of_a_model_path_may_be_missing_or_doubled() {
+        for (prefix, tenant) in [("", None), ("/t/acme", Some("acme"))] {
+            for version in ["", "/v1", "/v1/v1"] {
+                let path = format!("{prefix}{version}/messages/count_tokens");
+                assert_eq!(model_path(&path), Some((tenant, "/messages/count_tokens")));
+            }
+        }
+    }
 }

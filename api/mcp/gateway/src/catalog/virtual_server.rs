@@ -1,4 +1,4 @@
-//! An item as a virtual server lists it. `call/target.rs` goes the other way.
+//! An item as a virtual server lists it. `Target::read` goes the other way.
 
 use only1mcp_domain::model::VirtualServer;
 use only1mcp_mcp_protocol::json::{RawObject, string};

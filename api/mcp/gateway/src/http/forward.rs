@@ -185,7 +185,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         .await;
     }
     let peer_answer = match request.method.as_str() {
-        FETCH_BODY => return for_peer(frontend.forwarder.bodies.answer(&request.body)),
+        FETCH_BODY => return frontend.forwarder.bodies.answer(&request.body).into(),
         RESULTS => frontend.results.answer(&request.body),
         NAMED_LINKS => frontend.store.named_links.answer(&request.body),
         HEALTH => frontend.pool.answer_health(&request.body),
@@ -218,7 +218,7 @@ pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded
         }
         Err(_) => empty(StatusCode::METHOD_NOT_ALLOWED),
     };
-    for_peer(answer)
+    answer.into()
 }
 
 pub(super) fn header_map(pairs: Vec<(String, Bytes)>) -> HeaderMap {
@@ -230,21 +230,6 @@ pub(super) fn header_map(pairs: Vec<(String, Bytes)>) -> HeaderMap {
         }
     }
     headers
-}
-
-fn for_peer(answer: Answer) -> ForwardedAnswer {
-    let (parts, body) = answer.into_parts();
-    let headers = parts.headers.iter();
-    let headers =
-        headers.map(|(name, value)| (name.as_str().to_owned(), Bytes::copy_from_slice(value.as_bytes())));
-    ForwardedAnswer {
-        status: parts.status.as_u16(),
-        headers: headers.collect(),
-        body: body
-            .into_data_stream()
-            .flat_map(|chunk| stream::iter(ForwardedAnswer::split(chunk.map_err(std::io::Error::other))))
-            .boxed(),
-    }
 }
 
 /// Marks the answer to a request that was lost between nodes.

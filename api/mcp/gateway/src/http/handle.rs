@@ -11,7 +11,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::request::Parts;
-use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{NodeId, TenantId};
@@ -44,14 +44,6 @@ const OFFERED_METHOD: &str = "MODEL-OFFER";
 const SENT_BYTES_MAX: usize = 1 << 20;
 /// Carries the path and query of such a request.
 const TARGET: &str = "x-only1mcp-target";
-
-/// Returns the path and query in the one form that nodes of every version serve.
-fn usual_target(uri: &Uri) -> Option<String> {
-    let (tenant, path) = model_path(uri.path())?;
-    let tenant = tenant.map(|tenant| format!("/t/{tenant}")).unwrap_or_default();
-    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-    Some(format!("{tenant}/v1{path}{query}"))
-}
 
 fn rejection(status: StatusCode, error: RpcError) -> Rejection {
     let code = error.data.as_ref().and_then(|data| data.get("code")?.as_str());
@@ -163,7 +155,7 @@ impl GatewayServices for GatewayHandle {
                 None => (FORWARDED_METHOD, body),
             };
             incoming.method = Method::from_bytes(method.as_bytes()).ok()?;
-            incoming.headers.insert(TARGET, HeaderValue::from_str(&usual_target(&head.uri)?).ok()?);
+            incoming.headers.insert(TARGET, HeaderValue::from_str(head.uri.path_and_query()?.as_str()).ok()?);
             let answer = self.frontend.forwarder.forward(node, &mut incoming, body, None).await?;
             if answer.extensions().get::<ForwardFailed>().is_none() {
                 return Some(Ok(answer));
@@ -270,20 +262,5 @@ fn incoming(head: &Parts, source: Option<IpAddr>) -> Incoming {
         envelope: None,
         forwarded: false,
         copy: false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_version_of_a_model_path_may_be_missing_or_doubled() {
-        for tenant in ["", "/t/acme"] {
-            for version in ["", "/v1", "/v1/v1"] {
-                let uri = format!("{tenant}{version}/messages/count_tokens?beta=true").parse().unwrap();
-                assert_eq!(usual_target(&uri), Some(format!("{tenant}/v1/messages/count_tokens?beta=true")));
-            }
-        }
     }
 }

@@ -1,5 +1,5 @@
 //! A slot for one connection, which is opened when first needed and reopened after it broke. There is one slot per
-//! session and upstream, or one per node for a shared upstream. `shared_listing.rs` has slots that serve only lists.
+//! session and upstream, or one per node for a shared upstream. `pool` also has slots that serve only lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
