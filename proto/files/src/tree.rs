@@ -184,12 +184,12 @@ impl<'t> Builder<'t> {
         let (before, bytes_before) = (self.values, self.bytes);
         self.count(1, at)?;
         self.bytes += VALUE_BYTES;
-        let is_bare = matches!(event, Event::Scalar { style: ScalarStyle::Plain, tag: None, .. });
+        let is_bare = matches!(event, Event::Scalar { style: ScalarStyle::Plain { .. }, tag: None, .. });
         let (anchor, value) = match event {
             Event::Scalar { value: text, style, anchor_id: anchor, .. } => {
                 self.bytes += text.len();
-                let is_null =
-                    style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
+                let is_null = matches!(style, ScalarStyle::Plain { .. })
+                    && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
                 (anchor, if is_null { Value::Null } else { Value::Text(unmask_controls(&text).into_owned()) })
             }
             Event::SequenceStart { anchor_id: anchor, .. } => {

@@ -17,7 +17,7 @@ pub struct ZipWriter {
 impl ZipWriter {
     pub fn new(now_ms: u64) -> Self {
         let now = i64::try_from(now_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let modified = now.and_then(|now| now.to_zoned_datetime(TimeZone::UTC).try_into().ok());
+        let modified = now.and_then(|now| TimeZone::UTC.to_datetime(now).try_into().ok());
         let options = SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Deflated)
             .compression_level(Some(1))

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use base16ct::lower::encode_string as hex;
 use jiff::civil::{DateTime, datetime};
 
 use crate::dn::Dn;
@@ -109,7 +110,7 @@ fn guid(person: &Entry) -> Option<String> {
     let [a, b, c, d, e, f, g, h, i, j, rest @ ..] =
         <[u8; 16]>::try_from(person.exact_values(GUID)?.first()?.as_slice()).ok()?;
     let parts: [&[u8]; 5] = [&[d, c, b, a], &[f, e], &[h, g], &[i, j], &rest];
-    Some(parts.map(base16ct::lower::encode_string).join("-"))
+    Some(parts.map(hex).join("-"))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jsonc_parser::common::Ranged as _;
 use jsonc_parser::{CollectOptions, ast, parse_to_ast};
 use only1mcp_text::JSON_WITH_COMMENTS;
 use serde_json::Value;
@@ -11,7 +12,7 @@ pub(super) fn json(text: &str) -> Result<Value, String> {
         .map_err(|error| format!("its JSON is invalid: {error}"))?;
     let document = parsed.value.ok_or("it is empty")?;
     if let Some(repeated) = repeated_key(&document) {
-        let line = text.bytes().take(repeated.range.start).filter(|byte| *byte == b'\n').count() + 1;
+        let line = text.bytes().take(repeated.start()).filter(|byte| *byte == b'\n').count() + 1;
         let key = repeated.name.as_str();
         return Err(format!("{key:?} appears twice, again on line {line}: rename or remove one"));
     }
