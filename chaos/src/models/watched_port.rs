@@ -50,9 +50,9 @@ impl Admission for WatchedPort {
     async fn admit(
         &self,
         compiled: Self::Compiled,
-        request: CallRequest,
+        request: CallRequest<'_>,
     ) -> Result<Arc<dyn AdmittedCall>, Refused> {
-        let (shared, life, caller) = (&self.host.shared, self.host.life(), request.caller.clone());
+        let (shared, life, caller) = (&self.host.shared, self.host.life(), request.facts.caller.clone());
         let requested_ms = shared.time.ms();
         let inner = self.inner.admit(compiled, request).await.inspect_err(|refused| {
             locked(&shared.oracle).refused.push(RefusedCall {
