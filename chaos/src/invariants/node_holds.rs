@@ -10,7 +10,6 @@ use only1mcp_domain::activity::{Completion, Hold, Record};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{CallId, NodeId};
 use only1mcp_domain::ledger::AccountKey;
-use only1mcp_domain::limits;
 use only1mcp_domain::outcome::Effect;
 
 use crate::history::Step;
@@ -162,8 +161,10 @@ mod tests {
     #[test]
     fn unreported_overrun_is_detected() {
         let (lent, after) = (account(20, 4, 6), account(20, 9, 1));
-        let settings =
-            ClusterSettings { feature_level: limits::FEATURE_LEVEL_MAX, ..ClusterSettings::new("x") };
+        let settings = ClusterSettings {
+            feature_level: only1mcp_domain::limits::FEATURE_LEVEL_MAX,
+            ..ClusterSettings::new("x")
+        };
         let cluster = Cluster {
             id: Digest([1; 32]),
             settings: Versioned { revision: 1, value: settings },
