@@ -352,7 +352,7 @@ pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
 }
 
 /// Decodes an event from its canonical bytes, and adds a few fields for tables.
-pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
+pub(super) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
     let sealed = sealed(record)?;
     let event = only1mcp_client::audit::Event::decode(record.clone())?.content;
     Ok(only1mcp_privacy::json::event(&sealed, &event, personal(record)))

@@ -12,5 +12,5 @@ pub mod verify;
 mod verify_chain;
 mod verify_pack;
 
-pub(crate) use command::{Command, WALK, failure, run, to_json, without_deadline};
+pub(crate) use command::{Command, WALK, failure, run, without_deadline};
 pub(crate) use export::export_to_file;

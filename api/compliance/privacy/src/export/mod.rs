@@ -7,5 +7,5 @@ pub mod sections;
 mod writer;
 
 pub use person::{EventSelection, Person};
-pub use records::{Encrypted, write_account, write_records};
+pub use records::{Encrypted, write_records};
 pub use writer::{ExportWriter, List};

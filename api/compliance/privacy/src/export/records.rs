@@ -31,8 +31,7 @@ pub enum Encrypted {
 /// Returns the plaintext, or else a status such as `withheld`.
 type Decrypt<'a> = &'a mut dyn FnMut(Encrypted, &Confidential) -> Result<String, String>;
 
-/// `account` is the decrypted principal with its revision, unless it was deleted.
-pub fn write_account(
+fn write_account(
     writer: &mut ExportWriter,
     person: &Person,
     status: &pb::GetSubjectResponse,
@@ -47,7 +46,7 @@ pub fn write_account(
     writer.object(&sections::SUBJECT, &status);
 }
 
-/// Writes the account as [`write_account`] does, and then the person's other records.
+/// Writes the person's records. `account` is the decrypted principal with its revision, unless it was deleted.
 pub fn write_records(
     writer: &mut ExportWriter,
     (state, person): (&State, &Person),
