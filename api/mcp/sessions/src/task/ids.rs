@@ -208,8 +208,7 @@ mod tests {
     fn task_that_is_no_longer_listed_keeps_its_origin() {
         let (tasks, upstream) = (SessionTasks::default(), UpstreamId::new("up").unwrap());
         let add = |number: usize| {
-            let task =
-                serde_json::json!({"item": format!("up__t{number}"), "id": number.to_string(), "since": 0});
+            let task = serde_json::json!({"item": format!("up__t{number}"), "id": number.to_string(), "since": 0, "affinity": {}});
             tasks.add(&number.to_string(), &serde_json::from_value(task).unwrap());
         };
         (0..LISTED_MAX).for_each(add);
