@@ -121,15 +121,17 @@ fn is_overrun_reported(step: &Step<'_>, key: &AccountKey, more: i128) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::State;
-    use only1mcp_domain::command::Secret32;
-    use only1mcp_domain::ids::Digest;
-    use only1mcp_domain::model::ClusterSettings;
     use only1mcp_domain::outcome::Applied;
-    use only1mcp_domain::state::{Cluster, Versioned};
 
     use super::*;
     use crate::invariants::testing::{account, admission, charge, key, step};
+
+    /// Checks the step as if `apply` had reported this overrun.
+    fn check_reporting(local: &mut NodeHolds, step: &Step<'_>, overrun: Option<i128>) -> Result<(), String> {
+        let effects = overrun.map(|amount| Effect::Overrun { account: key(), amount });
+        let applied = Applied { effects: effects.into_iter().collect(), ..step.applied.clone() };
+        local.check(&Step { applied: &applied, ..*step })
+    }
 
     #[test]
     fn a_call_without_an_allowance_is_detected() {
@@ -152,39 +154,19 @@ mod tests {
         over.overrun = 2;
         let mut local = NodeHolds::default();
         assert!(step(&admission(3), 20, &lent, &lent, |s| local.check(s)).is_ok());
-        assert!(step(&charge(5), 20, &lent, &over, |s| local.check(s)).is_ok());
+        assert!(step(&charge(5), 20, &lent, &over, |s| check_reporting(&mut local, s, Some(2))).is_ok());
         let mut local = NodeHolds::default();
         assert!(step(&admission(3), 20, &lent, &lent, |s| local.check(s)).is_ok());
-        assert!(step(&charge(4), 20, &lent, &over, |s| local.check(s)).is_err());
+        assert!(step(&charge(4), 20, &lent, &over, |s| check_reporting(&mut local, s, Some(2))).is_err());
     }
 
     #[test]
     fn unreported_overrun_is_detected() {
         let (lent, after) = (account(20, 4, 6), account(20, 9, 1));
-        let settings = ClusterSettings {
-            feature_level: only1mcp_domain::limits::FEATURE_LEVEL_MAX,
-            ..ClusterSettings::new("x")
-        };
-        let cluster = Cluster {
-            id: Digest([1; 32]),
-            settings: Versioned { revision: 1, value: settings },
-            key_hash_key: Secret32([1; 32]),
-            session_key: Secret32([2; 32]),
-            next_node: NodeId(2),
-            former_nodes: Default::default(),
-            archive_keys: Default::default(),
-            default_tier: None,
-            epoch: 1,
-        };
         for (reported, is_ok) in [(None, false), (Some(1), false), (Some(2), true)] {
             let mut local = NodeHolds::default();
             assert!(step(&admission(3), 20, &lent, &lent, |s| local.check(s)).is_ok());
-            let result = step(&charge(5), 20, &lent, &after, |s| {
-                let state = State { cluster: Some(cluster.clone()), ..s.after.clone() };
-                let effects = reported.map(|amount| Effect::Overrun { account: key(), amount });
-                let applied = Applied { effects: effects.into_iter().collect(), ..s.applied.clone() };
-                local.check(&Step { after: &state, applied: &applied, ..*s })
-            });
+            let result = step(&charge(5), 20, &lent, &after, |s| check_reporting(&mut local, s, reported));
             assert_eq!(result.is_ok(), is_ok, "{reported:?}: {result:?}");
         }
     }
@@ -204,7 +186,10 @@ mod tests {
         assert!(step(&admission(3), 20, &both, &both, |s| local.check(s)).is_ok());
         assert!(step(&second, 20, &both, &both, |s| local.check(s)).is_ok());
         let tick = crate::invariants::testing::tick();
-        assert!(step(&charge(5), 20, &both, &account(20, 9, 1), |s| local.check(s)).is_ok());
+        assert!(
+            step(&charge(5), 20, &both, &account(20, 9, 1), |s| check_reporting(&mut local, s, Some(2)))
+                .is_ok()
+        );
         assert!(step(&tick, 20, &both, &account(20, 9, 0), |s| local.check(s)).is_err());
     }
 }

@@ -87,7 +87,7 @@ async fn extended_restored_backups_are_raised() {
         let mut cluster = Cluster::unpack(45, name).await;
         std::fs::remove_dir_all(cluster.path("node-1")).unwrap();
         let [from, config] = ["backup", "node-1.yaml"].map(|name| cluster.path(name).display().to_string());
-        let (restored, output) = run(&["restore", "--from", &from, "--config", &config]).await;
+        let (restored, output) = run(&["restore", "--from", &from, "--plaintext", "--config", &config]).await;
         assert!(restored, "{name}: {output}");
         cluster.restart(1).await;
         raised_chain(&cluster).await;

@@ -8,7 +8,6 @@ use only1mcp_domain::audit::{ChainedEvent, Expired};
 use only1mcp_domain::command::{Command, Secret32, Via};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::limits::RELEASE_36;
-use only1mcp_domain::model::ClockAdjustment;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::Fault;
 use only1mcp_storage::archive::MemArchive;
@@ -52,8 +51,7 @@ impl Archived {
     }
 
     async fn age(&mut self, days: u64) {
-        self.world.advance_days(days);
-        self.world.tick(1).await;
+        self.world.pass_days(days).await;
     }
 
     /// Waits until only the newest segment and its cost file are left on the node's disk.
@@ -109,8 +107,6 @@ async fn a_state_from_before_a_key_rotation_opens_exactly_its_own_segments() {
     cluster.spender.spend(&mut cluster.world, 12).await;
     wait_until_closed(&cluster.world, 1).await;
     let (all, before) = (files_of_kind(&cluster.world, 1, None), events(&handle).await);
-    let until = TimestampMs(cluster.world.now_ms + (AFTER_DAYS + 2) * DAY_MS);
-    cluster.world.command(1, Command::AdjustClock(ClockAdjustment::Confirm { until }), Via::ApiKey).await;
     cluster.age(AFTER_DAYS + 1).await;
     cluster.wait_until_archived(1).await;
 
@@ -252,6 +248,7 @@ async fn retention_rewrites_archived_segments_and_deletes_the_old_objects_later(
         add_droppable_event(&mut cluster.world).await;
     }
     let before = events(&cluster.world.handle(1)).await;
+    cluster.world.confirm_days(crate::retention::DAYS).await;
     pass_retention_days(&mut cluster.world, 1).await;
     cluster.wait_until_archived(1).await;
 

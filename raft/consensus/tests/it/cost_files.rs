@@ -179,8 +179,7 @@ async fn expired_files_are_removed_and_later_records_stay() {
     }
     wait_until_closed(&world, 1).await;
     let (old_calls, old_files) = (spender.calls(), files_of_kind(&world, 1, Some(BlobKind::Costs)));
-    world.advance_days(u64::from(COST_RETENTION_DAYS_MIN) + 1);
-    world.tick(1).await;
+    world.pass_days(u64::from(COST_RETENTION_DAYS_MIN) + 1).await;
     spender.spend(&mut world, 10).await;
     until("the old files are removed", || {
         let files = files_of_kind(&world, 1, Some(BlobKind::Costs));

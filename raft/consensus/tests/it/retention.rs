@@ -22,7 +22,7 @@ use crate::fixture::principal;
 use crate::world::{World, name, segment_addresses, soon};
 
 const SEGMENT: usize = 5;
-const DAYS: u64 = 1_096;
+pub const DAYS: u64 = 1_096;
 
 pub async fn until(what: &str, mut done: impl FnMut() -> bool) {
     let deadline = soon();

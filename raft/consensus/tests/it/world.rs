@@ -18,7 +18,9 @@ use only1mcp_consensus::{
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Actor, Command, Entry, FormCluster, RegisterNode, Secret32, Via};
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, NodeId, PrincipalId, TenantId};
-use only1mcp_domain::model::{ApiKey, ClusterSettings, JoinToken, NodeRole, Principal, PrincipalKind};
+use only1mcp_domain::model::{
+    ApiKey, ClockAdjustment, ClusterSettings, JoinToken, NodeRole, Principal, PrincipalKind,
+};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::BlobKind;
@@ -524,6 +526,18 @@ impl World {
 
     pub fn advance_days(&mut self, days: u64) {
         self.now_ms += days * 24 * 3_600_000;
+    }
+
+    /// Confirms a coming jump, because nothing is deleted or archived after an unconfirmed one.
+    pub async fn confirm_days(&mut self, days: u64) {
+        let until = TimestampMs(self.now_ms + (days + 1) * 24 * 3_600_000);
+        self.command(1, Command::AdjustClock(ClockAdjustment::Confirm { until }), Via::ApiKey).await;
+    }
+
+    pub async fn pass_days(&mut self, days: u64) {
+        self.confirm_days(days).await;
+        self.advance_days(days);
+        self.tick(1).await;
     }
 
     pub async fn wait_leader(&self, among: &[u64]) -> u64 {

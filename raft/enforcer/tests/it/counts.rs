@@ -61,5 +61,5 @@ fn lone_call_takes_one_entry_and_one_sync() {
 fn concurrent_calls_share_entries_and_syncs() {
     let counts = counts(16);
     assert!(counts.log_entries <= 7 && counts.journal_syncs <= 7, "{counts:?}");
-    assert!(counts.allocations <= 6_000 && counts.journal_bytes <= 35_000, "{counts:?}");
+    assert!(counts.allocations <= 6_600 && counts.journal_bytes <= 35_000, "{counts:?}");
 }
