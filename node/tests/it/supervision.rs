@@ -12,14 +12,12 @@ const NOT_SERVING: &str = "
 
 /// The direct spawns in each file, and why they need no `Tasks`.
 const DIRECT_SPAWNS: &str = "
-    api/admin/src/audit/watch.rs 1 one request or stream
     api/admin/src/budgets/earlier.rs 1 one count, repeated by a supervised task
-    api/admin/src/cluster/watch.rs 1 one request or stream
     api/admin/src/health.rs 1 one request or stream
     api/admin/src/long_read.rs 1 one request or stream
     api/admin/src/principals/mail.rs 1 one request or stream
     api/admin/src/read_ahead.rs 1 one unit of a scan
-    api/admin/src/records/watch.rs 1 one request or stream
+    api/admin/src/watch.rs 1 one request or stream
     api/mcp/gateway/src/call/conclude.rs 1 one call or session
     api/mcp/gateway/src/catalog/review.rs 3 one review of tools
     api/mcp/gateway/src/probe.rs 1 one call or session

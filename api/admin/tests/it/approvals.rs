@@ -243,8 +243,10 @@ async fn an_open_offer_does_not_lead_to_the_approvers_of_a_closed_one() {
     let wanted = Some(pb::ask_for_access_request::Wanted::Role("admin".into()));
     let asked = pb::AskForAccessRequest { wanted, reason: "a repair".into(), ..Default::default() };
     put_lead(&world, Constraints { mfa_required: true, ..Default::default() });
-    let refused = client(&world, "acme/boss").ask_for_access(asked.clone()).await.unwrap_err();
-    assert_eq!(code(&refused), "NOT_OFFERED");
+    let made = client(&world, "acme/boss").ask_for_access(asked.clone()).await.unwrap().into_inner();
+    assert_eq!(made.approval.unwrap().rule, "more");
+    let end = pb::EndApprovalRequest { id: made.id, ..Default::default() };
+    client(&world, "acme/boss").end_approval(end).await.unwrap();
     put_lead(&world, Constraints::default());
     let made = client(&world, "acme/boss").ask_for_access(asked).await.unwrap().into_inner();
     assert_eq!(made.approval.unwrap().rule, "first");

@@ -483,7 +483,7 @@ async fn rules_without_effect_and_unknown_names_are_warned_of() {
         (denies("when: {read_only: true}", ""), &["unreachable a: it changes nothing: deny b "]),
         (denies("when: {read_only: true}", "observe: true"), &[]),
         (denies("when: {read_only: true}", "expires_at: 2999-01-01"), &[]),
-        (format!("denies: [{}]", deny("a", "expires_at: 2001-01-01")), &["unreachable a: it has expired"]),
+        (format!("denies: [{}]", deny("a", "expires_at: 2027-01-14")), &["unreachable a: it has expired"]),
         (
             format!("denies: [{}]", deny("a", "when: {upstreams: [filez], servers: [docs]}")),
             &["contradiction a: its `when`", "unmatched a: there is no upstream filez", "unmatched a: there is no virtual"],

@@ -103,7 +103,7 @@ async fn changes_that_stop_calls_name_them() {
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {principal: ann}}]", "for some callers"),
         ("budgets: [{id: c, measure: cost, period: total, amount: 1, scope: {cost_center: sales}}]", "for some callers"),
         ("prices: [{id: q, tools: files__read, lines: [{meter: call, price: 11}]}]", "1 tool (files__read) will"),
-        ("prices: [{id: p, tools: 'files__*', valid_from: 2099-01-01, free: [call]}]", "with no_price"),
+        ("prices: [{id: p, tools: files__read, valid_from: 2001-01-01, free: [call]}]", "with no_price"),
         ("prices: [{id: q, tools: files__read, lines: [{meter: second, price: 1}]}]", "with no_bound"),
         ("upstreams: [{id: new, transport: {http: 'http://127.0.0.1:1'}}]", "tools of 1 upstream (new) will"),
         ("upstreams: [{id: llm, transport: {http: 'http://127.0.0.1:1'}, models: {preset: openai, models: [{name: large}]}}]", "1 model (llm__large)"),

@@ -111,16 +111,17 @@ mod tests {
 
     #[test]
     fn duty_goes_to_the_least_loaded_node_and_stays() {
-        assert_eq!(planned(&[None], &[1, 2, 3]), [(1, 10)]);
-        assert_eq!(planned(&[Some(1), None, None], &[1, 2, 3]), [(2, 11), (3, 12)]);
-        assert!(planned(&[Some(2), Some(2)], &[1, 2, 3]).is_empty());
-        assert_eq!(planned(&[Some(2), Some(2), Some(1)], &[1, 3]), [(3, 10), (1, 11)]);
+        // The retention job, which does not exist yet, comes first.
+        assert_eq!(planned(&[None], &[1, 2, 3]), [(1, 0), (2, 10)]);
+        assert_eq!(planned(&[Some(1), None, None], &[1, 2, 3]), [(2, 0), (3, 11), (1, 12)]);
+        assert_eq!(planned(&[Some(2), Some(2)], &[1, 2, 3]), [(1, 0)]);
+        assert_eq!(planned(&[Some(2), Some(2), Some(1)], &[1, 3]), [(3, 0), (1, 10), (3, 11)]);
         assert!(planned(&[None, Some(9)], &[]).is_empty());
     }
 
     #[test]
     fn round_max() {
-        let many = vec![None; ROUND_MAX + 1];
+        let many = vec![None; ROUND_MAX];
         assert_eq!(planned(&many[1..], &[1]).len(), ROUND_MAX);
         assert_eq!(planned(&many, &[1]).len(), ROUND_MAX);
     }

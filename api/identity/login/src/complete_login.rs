@@ -293,7 +293,8 @@ mod tests {
     fn mapped_groups_come_first_and_others_fill_the_bound() {
         let mut provider = Provider::new(TenantId::system(), RecordId::new("sso").unwrap());
         provider.roles.insert("staff".to_owned(), "viewer".to_owned());
-        for (others, recorded) in [(255, 256), (256, 256), (1, 2)] {
+        let max = limits::LONG_LIST_MAX;
+        for (others, recorded) in [(max - 1, max), (max, max), (1, 2)] {
             let groups: Vec<_> = (0..others).map(|n| format!("g{n}")).chain(["staff".to_owned()]).collect();
             let found = recorded_groups(&State::default(), &provider, &groups);
             assert_eq!((found[0].as_str(), found.len()), ("staff", recorded));
