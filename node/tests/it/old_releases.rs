@@ -90,7 +90,8 @@ async fn extended_restored_backups_are_raised() {
         let (restored, output) = run(&["restore", "--from", &from, "--plaintext", "--config", &config]).await;
         assert!(restored, "{name}: {output}");
         cluster.restart(1).await;
-        raised_chain(&cluster).await;
+        assert_eq!(level(&cluster).await, u64::from(RELEASE_36), "{name}");
+        assert_eq!(cluster.ctl(1, &["audit", "verify"]).await["valid"], true, "{name}");
     }
 }
 
