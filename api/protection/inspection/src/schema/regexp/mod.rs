@@ -2,7 +2,7 @@
 //! counts every step, because upstreams choose the patterns and callers the texts.
 //!
 //! `regex` has no lookaround, which common schemas use for email addresses. `regress` and `fancy-regex` limit only
-//! backtracking: `(?=.*)b` takes quadratic time within their limits.
+//! backtracking: `^(?:(?=.*).)*$` takes quadratic time within their limits.
 //!
 //! Generators copy patterns from their own language, so the flags and anchors of Python and Rust are accepted too.
 
