@@ -34,7 +34,9 @@ fn json_errors_have_a_position() {
         let found = faults(text);
         assert!(found.starts_with(expected), "{found}");
     }
-    assert!(faults(&format!("{{\"x-a\": {}{}}}", "[".repeat(10_000), "]".repeat(10_000))).contains("nested"));
+    let nested = |depth| faults(&format!("{{\"x-a\": {}{}}}", "[".repeat(depth), "]".repeat(depth)));
+    assert!(nested(100).contains("nested more than 32 deep"));
+    assert!(nested(10_000).contains("recursion limit"));
 }
 
 #[test]
