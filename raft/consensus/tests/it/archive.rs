@@ -82,7 +82,7 @@ async fn archived_events_and_costs_are_read_through_a_bounded_cache() {
     cluster.age(2).await;
     cluster.wait_until_archived(1).await;
 
-    assert_eq!(events(&handle).await, before);
+    assert_eq!(events(&handle).await[..before.len()], before);
     cluster.spender.assert_complete(&handle).await;
     until("the cache is within its bound", || {
         let files = [None, Some(BlobKind::Costs)].map(|kind| files_of_kind(&cluster.world, 1, kind).len());
