@@ -44,19 +44,23 @@ async fn unknown_time_zone_is_refused() {
 #[tokio::test]
 async fn settings_not_enforced_yet_are_listed() {
     let world = World::new().await;
+    let file = "tenants: [{id: acme, quotas: {max_tokens_per_day: 100000}}]";
+    crate::schedules::apply(&world, &world.root_key, file).await.unwrap();
     let admin = world.key("acme/admin").to_owned();
     let request = pb::GetTenantRequest::default();
     let tenant = world.tenants(&admin).get_tenant(request).await.unwrap().into_inner().record.unwrap();
     let [quota] = &tenant.not_enforced[..] else { panic!("{:?}", tenant.not_enforced) };
     assert!(quota.starts_with("max_tokens_per_day=100000") && quota.contains("count_tokens"), "{quota}");
     assert!(tenant.storage_bytes > 0);
-    let mut regional = tenant.tenant.unwrap();
-    regional.data_region = "eu".into();
-    regional.quotas.as_mut().unwrap().max_tokens_per_day = None;
+    let mut unlimited = tenant.tenant.unwrap();
+    unlimited.quotas.as_mut().unwrap().max_tokens_per_day = None;
     let root = world.root_key.clone();
     let options = Some(pb::WriteOptions { clear: vec!["*".into()], ..Default::default() });
-    let update = pb::UpdateTenantRequest { options, tenant: Some(regional) };
+    let update = pb::UpdateTenantRequest { options, tenant: Some(unlimited) };
     world.tenants(&root).update_tenant(update).await.unwrap();
+    // Only an old record can have a region without a key.
+    let acme = only1mcp_domain::ids::TenantId::new("acme").unwrap();
+    world.memory.change(|state, _| state.tenants.get_mut(&acme).unwrap().value.data_region = "eu".into());
     let request = pb::GetTenantRequest::default();
     let tenant = world.tenants(&admin).get_tenant(request).await.unwrap().into_inner().record.unwrap();
     assert_eq!(tenant.not_enforced, ["data_region=eu (not enforced yet: the tenant has no key of its own)"]);
