@@ -24,6 +24,8 @@ const ANNOUNCE_AFTER: Duration = Duration::from_millis(250);
 /// Follows the effects of applied entries until the gateway stops.
 /// INVARIANT: P4
 pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Effect>) {
+    // An old cluster's level was raised before the gateway started.
+    reconciler.catalog.pin_existing_upstreams();
     let mut announce_at = None;
     loop {
         let received = tokio::select! {
