@@ -59,7 +59,10 @@ async fn extended_managers_review_grants_and_the_report_finds_later_use() {
     assert_eq!(values(&page, "name=\"selected\" value=\"").collect::<Vec<_>>(), ["of-worker"]);
     assert!(page.contains("&lt;b&gt;Worker") && page.contains("ToolExecute(demo__slow)"), "{page}");
     assert_eq!(browser.post(&url, "decision=revoke", &[]).await.status, 400);
-    assert_eq!(browser.post(&url, "decision=revoke&selected=of-worker&reason=%3DLeft", &[]).await.status, 303);
+    assert_eq!(
+        browser.post(&url, "decision=revoke&selected=of-worker&reason=%3DLeft", &[]).await.status,
+        303
+    );
     assert_eq!(browser.get(&format!("{url}/report")).await.status, 403);
     let after = cluster.client(1, &worker).await.call("demo__echo", json!({"text": "after"})).await;
     assert!(after.receipt().is_none(), "{}", after.answer);
