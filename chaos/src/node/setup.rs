@@ -43,7 +43,12 @@ pub async fn join_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), St
 async fn form_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), String> {
     let form = fixtures::form(host.shared.settings.clone());
     let form = form.map_err(|error| error.to_string())?;
-    let formed = handle.form(local(host, form)?, deadline()).await.map_err(|error| error.to_string())?;
+    let mut entry = local(host, form)?;
+    if host.shared.shape.upgrades {
+        // Other worlds begin with an unconfirmed jump of an hour, after which nothing would be archived.
+        entry.observed_at.0 = host.clock.now_ms();
+    }
+    let formed = handle.form(entry, deadline()).await.map_err(|error| error.to_string())?;
     formed.outcome.map_err(|rejection| rejection.to_string())?;
     let commands =
         fixtures::setup_commands(host.shared.shape.has_quotas).map_err(|error| error.to_string())?;
