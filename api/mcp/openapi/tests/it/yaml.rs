@@ -47,10 +47,14 @@ fn aliases_are_bounded() {
         let (large, aliases) = ("z".repeat((1 << 20) - 1024), vec!["{<<: *a}"; n].join(","));
         Api::read(format!("openapi: 3.1\na: &a {{k: {large}}}\nb: [{aliases}]").as_bytes()).is_ok()
     });
+    assert!(default_of("&a [*a]").is_err());
+}
+
+#[test]
+fn extended_aliases_of_aliases_are_bounded() {
     let levels: String = (1..40).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     let error = Api::read(format!("openapi: 3.1\na0: &a0 x\n{levels}").as_bytes()).unwrap_err();
     assert!(error.to_string().contains("aliases"), "{error}");
-    assert!(default_of("&a [*a]").is_err());
 }
 
 #[test]
