@@ -46,7 +46,7 @@ async fn form_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), String
     let mut entry = local(host, form)?;
     if host.shared.shape.upgrades {
         // Other worlds begin with an unconfirmed jump of an hour, after which nothing would be archived.
-        entry.observed_at.0 = host.clock.now_ms();
+        entry.observed_at.0 = host.clock.correct_ms();
     }
     let formed = handle.form(entry, deadline()).await.map_err(|error| error.to_string())?;
     formed.outcome.map_err(|rejection| rejection.to_string())?;
