@@ -2,7 +2,7 @@
 //!
 //! `tests/fixtures/COMMIT-stopped.tar.gz` is that commit's `dev --nodes 1` with sample data, after a clean stop.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_MAX, RELEASE_36};
+use only1mcp_domain::limits::{CLOCK_JUMP_MS, FEATURE_LEVEL_MAX, RELEASE_36};
 use serde_json::json;
 use tokio::net::TcpStream;
 
@@ -20,8 +20,12 @@ const AS_RELEASE_35: [(&str, &str); 1] = [("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", "3
 async fn raised_chain(cluster: &Cluster) -> Export {
     assert_eq!(level(cluster).await, u64::from(RELEASE_36));
     let export = Export::of(cluster, 1).await;
-    let raises = export.events.iter().filter(|line| line.to_string().contains("raised-at-startup"));
-    assert_eq!(raises.count(), 1);
+    let events = export.events.iter().map(|line| &line["event"]);
+    let raises: Vec<_> = events.filter(|event| event["request_id"] == "raised-at-startup").collect();
+    let [raise] = raises[..] else { panic!("{raises:?}") };
+    // The release was stopped weeks earlier, and log time with it.
+    let [observed, logged] = ["observed_at_ms", "log_time_ms"].map(|name| raise[name].as_u64().unwrap());
+    assert!(observed.abs_diff(logged) < CLOCK_JUMP_MS, "{raise}");
     export
 }
 
@@ -35,6 +39,9 @@ async fn opens_whole(number: u16, name: &str) {
     let mut cluster = Cluster::unpack(number, name).await;
     cluster.restart_demo().await;
     cluster.restart(1).await;
+    // The first release had no pins. Taken only when a client lists, they would accept whatever had changed until then.
+    let query = ["audit", "query", "--kind", "ServerModified"];
+    eventually("the pins", async || cluster.ctl(1, &query).await.to_string().contains("tool_pin.see")).await;
     call(&cluster).await;
     let before = raised_chain(&cluster).await;
     assert!(before.completions().len() > 1, "the release's calls are in the chain");

@@ -4,13 +4,15 @@
 //! Meanwhile a node runs consensus and answers its peers and health checks. Its journal, jobs and client routes wait. It
 //! writes nothing that the old release cannot read, so that release can be started again until the level has risen.
 
+use std::sync::Arc;
+
 use futures_util::future::join_all;
 use only1mcp_apply::Apply as _;
 use only1mcp_consensus::{Handle, MemberStatus};
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{CommandId, TenantId};
-use only1mcp_domain::limits::{RELEASE_36, release_35};
+use only1mcp_domain::limits::{CLOCK_AGREEMENT_MS, RELEASE_36, release_35};
 use only1mcp_domain::lookup::of_tenant;
 use only1mcp_domain::model::ClusterSettings;
 use only1mcp_domain::outcome::Rejection;
@@ -25,6 +27,7 @@ use super::join;
 use crate::phase::{Phase, SharedPhase};
 
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
+const CLOCKS_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// Marks the audit event, which names an operator although none has sent it.
 const REQUEST_ID: &str = "raised-at-startup";
@@ -95,15 +98,34 @@ async fn try_to_raise(handle: &Handle) -> Result<(), Obstacle> {
     let members = handle.status().members;
     let others = members.iter().filter(|member| member.voter && member.node != handle.node());
     join_all(others.map(|voter| check_voter(handle, voter))).await.into_iter().collect::<Result<(), _>>()?;
-    let state = current.map_err(|_| Obstacle::NoQuorum)?;
+    let entry_for = async |state: Arc<State>| {
+        let now = TimestampMs(handle.now_ms());
+        handle.background().run(move || accepted_entry(&state, now)).await
+    };
+    // Nothing is written while the entry would be refused.
+    entry_for(current.map_err(|_| Obstacle::NoQuorum)?).await?;
+    advance_log_time(handle).await;
+    let state = handle.state();
     if !is_old(&state) {
         return Ok(());
     }
-    let (from, now) = (state.feature_level(), TimestampMs(handle.now_ms()));
-    let entry = handle.background().run(move || accepted_entry(&state, now)).await?;
+    let from = state.feature_level();
+    let entry = entry_for(state).await?;
     tracing::info!(from, to = RELEASE_36, "raising the feature level");
     let committed = handle.propose(entry, Instant::now() + STEP_TIMEOUT).await;
     committed.map_err(|_| Obstacle::NoQuorum)?.outcome.map(drop).map_err(Obstacle::Refused)
+}
+
+/// Log time stands where the old release stopped, so the audit event would be dated then. It moves once a majority of
+/// the voters has reported its clock, as each does here. The wait is bounded, because this node's clock may be wrong.
+async fn advance_log_time(handle: &Handle) {
+    let (node, deadline) = (handle.node(), Instant::now() + CLOCKS_TIMEOUT);
+    let now = || TimestampMs(handle.now_ms());
+    let is_behind = || now().since_ms(handle.state().log_time) > CLOCK_AGREEMENT_MS;
+    while is_behind() && Instant::now() < deadline {
+        let _ = handle.propose(Entry::of_node(node, now(), Command::Tick { node }), deadline).await;
+        sleep(RETRY_PAUSE).await;
+    }
 }
 
 /// A voter that does not know the new level would stop at its entry.
@@ -126,8 +148,8 @@ fn accepted_entry(state: &State, now: TimestampMs) -> Result<Entry, Obstacle> {
     let stored = &state.cluster.as_ref().ok_or(Obstacle::NoQuorum)?.settings;
     let settings = ClusterSettings { feature_level: RELEASE_36, ..stored.value.clone() };
     let command = Command::SetSettings { settings, if_revision: Some(stored.revision) };
-    // Nodes that propose from the same state use the same id, so only the first entry is run.
-    let id = u128::from(u64::from_be_bytes(*b"raise-36")) << 64 | u128::from(state.last_applied);
+    // Nodes that propose after the same audit event use the same id, so only the first entry is run.
+    let id = u128::from(u64::from_be_bytes(*b"raise-36")) << 64 | u128::from(state.chain.index.0);
     let system = TenantId::system();
     let mut principals: Vec<_> = of_tenant(&state.principals, &system).collect();
     principals.sort_by_key(|principal| principal.created_at);
