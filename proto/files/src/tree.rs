@@ -96,6 +96,10 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
     let mut builder = Builder {
         file,
         events: Parser::new_from_str_with_options(&masked, options),
+        is_json: text
+            .trim_start()
+            .strip_prefix('{')
+            .is_some_and(|rest| rest.trim_start().starts_with(['"', '/'])),
         bounds,
         values: 0,
         bytes: 0,
@@ -108,6 +112,8 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
 struct Builder<'t> {
     file: &'t str,
     events: Parser<'t, StrInput<'t>>,
+    /// Whether the current document begins like JSON.
+    is_json: bool,
     bounds: Bounds,
     values: usize,
     /// The size of the tree so far.
@@ -124,7 +130,10 @@ impl<'t> Builder<'t> {
         loop {
             match self.next()? {
                 (Event::StreamEnd { .. }, _) => break,
-                (event, span) if event.is_node() => documents.push(self.node(event, span, 0)?),
+                (event, span) if event.is_node() => {
+                    documents.push(self.node(event, span, 0)?);
+                    self.is_json = false;
+                }
                 _ => {}
             }
         }
@@ -148,6 +157,14 @@ impl<'t> Builder<'t> {
         // Dropping the tag would leave another value than the author wrote.
         if event.tag().is_some_and(|tag| !tag.is_yaml_core_schema()) {
             let problem = "has a YAML tag, which files do not support: quote a text that begins with `!`";
+            return Err(self.fault(position(span.start), problem));
+        }
+        // YAML would take a comment, or two values without a comma, for one text.
+        if let Event::Scalar { value, style: ScalarStyle::Plain { .. }, .. } = &event
+            && self.is_json
+            && (value.contains(['/', '"']) || value.contains(char::is_whitespace))
+        {
+            let problem = "is not valid JSON: remove the comment, add the missing comma, or quote the text";
             return Err(self.fault(position(span.start), problem));
         }
         Ok((event, span))
@@ -232,6 +249,7 @@ impl<'t> Builder<'t> {
         loop {
             let (event, span) = self.next()?;
             let at = position(span.start);
+            let is_bare = matches!(event, Event::Scalar { style: ScalarStyle::Plain { .. }, .. });
             let text = match event {
                 Event::MappingEnd { .. } => {
                     // The mapping's own fields win, wherever they stand.
@@ -245,12 +263,15 @@ impl<'t> Builder<'t> {
             self.bytes += text.len();
             let (event, span) = self.next()?;
             let node = self.node(event, span, depth + 1)?;
-            // `<<: *anchor` includes the fields of another mapping.
-            if text == "<<" {
-                let Value::Map(included) = node.value else {
-                    return Err(self.fault(at, "`<<` includes mappings only"));
-                };
-                inherited.extend(included);
+            // `<<: *anchor` includes the fields of another mapping. Of a list of mappings, the earlier ones win.
+            if text == "<<" && is_bare {
+                let nodes = if let Value::List(nodes) = node.value { nodes } else { vec![node] };
+                for node in nodes {
+                    let Value::Map(included) = node.value else {
+                        return Err(self.fault(at, "`<<` includes mappings only"));
+                    };
+                    inherited.extend(included);
+                }
                 continue;
             }
             if let Some(first) = seen.insert(text.clone(), at) {
@@ -289,6 +310,35 @@ mod tests {
         let one = merged[0].get("one").unwrap();
         assert!(matches!(&one.get("y").unwrap().value, Value::Text(text) if text == "3"));
         assert!(one.get("x").is_some() && merged[0].get("same").unwrap().get("y").is_some());
+    }
+
+    #[test]
+    fn earlier_mappings_of_a_merged_list_win() {
+        let text = "a: &a {x: 1}\nb: &b {x: 2, y: 2}\nboth: {<<: [*a, *b], '<<': quoted}\n";
+        let documents = parse("f", text).unwrap();
+        for (name, expected) in [("x", "1"), ("y", "2"), ("<<", "quoted")] {
+            let found = &documents[0].get("both").unwrap().get(name).unwrap().value;
+            assert!(matches!(found, Value::Text(text) if text == expected), "{name}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn comments_and_missing_commas_in_json_do_not_become_values() {
+        for text in [
+            "{\"a\": [ // prod\n \"prod\"]}",
+            "{\"a\": 4711 // finance\n}",
+            "{\"a\": [\"b\", //old\n]}",
+            "{\"a\": 1/*one*/}",
+            "{ // note\n \"a\": 1}",
+            "{\"a\": [1 \"b\"]}",
+            "{\"a\": [1 2]}",
+        ] {
+            let problem = parse("f", text).unwrap_err().problem;
+            assert!(problem.starts_with("is not valid"), "{text}: {problem}");
+        }
+        for text in ["{a: [/data/*, two words]}", "{\"a\": [-1.5e3, null]}\n---\na: two words"] {
+            assert!(parse("f", text).is_ok(), "{text}");
+        }
     }
 
     #[test]
