@@ -246,6 +246,15 @@ impl Company<'_> {
         ));
         let run = run.await.text();
         assert!(run.contains(refusal), "{run}");
+
+        // Neither request can be met, so it must not get a credential for the whole tenant.
+        let (desk, lab, key) = (at("s/desk/mcp"), at("s/lab/mcp"), self.cluster.key("developer"));
+        let two = format!("client_credentials&client_id=any&client_secret={key}&resource={lab}");
+        let exchange = format!("urn:ietf:params:oauth:grant-type:token-exchange&subject_token={key}");
+        for (form, refusal) in [(two, "invalid_target"), (exchange, "limited to a virtual server")] {
+            let answer = post(format!("grant_type={form}&resource={desk}")).await.text();
+            assert!(answer.contains(refusal), "{answer}");
+        }
     }
 
     async fn provider_is_tried(&self) {

@@ -43,7 +43,7 @@ pub(crate) async fn ask(
         redirect: Some(redirect),
         state: http_request.get("state").to_owned(),
         challenge: http_request.get("code_challenge").to_owned(),
-        resource: site.resource(http_request.get("resource")).unwrap_or_default(),
+        resource: site.requested_resource(&http_request).unwrap_or_default(),
         ..AuthRequest::new(&site)?
     };
     // Registration is open, so a redirect always requires a click (RFC 9700, 4.11.2).

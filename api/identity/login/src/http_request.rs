@@ -81,6 +81,11 @@ impl HttpRequest {
         self.parameters.get(name).and_then(Option::as_deref).unwrap_or_default()
     }
 
+    /// Returns the resource indicator; `None` if there are several, because a token has one audience.
+    pub(crate) fn resource(&self) -> Option<&str> {
+        self.parameters.get("resource").map_or(Some(""), Option::as_deref)
+    }
+
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.parameters.keys().map(String::as_str)
     }

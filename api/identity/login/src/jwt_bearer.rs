@@ -13,7 +13,7 @@ use crate::answer::{Answer, later, ok, refuse};
 use crate::complete_login::{LoginAttempt, LoginError, login_id};
 use crate::http_request::HttpRequest;
 use crate::people;
-use crate::site::{Site, split_virtual_server};
+use crate::site::{Site, covers};
 use crate::token::TokenIssuer;
 
 pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
@@ -43,7 +43,9 @@ impl TokenIssuer {
         if !["", vouched.client_id.as_str()].contains(&request.client_id().as_str()) {
             return Err(invalid("it is for another client"));
         }
-        let resource = resource(site, &vouched.resources, request.get("resource"))
+        let resource = request
+            .resource()
+            .and_then(|requested| resource(site, &vouched.resources, requested))
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
         let (scope, tools) = granted_scope(provider, &vouched.scopes, request.get("scope"))?.unzip();
         let cause = format!("{} vouched {}", token.issuer(), vouched.id);
@@ -115,8 +117,6 @@ fn resource(site: &Site, permitted: &[String], requested: &str) -> Option<String
         return requested;
     }
     let permitted: Vec<String> = permitted.iter().filter_map(|address| own(address)).collect();
-    // The tenant's own address covers its virtual servers.
-    let covers = |own: &String, requested: &String| own == requested || split_virtual_server(own).1.is_none();
     requested
         .filter(|requested| permitted.iter().any(|own| covers(own, requested)))
         .or_else(|| permitted.first().cloned())

@@ -18,6 +18,7 @@ use crate::auth_request::random;
 use crate::http_request::HttpRequest;
 use crate::port::{PolicyView, ProposalError};
 use crate::run_scope;
+use crate::site::{canonical, split_virtual_server};
 use crate::tenant_gate::check_tenant;
 use crate::token::TokenIssuer;
 
@@ -206,6 +207,9 @@ fn check_parameters(request: &HttpRequest) -> Result<(), String> {
     }
     if let Some(name) = request.conflict() {
         return Err(format!("the parameter {name:?} has several values"));
+    }
+    if split_virtual_server(&canonical(request.get("resource"))).1.is_some() {
+        return Err("a run cannot be limited to a virtual server: name its tools in the scope".to_owned());
     }
     if !request.get("actor_token").is_empty() {
         return Err("actor_token is not supported: the run has the agent of the subject_token".to_owned());

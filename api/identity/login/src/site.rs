@@ -71,9 +71,15 @@ pub fn split_virtual_server(address: &str) -> (String, Option<&str>) {
     named.map_or_else(|| (address.to_owned(), None), |(base, name)| (format!("{base}/mcp"), Some(name)))
 }
 
+/// Whether a grant for one resource allows a token for another. Source: RFC 8707, 2.2.
+pub(crate) fn covers(granted: &str, requested: &str) -> bool {
+    let is_wider = split_virtual_server(granted).1.is_none() && !requested.ends_with(ADMINISTRATION);
+    granted == requested || is_wider
+}
+
 /// Removes what clients add to a resource URL without meaning another one: a query, a final slash, the default port, capitals
 /// in the host.
-fn canonical(resource: &str) -> String {
+pub(crate) fn canonical(resource: &str) -> String {
     let Ok(url) = url::Url::parse(resource) else { return resource.to_owned() };
     url[..url::Position::AfterPath].trim_end_matches('/').to_owned()
 }
@@ -147,6 +153,10 @@ impl Site {
             Some(name) => Some(format!("{}/s/{}/mcp", self.issuer, RecordId::new(name).ok()?)),
             None => Some(found),
         }
+    }
+
+    pub(crate) fn requested_resource(&self, request: &HttpRequest) -> Option<String> {
+        self.resource(request.resource()?)
     }
 
     /// The tenant's display name.

@@ -34,7 +34,7 @@ use crate::port::{LoginPort, ProposalError};
 use crate::provider_session::ProviderSession;
 use crate::routes::Shared;
 use crate::run::TOKEN_EXCHANGE_GRANT;
-use crate::site::Site;
+use crate::site::{Site, covers};
 use crate::store::LoginStore;
 
 /// How long a client may take to exchange its code.
@@ -189,9 +189,8 @@ impl TokenIssuer {
         if is_repeated && request.get("grant_type") == DEVICE_GRANT {
             return Err(invalid(device::USED));
         }
-        // A login for administration can ask for a token that only calls tools and models. Source: RFC 8707, 2.2.
-        let is_narrowed = used.resource.ends_with(ADMINISTRATION) && !request.get("resource").is_empty();
-        let narrowed = site.resource(request.get("resource")).filter(|_| is_narrowed);
+        let requested = site.requested_resource(request).filter(|_| !request.get("resource").is_empty());
+        let narrowed = requested.filter(|requested| covers(&used.resource, requested));
         let resource = narrowed.unwrap_or_else(|| used.resource.clone());
         self.issue_tokens(&site, key, resource, Refresh { renewals: used.renewals + 1, index, ..used })
     }
@@ -258,7 +257,7 @@ impl TokenIssuer {
         let (key, agent) =
             self.authenticate_client(site, request).await.map_err(|why| refuse("invalid_client", &why))?;
         let resource =
-            site.resource(request.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
+            site.requested_resource(request).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource = resource
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
         let (access, seconds) = self.sign(site, key, resource, 0, agent)?;

@@ -50,7 +50,7 @@ pub(crate) async fn authorize(
     let (site, client_id) = (flow.store.site(&tenant, &request)?, request.client_id());
     site.check_device_grant().map_err(|why| refuse("unauthorized_client", why))?;
     flow.client(&site, &client_id).await.map_err(|why| refuse("invalid_client", &why))?;
-    let resource = site.resource(request.get("resource"));
+    let resource = site.requested_resource(&request);
     let resource =
         resource.ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
     let no_random = || later("the random number generator failed");

@@ -40,6 +40,31 @@ async fn spellings_of_a_resource_give_one_audience() {
 }
 
 #[tokio::test]
+async fn a_token_request_can_narrow_its_login_to_a_virtual_server_but_never_widen_it() {
+    let setup = Setup::new().await;
+    let (world, client) = (&setup.world, &setup.client);
+    let [own, wiki, desk, admin] =
+        ["mcp", "s/wiki/mcp", "s/desk/mcp", "admin"].map(|path| format!("{ISSUER}/{path}"));
+    for (granted, requested, audience) in
+        [(&own, &wiki, &wiki), (&own, &admin, &own), (&wiki, &own, &wiki), (&wiki, &desk, &wiki)]
+    {
+        let page = world.authorize(client, &[("resource", granted)]).await;
+        let code = setup.continue_from(page).await.page.parameter("code");
+        let first = world.exchange(client, &code).await.json();
+        let form = [
+            ("grant_type", "refresh_token"),
+            ("client_id", &client.id),
+            ("refresh_token", first["refresh_token"].as_str().unwrap()),
+            ("resource", requested),
+        ];
+        let given = world.post("token", "", &form).await.json();
+        let claims: Value =
+            jsonwebtoken::dangerous::insecure_decode_claims(given["access_token"].as_str().unwrap()).unwrap();
+        assert_eq!(claims["aud"], *audience, "{granted} {requested}");
+    }
+}
+
+#[tokio::test]
 async fn application_gets_its_code_by_its_own_scheme() {
     let setup = Setup::new().await;
     let world = &setup.world;
