@@ -61,7 +61,7 @@ pub(crate) async fn import(
         });
         let planned: Result<_, price_map::PriceMapError> = planning.await.map_err(|_| AdminError::Stopped)?;
         let (mut all, mut response) =
-            planned.map_err(|_| AdminError::invalid(field, "is not a price map: a JSON object of models"))?;
+            planned.map_err(|error| AdminError::invalid(field, format!("is not a price map: {error}")))?;
         all.retain(|_| !message.dry_run);
         response.to_write = all.len() as u64;
         let mut writes =

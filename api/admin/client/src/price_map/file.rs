@@ -19,7 +19,7 @@ use super::schedule::timeline;
 
 /// The error of a file that is not a price map.
 #[derive(Debug, thiserror::Error)]
-#[error("the file is not a JSON object of models")]
+#[error("the file is not a JSON object of models, at line {}, column {}", .0.line(), .0.column())]
 pub struct PriceMapError(#[from] serde_json::Error);
 
 /// The content of a price map.
