@@ -89,6 +89,11 @@ fn position(marker: Marker) -> Position {
     Position { line: marker.line(), column: marker.col().saturating_add(1) }
 }
 
+fn begins_like_json(text: &str) -> bool {
+    let inside = text.trim_start_matches(|c: char| matches!(c, '{' | '[') || c.is_whitespace());
+    text.starts_with(['{', '[']) && inside.starts_with(['"', '/'])
+}
+
 /// Returns the documents of a text.
 pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>, FileError> {
     let masked = mask_controls(text);
@@ -96,10 +101,8 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
     let mut builder = Builder {
         file,
         events: Parser::new_from_str_with_options(&masked, options),
-        is_json: text
-            .trim_start()
-            .strip_prefix('{')
-            .is_some_and(|rest| rest.trim_start().starts_with(['"', '/'])),
+        text: &masked,
+        is_json: false,
         bounds,
         values: 0,
         bytes: 0,
@@ -112,6 +115,7 @@ pub(crate) fn parse(file: &str, text: &str, bounds: Bounds) -> Result<Vec<Node>,
 struct Builder<'t> {
     file: &'t str,
     events: Parser<'t, StrInput<'t>>,
+    text: &'t str,
     /// Whether the current document begins like JSON.
     is_json: bool,
     bounds: Bounds,
@@ -131,6 +135,8 @@ impl<'t> Builder<'t> {
             match self.next()? {
                 (Event::StreamEnd { .. }, _) => break,
                 (event, span) if event.is_node() => {
+                    let rest = span.start.byte_offset().and_then(|start| self.text.get(start..));
+                    self.is_json = rest.is_some_and(begins_like_json);
                     documents.push(self.node(event, span, 0)?);
                     self.is_json = false;
                 }
@@ -332,6 +338,9 @@ mod tests {
             "{ // note\n \"a\": 1}",
             "{\"a\": [1 \"b\"]}",
             "{\"a\": [1 2]}",
+            "[{\"a\": 1 // note\n}]",
+            "# Köln\n{\"a\": 1 // note\n}",
+            "a: b\n---\n{\"a\": 1 // note\n}",
         ] {
             let problem = parse("f", text).unwrap_err().problem;
             assert!(problem.starts_with("is not valid"), "{text}: {problem}");
