@@ -20,7 +20,7 @@ use crate::http_request::HttpRequest;
 use crate::own::password;
 use crate::page::Page;
 use crate::register::{Client, is_on_loopback, is_private_scheme};
-use crate::site::Site;
+use crate::site::{Site, split_virtual_server};
 
 pub(crate) async fn ask(
     State(flow): State<Arc<BrowserFlow>>,
@@ -69,6 +69,10 @@ pub(crate) async fn ask(
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
     let client = if asked.client.is_empty() { "An application".to_owned() } else { visible(&asked.client) };
     let (wants, access) = access(asked.resource.ends_with(ADMINISTRATION));
+    let access = match split_virtual_server(&asked.resource).1 {
+        Some(server) => format!("The tools of the server {server} that your roles let you use"),
+        None => access.to_owned(),
+    };
     let target = match &asked.redirect {
         Some(url) if is_private_scheme(url) => {
             format!("the application on your device that opens {}: links", url.scheme())
@@ -82,7 +86,7 @@ fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer 
     let page = site
         .page(&format!("{client} wants to {wants} {}", site.name()))
         .text("It will act on your behalf until this login expires or you end it.")
-        .facts(&[("Access", access.to_owned()), ("Redirects to", target)])
+        .facts(&[("Access", access), ("Redirects to", target)])
         .callout(Tone::Warning, &format!("{named} Continue only if you just connected it yourself."));
     with_providers(page, site, asked).form(asked.form(site, "login").plain_button("Cancel")).done()
 }

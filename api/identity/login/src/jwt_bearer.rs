@@ -43,9 +43,7 @@ impl TokenIssuer {
         if !["", vouched.client_id.as_str()].contains(&request.client_id().as_str()) {
             return Err(invalid("it is for another client"));
         }
-        let resource = request
-            .resource()
-            .and_then(|requested| resource(site, &vouched.resources, requested))
+        let resource = resource(site, &vouched.resources, request.get("resource"))
             .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this gateway"))?;
         let (scope, tools) = granted_scope(provider, &vouched.scopes, request.get("scope"))?.unzip();
         let cause = format!("{} vouched {}", token.issuer(), vouched.id);

@@ -109,6 +109,9 @@ pub(crate) async fn token(
         return Box::pin(token_issuer.start_run(&tenant, &request)).await;
     }
     let site = token_issuer.store.site(&tenant, &request)?;
+    if request.resource().is_none() {
+        return Err(refuse("invalid_target", "a token is for one resource: request one token for each"));
+    }
     let used = match request.get("grant_type") {
         "authorization_code" => from_code(&site, &request)?,
         "refresh_token" => {

@@ -49,6 +49,7 @@ async fn a_token_request_can_narrow_its_login_to_a_virtual_server_but_never_wide
         [(&own, &wiki, &wiki), (&own, &admin, &own), (&wiki, &own, &wiki), (&wiki, &desk, &wiki)]
     {
         let page = world.authorize(client, &[("resource", granted)]).await;
+        assert_eq!(page.text.contains("The tools of the server wiki"), *granted == wiki, "{granted}");
         let code = setup.continue_from(page).await.page.parameter("code");
         let first = world.exchange(client, &code).await.json();
         let form = [
@@ -57,6 +58,9 @@ async fn a_token_request_can_narrow_its_login_to_a_virtual_server_but_never_wide
             ("refresh_token", first["refresh_token"].as_str().unwrap()),
             ("resource", requested),
         ];
+        // The refusal does not use up the refresh token.
+        let several = [&form[..], &[("resource", "https://other.example/mcp")]].concat();
+        assert_eq!(world.post("token", "", &several).await.json()["error"], "invalid_target");
         let given = world.post("token", "", &form).await.json();
         let claims: Value =
             jsonwebtoken::dangerous::insecure_decode_claims(given["access_token"].as_str().unwrap()).unwrap();
