@@ -56,10 +56,6 @@ impl Settings {
         ports
     }
 
-    pub fn has_proxy_credentials(&self) -> bool {
-        self.routes.proxies().any(|proxy| proxy.has_credentials())
-    }
-
     /// Returns the system's roots, `outbound.ca` and `extra` as PEM; `None` if only the system's defaults apply.
     pub fn trust_bundle(&self, extra: &[CertificateDer<'static>]) -> Option<String> {
         let own = self.roots.as_ref().map(Reloaded::get);
